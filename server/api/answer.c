@@ -69,12 +69,12 @@ qvt_status answer_settle_position(Quark__Version__V1__Position *position, const 
     return QVT_OK;
 }
 
-struct encoder answer_begin(struct service *service, const struct position *position, uint32_t age_ms)
+struct encoder answer_begin(struct api *api, const struct position *position, uint32_t age_ms)
 {
-    struct encoder encoder = {.out = &service->scratch};
+    struct encoder encoder = {.out = &api->scratch};
     buf_clear(encoder.out);
-    put_position(&encoder, ANSWER_POSITION, position, find_text(&service->position_text, position));
-    encode_time_us(&encoder, ANSWER_CACHE_TTL, (int64_t)service->options.cache_ttl_ms * 1000);
+    put_position(&encoder, ANSWER_POSITION, position, find_text(&api->position_text, position));
+    encode_time_us(&encoder, ANSWER_CACHE_TTL, (int64_t)api->options.cache_ttl_ms * 1000);
     if (age_ms > 0) {
         encode_time_us(&encoder, ANSWER_AGE, (int64_t)age_ms * 1000);
     }

@@ -15,9 +15,9 @@ enum {
     ANSWER_NEXT_PAGE = LIST_SILOS_RESPONSE_FIELD_NEXT_PAGE_TOKEN
 };
 
-/* Begins an answer with position and cache_ttl, and with the age unless it is 0. It is written into service->scratch,
+/* Begins an answer with position and cache_ttl, and with the age unless it is 0. It is written into api->scratch,
  * so there is one answer at a time. */
-struct encoder answer_begin(struct service *service, const struct position *position, uint32_t age_ms);
+struct encoder answer_begin(struct api *api, const struct position *position, uint32_t age_ms);
 
 /* Replies with what is encoded, or fails the call if there was no memory for it. */
 void answer_end(const struct encoder *encoder, qvt_rpc_unary *unary);

@@ -1,6 +1,6 @@
 /* The version tracker as its callers see it: clusters by name, and every method of the contract, over gRPC or HTTP.
  *
- * The service does no I/O. It reads the time from the store, and its driver calls service_turn when the service asks
+ * The API does no I/O. It reads the time from the store, and its driver calls api_turn when the API asks
  * for that. Everything runs on one thread. */
 #ifndef QVT_SERVER_API_API_H
 #define QVT_SERVER_API_API_H
@@ -21,12 +21,12 @@
 #include "server/api/metrics.h"
 #include "server/store/store.h"
 
-struct service;
+struct api;
 struct authorizer;
 
-/* The service calls these. They must not free it. */
-struct service_observer {
-    /* Asks for a service_turn after the loop has read its current input. Called at most once between two turns. */
+/* The API calls these. They must not free it. */
+struct api_observer {
+    /* Asks for a api_turn after the loop has read its current input. Called at most once between two turns. */
     void (*on_wake)(void *data);
     /* Every stored cluster is loaded, or error says why one is not. Once. */
     void (*on_ready)(void *data, const qvt_error *error);
@@ -34,17 +34,17 @@ struct service_observer {
 };
 
 /* What the connection tells of a caller, for the log. */
-struct service_caller {
+struct api_caller {
     char peer[64];         /* "ADDR:PORT"; "": not known */
     char certificate[128]; /* the common name in its verified certificate; "": none */
     struct trace trace;
 };
 
-struct service_options {
-    struct store *store;           /* outlives the service */
-    const struct entropy *entropy; /* outlives the service */
-    const struct log *log;         /* outlives the service; may be NULL */
-    struct authorizer *authorizer; /* who may do what; outlives the service; NULL: all is allowed */
+struct api_options {
+    struct store *store;           /* outlives the API */
+    const struct entropy *entropy; /* outlives the API */
+    const struct log *log;         /* outlives the API; may be NULL */
+    struct authorizer *authorizer; /* who may do what; outlives the API; NULL: all is allowed */
     struct registry_limits limits;
     uint32_t clusters_max;
     uint32_t page_size_max;
@@ -53,55 +53,55 @@ struct service_options {
     uint32_t progress_interval_ms; /* between messages on a quiet watch */
     size_t find_cache_bytes;       /* answers kept until the next change */
     uint32_t watch_stall_ms;       /* a watcher that takes nothing for so long is ended */
-    struct service_observer observer;
+    struct api_observer observer;
     /* Describes the caller of a call that did not come over gRPC. NULL: nothing is known of such callers. */
-    void (*describe_caller)(const qvt_rpc_unary *unary, struct service_caller *out);
+    void (*describe_caller)(const qvt_rpc_unary *unary, struct api_caller *out);
     /* Whether the caller of such a call has stopped waiting for the answer. NULL: such callers always wait. */
     bool (*has_caller_gone)(const qvt_rpc_unary *unary);
 };
 
 /* Begins to load every cluster of the store. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status service_new(struct service **out, const struct service_options *options);
+QVT_MUST_CHECK qvt_status api_new(struct api **out, const struct api_options *options);
 
-/* Ends watches and waiting writes with UNAVAILABLE, lets appends in flight end, then frees the service and calls
+/* Ends watches and waiting writes with UNAVAILABLE, lets appends in flight end, then frees the API and calls
  * on_closed, maybe at once. No call may come after this. */
-void service_close(struct service *service, void (*on_closed)(void *data), void *data);
+void api_close(struct api *api, void (*on_closed)(void *data), void *data);
 
 /* Ends every watch and every wait for routes with UNAVAILABLE, so that a server can drain; new ones are refused. */
-void service_drain(struct service *service);
+void api_drain(struct api *api);
 
 /* What callers get once the tracker stops: UNAVAILABLE, reason SHUTTING_DOWN. It advises no delay, because other trackers
  * serve at once. Returns the status. error may be NULL. */
-qvt_status service_refuse_stopping(qvt_error *error);
+qvt_status api_refuse_stopping(qvt_error *error);
 
 /* OK, or UNAVAILABLE reason WARMING_UP until everything is loaded, or why loading failed. error may be NULL. */
-QVT_MUST_CHECK qvt_status service_ready(const struct service *service, qvt_error *error);
+QVT_MUST_CHECK qvt_status api_ready(const struct api *api, qvt_error *error);
 
-/* Whether writes can succeed: the service is ready, and the store takes them for at least one cluster. */
-bool service_is_writable(const struct service *service);
+/* Whether writes can succeed: the API is ready, and the store takes them for at least one cluster. */
+bool api_is_writable(const struct api *api);
 
 /* Does the work that is due: appends, expiry, messages to watchers. */
-void service_turn(struct service *service);
+void api_turn(struct api *api);
 
-/* When service_turn must be called next even if nobody asks, store_monotonic_us; INT64_MAX: never. */
-int64_t service_deadline_us(const struct service *service);
+/* When api_turn must be called next even if nobody asks, store_monotonic_us; INT64_MAX: never. */
+int64_t api_deadline_us(const struct api *api);
 
-/* The handlers of the unary methods, for gRPC and HTTP. Their data is the service. Static. */
-const quark_version_v1_version_tracker_handlers *service_handlers(void);
+/* The handlers of the unary methods, for gRPC and HTTP. Their data is the API. Static. */
+const quark_version_v1_version_tracker_handlers *api_handlers(void);
 
 /* Serves every method on the gRPC server, also the streams. A find whose bytes came before is answered from the
  * cache. NO_MEMORY, ALREADY_EXISTS. */
-QVT_MUST_CHECK qvt_status service_serve(struct service *service, qvt_rpc_server *server);
+QVT_MUST_CHECK qvt_status api_serve(struct api *api, qvt_rpc_server *server);
 
-/* The on_headers of a gRPC server: lets the authorizer find out who calls. data is the service, which must have an authorizer. */
-qvt_status service_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error);
+/* The on_headers of a gRPC server: lets the authorizer find out who calls. data is the API, which must have an authorizer. */
+qvt_status api_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error);
 
 /* Ends the watches of callers who may no longer watch. Call this when the authorizer has got other credentials. */
-void service_recheck(struct service *service);
+void api_recheck(struct api *api);
 
 /* ---- metrics ---- */
 
-struct service_metrics {
+struct api_metrics {
     struct call_metrics calls;
     uint64_t finds_from_cache;
     uint64_t heartbeats;    /* answered, of streams too */
@@ -113,12 +113,12 @@ struct service_metrics {
     uint64_t contested_ids;        /* registrations and heartbeats that show that two processes use one silo id */
 };
 
-/* Borrowed, valid as long as the service. */
-const struct service_metrics *service_metrics(const struct service *service);
-const struct store_metrics *service_store_metrics(const struct service *service);
+/* Borrowed, valid as long as the API. */
+const struct api_metrics *api_metrics(const struct api *api);
+const struct store_metrics *api_store_metrics(const struct api *api);
 
 /* A call that has ended, over gRPC or HTTP. */
-struct service_call {
+struct api_call {
     enum call_protocol protocol;
     uint64_t id;                  /* among those of the protocol */
     const qvt_rpc_method *method; /* NULL: none that is served */
@@ -131,13 +131,13 @@ struct service_call {
 };
 
 /* Counts it, and logs it at debug. */
-void service_call_ended(struct service *service, const struct service_call *call);
+void api_call_ended(struct api *api, const struct api_call *call);
 
-/* The on_call_end of a gRPC server, which does the same. data is the service. */
-void service_on_call_end(void *data, const qvt_rpc_call_end *end);
+/* The on_call_end of a gRPC server, which does the same. data is the API. */
+void api_on_call_end(void *data, const qvt_rpc_call_end *end);
 
 /* What operators see of a cluster; borrowed until the next turn. */
-struct service_cluster {
+struct api_cluster {
     const char *name;
     const struct position *head;
     const struct registry_counts *counts;
@@ -157,7 +157,7 @@ struct service_cluster {
 };
 
 /* Clusters in order of their names; index < count. */
-size_t service_cluster_count(const struct service *service);
-void service_cluster_at(const struct service *service, size_t index, struct service_cluster *out);
+size_t api_cluster_count(const struct api *api);
+void api_cluster_at(const struct api *api, size_t index, struct api_cluster *out);
 
 #endif

@@ -1,4 +1,4 @@
-/* Private to server/api: the service, its clusters, and how they are reached. */
+/* Private to server/api: the API, its clusters, and how they are reached. */
 #ifndef QVT_SERVER_API_API_IMPL_H
 #define QVT_SERVER_API_API_IMPL_H
 
@@ -13,7 +13,7 @@
 #include "server/api/encode.h"
 #include "server/api/api.h"
 #include "base/deadlines.h"
-#include "server/control/control.h"
+#include "server/control/controller.h"
 
 /* A failure that lasts. It is logged once, after a while. */
 struct outage {
@@ -27,20 +27,20 @@ struct contested_id {
     char silo_id[SILO_ID_MAX + 1];
 };
 
-/* A cluster with a replica. Invariant: in service->clusters, sorted by name. */
+/* A cluster with a replica. Invariant: in api->clusters, sorted by name. */
 struct cluster {
-    struct service *service;
+    struct api *api;
     struct replica *replica;
-    struct upgrade *upgrade;
+    struct controller *controller;
     char name[CLUSTER_NAME_MAX + 1];
     char store_id[STORE_ID_LEN + 1]; /* of the mirror that was loaded last */
     uint64_t generation;             /* grows whenever a read may get another answer, or one with an age */
     bool listed;                     /* opened because the store has it */
     bool known_empty;    /* the store did not have it at the last listing: until it is loaded, it reads as empty */
     bool woken;          /* it needs a turn */
-    struct list touched; /* in service->touched, if its next deadline may have changed */
-    struct list in_turn; /* in service->turning */
-    struct deadline due; /* in service->due, as it was after its last turn */
+    struct list touched; /* in api->touched, if its next deadline may have changed */
+    struct list in_turn; /* in api->turning */
+    struct deadline due; /* in api->due, as it was after its last turn */
     bool degraded;       /* the log says that the store is out of reach */
     int64_t renewed_us;  /* the log says that the leases began anew then */
     struct outage load_outage;
@@ -72,17 +72,17 @@ struct position_text {
     char text[POSITION_TEXT_MAX];
 };
 
-struct service {
-    struct service_options options;
+struct api {
+    struct api_options options;
     struct registry *empty; /* clusters that nobody created are read from it */
     char tracker[17];       /* the name of this process among the trackers on the store: 16 random hex digits */
     struct cluster **clusters;
     size_t cluster_count;
-    struct list touched;  /* struct cluster.touched: they take part in the service's next turn */
+    struct list touched;  /* struct cluster.touched: they take part in the API's next turn */
     struct list turning;  /* struct cluster.in_turn: they take part in the current turn */
     struct deadlines due; /* of all clusters */
     uint64_t visits;      /* how many turns clusters had */
-    struct service_metrics metrics;
+    struct api_metrics metrics;
 
     bool listing;  /* the store is being asked for its clusters */
     bool listed;   /* it has told them */
@@ -97,7 +97,7 @@ struct service {
     bool foreign_noted; /* the log says that the store has invalid names of clusters */
 
     uint64_t finds_placed; /* finds that were answered, but not from the cache */
-    uint64_t finds_seen;   /* all finds until the last call of service_found_us */
+    uint64_t finds_seen;   /* all finds until the last call of api_found_us */
     int64_t found_us;      /* when that number last grew; INT64_MIN: never */
 
     struct answer_cache cache;
@@ -114,7 +114,7 @@ struct service {
 
     struct route_waits route_waits;
 
-    struct list ticking; /* struct watcher.in_service */
+    struct list ticking; /* struct watcher.in_api */
     struct list filters; /* struct watch_filter */
 
     struct list cluster_lists; /* calls of ListClusters that wait for the store */
@@ -122,7 +122,7 @@ struct service {
 
     quark_version_v1_version_tracker_handlers grpc_handlers;
     quark_version_v1_version_tracker_service grpc;
-    size_t closing; /* replicas that are being closed, a listing, and service_close itself */
+    size_t closing; /* replicas that are being closed, a listing, and api_close itself */
     void (*on_closed)(void *data);
     void *on_closed_data;
 };
@@ -130,16 +130,15 @@ struct service {
 /* ---- cluster.c ---- */
 
 /* The cluster with this name, or NULL: nobody created it. Touches it, because whoever looks for a cluster may change it. */
-struct cluster *cluster_find(const struct service *service, const char *name);
+struct cluster *cluster_find(const struct api *api, const char *name);
 
 /* The cluster that a request names ("": "default"), or NULL as cluster_find. *name is borrowed from the request.
  * INVALID_ARGUMENT; UNAVAILABLE: the store's clusters are not known yet. */
-QVT_MUST_CHECK qvt_status cluster_look_up(const struct service *service, const char *requested, const char **name,
+QVT_MUST_CHECK qvt_status cluster_look_up(const struct api *api, const char *requested, const char **name,
                                           struct cluster **out, qvt_error *error);
 
 /* The silo as the mirror of an open cluster shows it now, or NULL. Borrowed until the next apply. */
-const struct registry_silo *cluster_peek_silo(const struct service *service, const char *cluster_name,
-                                              const char *silo_id);
+const struct registry_silo *cluster_peek_silo(const struct api *api, const char *cluster_name, const char *silo_id);
 
 enum cluster_use {
     CLUSTER_LOAD, /* the store has it */
@@ -152,31 +151,31 @@ enum cluster_use {
  * RESOURCE_EXHAUSTED for CLUSTER_WATCH: too many clusters are open that nobody created. For CLUSTER_WRITE: too many
  * exist. CLUSTER_LOAD has no limit. A shared store may have a cluster that this tracker does not know yet, so there
  * it is opened anyway, and cluster_check_write decides. */
-QVT_MUST_CHECK qvt_status cluster_open(struct service *service, const char *name, enum cluster_use use,
-                                       struct cluster **out, qvt_error *error);
+QVT_MUST_CHECK qvt_status cluster_open(struct api *api, const char *name, enum cluster_use use, struct cluster **out,
+                                       qvt_error *error);
 
-/* Removes the cluster from the service and closes its replica. When that is done, service_closed_one is called. */
+/* Removes the cluster from the API and closes its replica. When that is done, api_closed_one is called. */
 void cluster_close(struct cluster *cluster);
 
 /* Whether a write may go to the cluster, which is loaded or loading. RESOURCE_EXHAUSTED: the write would create one
  * more cluster than the limit allows. */
 QVT_MUST_CHECK qvt_status cluster_check_write(const struct cluster *cluster, qvt_error *error);
 
-/* Lets the cluster take part in the service's next turn, because its deadline may have changed. */
+/* Lets the cluster take part in the API's next turn, because its deadline may have changed. */
 void cluster_touch(struct cluster *cluster);
 
-/* Asks for a turn of the service, in which the cluster's replica runs. */
+/* Asks for a turn of the API, in which the cluster's replica runs. */
 void cluster_wake(struct cluster *cluster);
 
-/* Lists in service->turning the clusters that were touched or are due. */
-void clusters_begin_turn(struct service *service, int64_t now_us);
+/* Lists in api->turning the clusters that were touched or are due. */
+void clusters_begin_turn(struct api *api, int64_t now_us);
 
 /* Notes the next deadline of each of these clusters. Closes those that nobody created and nobody waits for. Do not
  * call this from a callback of a replica. */
-void clusters_end_turn(struct service *service, int64_t now_us);
+void clusters_end_turn(struct api *api, int64_t now_us);
 
 /* When a cluster needs its next turn; INT64_MAX: never. */
-int64_t clusters_deadline_us(const struct service *service);
+int64_t clusters_deadline_us(const struct api *api);
 
 /* ---- silo_conflicts.c ---- */
 
@@ -209,28 +208,28 @@ void drain_ask_others(void *data, exchange_on_heard on_heard, void *on_heard_dat
 /* ---- methods/cluster.c ---- */
 
 /* Whether a call of ListClusters waits until the store is asked for its clusters again. */
-bool cluster_lists_want_listing(const struct service *service);
+bool cluster_lists_want_listing(const struct api *api);
 
 /* Answers those calls if the store has listed its clusters, and they are loaded. With an error, all calls fail. */
-void cluster_lists_settle(struct service *service, const qvt_error *error);
+void cluster_lists_settle(struct api *api, const qvt_error *error);
 
 /* ---- api.c ---- */
 
-/* Counts down service->closing. The last call after service_close frees the service. */
-void service_closed_one(struct service *service);
+/* Counts down api->closing. The last call after api_close frees the API. */
+void api_closed_one(struct api *api);
 
 /* Logs that the store begins to refuse writes, such as when the disk is full, and that it takes them again. */
-void service_note_store(struct service *service);
+void api_note_store(struct api *api);
 
 /* When a find was last answered, store_monotonic_us; INT64_MIN: never. Finds do not read the clock, so this is the
  * time of the first turn or call after the find. A caller who waits for other routes still uses the old ones, and so
  * counts as finding now. */
-int64_t service_found_us(struct service *service);
+int64_t api_found_us(struct api *api);
 
 /* How old the list of clusters is; 0 while the store answers. */
-uint32_t service_list_age_ms(const struct service *service);
+uint32_t api_list_age_ms(const struct api *api);
 
 /* Asks the driver for a turn. */
-void service_wake(struct service *service);
+void api_wake(struct api *api);
 
 #endif

@@ -169,7 +169,7 @@ static void add_rollout(struct line *line, const struct change *change, qvt_slic
 
 /* `who` is the name of the credential, or without credentials what the writer claims. Certificate and peer are from
  * the connection. */
-static void add_writer(struct line *line, const struct change *change, const struct service_caller *caller)
+static void add_writer(struct line *line, const struct change *change, const struct api_caller *caller)
 {
     add_field(line, log_slice("who", change->who));
     if (caller != NULL && caller->certificate[0] != '\0') {
@@ -198,7 +198,7 @@ static size_t count_records(const struct change *change)
 
 /* image NULL: the record with this key was deleted. */
 static void write_line(const struct log *log, const char *cluster, const struct change *change,
-                       const struct service_caller *caller, qvt_slice key, struct image *image)
+                       const struct api_caller *caller, qvt_slice key, struct image *image)
 {
     char types[TYPES_MAX] = "";
     struct line line = {.count = 0};
@@ -222,7 +222,7 @@ static bool has_line(uint32_t kind)
 }
 
 static void write_each(const struct log *log, const char *cluster, const struct change *change,
-                       const struct service_caller *caller)
+                       const struct api_caller *caller)
 {
     for (size_t i = 0; i < change->put_count; i++) {
         if (has_line(image_kind(change->puts[i]))) {
@@ -237,7 +237,7 @@ static void write_each(const struct log *log, const char *cluster, const struct 
 }
 
 static void write_change(const struct log *log, const char *cluster, const struct change *change,
-                         const struct service_caller *caller)
+                         const struct api_caller *caller)
 {
     if (EVENTS[event_of(change)].each) {
         write_each(log, cluster, change, caller);
@@ -267,7 +267,7 @@ void change_log_add(struct change_log *changes, const struct log *log, const cha
 }
 
 void change_log_settle(struct change_log *changes, const struct log *log, const char *cluster,
-                       const struct position *position, const struct service_caller *caller)
+                       const struct position *position, const struct api_caller *caller)
 {
     size_t done = 0;
     while (done < changes->count && changes->waiting[done]->position.revision <= position->revision) {
@@ -295,7 +295,7 @@ void change_log_flush(struct change_log *changes, const struct log *log, const c
 
 static void write_drain(const struct cluster *cluster, const struct change *change, const struct registry_drain *drain)
 {
-    const struct log *log = cluster->service->options.log;
+    const struct log *log = cluster->api->options.log;
     if (drain->phase == DRAIN_PHASE_QUEUED && drain->needed && !drain->forced) {
         log_write(log, LOG_INFO, "queued silo has callers", log_text("cluster", cluster->name),
                   log_slice("silo", drain->silo_id));
@@ -338,7 +338,7 @@ static void write_suspicions(const struct cluster *cluster, const rollout_messag
     for (size_t i = 0; i < now->n_actor_types && i < before->n_actor_types; i++) {
         const comparison_message *old = before->actor_types[i]->suspicion, *raised = now->actor_types[i]->suspicion;
         if ((old == NULL) != (raised == NULL)) {
-            log_write(cluster->service->options.log, raised != NULL ? LOG_WARN : LOG_INFO,
+            log_write(cluster->api->options.log, raised != NULL ? LOG_WARN : LOG_INFO,
                       raised != NULL ? "suspicion raised" : "suspicion cleared", log_text("cluster", cluster->name),
                       log_text("type", now->actor_types[i]->actor_type),
                       log_text("version", rollout_target(now, now->actor_types[i])),
@@ -350,7 +350,7 @@ static void write_suspicions(const struct cluster *cluster, const rollout_messag
 static void write_crash(const struct cluster *cluster, const rollout_message *before, const rollout_message *now)
 {
     if (rollout_read_crashes(now->crashes).processes > rollout_read_crashes(before->crashes).processes) {
-        log_write(cluster->service->options.log, LOG_WARN, "target silo crashed", log_text("cluster", cluster->name),
+        log_write(cluster->api->options.log, LOG_WARN, "target silo crashed", log_text("cluster", cluster->name),
                   log_text("type", now->actor_types[0]->actor_type),
                   log_text("version", rollout_target(now, now->actor_types[0])),
                   log_text("silo", now->crashes->silo_id), log_uint("crashes", now->crashes->count));
@@ -360,7 +360,7 @@ static void write_crash(const struct cluster *cluster, const rollout_message *be
 static void write_overflow(const struct cluster *cluster, enum log_level level, const char *event,
                            const type_state_message *state)
 {
-    log_write(cluster->service->options.log, level, event, log_text("cluster", cluster->name),
+    log_write(cluster->api->options.log, level, event, log_text("cluster", cluster->name),
               log_text("type", state->actor_type), log_text("version", state->current_version),
               log_text("to", state->target_version));
 }
@@ -444,7 +444,7 @@ static void write_entry(const struct cluster *cluster, const struct change *chan
         add_rollout(&line, change, entry.key, types);
         add_field(&line, log_text("who", "qvtd"));
         add_field(&line, log_slice("why", entry.why));
-        log_event(cluster->service->options.log, EVENTS[entry.event].level, EVENTS[entry.event].name, line.fields,
+        log_event(cluster->api->options.log, EVENTS[entry.event].level, EVENTS[entry.event].name, line.fields,
                   line.count);
     }
 }

@@ -16,7 +16,7 @@ void change_log_add(struct change_log *changes, const struct log *log, const cha
 
 /* Writes the changes up to this position. The caller asked for the one at the position. */
 void change_log_settle(struct change_log *changes, const struct log *log, const char *cluster,
-                       const struct position *position, const struct service_caller *caller);
+                       const struct position *position, const struct api_caller *caller);
 
 /* Writes the changes that wait: other replicas made them, or this tracker itself. */
 void change_log_flush(struct change_log *changes, const struct log *log, const char *cluster);

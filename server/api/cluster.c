@@ -1,8 +1,8 @@
-/* The clusters that the service has open, sorted by name. Each has a replica and an upgrade.
+/* The clusters that the API has open, sorted by name. Each has a replica and a controller.
  *
  * A cluster is opened because the store lists it, or because a request names it. Its replica then reports each
- * change here. The change goes to the log and to the upgrade, makes cached answers stale, and wakes the watchers.
- * There may be thousands of clusters, so a turn of the service visits only those that were touched or have a
+ * change here. The change goes to the log and to the controller, makes cached answers stale, and wakes the watchers.
+ * There may be thousands of clusters, so a turn of the API visits only those that were touched or have a
  * deadline. A cluster that nobody created is closed again when nobody waits for it.
  *
  * Opening fails without memory, and with TOO_MANY_CLUSTERS beyond --max-clusters. */
@@ -18,13 +18,13 @@
 /* ---- finding a cluster ---- */
 
 /* The index of the name, or where it belongs. */
-static size_t search(const struct service *service, const char *name)
+static size_t search(const struct api *api, const char *name)
 {
     size_t low = 0;
-    size_t high = service->cluster_count;
+    size_t high = api->cluster_count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (strcmp(service->clusters[middle]->name, name) < 0) {
+        if (strcmp(api->clusters[middle]->name, name) < 0) {
             low = middle + 1;
         } else {
             high = middle;
@@ -33,29 +33,29 @@ static size_t search(const struct service *service, const char *name)
     return low;
 }
 
-static struct cluster *find(const struct service *service, const char *name)
+static struct cluster *find(const struct api *api, const char *name)
 {
-    size_t index = search(service, name);
-    bool found = index < service->cluster_count && strcmp(service->clusters[index]->name, name) == 0;
-    return found ? service->clusters[index] : NULL;
+    size_t index = search(api, name);
+    bool found = index < api->cluster_count && strcmp(api->clusters[index]->name, name) == 0;
+    return found ? api->clusters[index] : NULL;
 }
 
-struct cluster *cluster_find(const struct service *service, const char *name)
+struct cluster *cluster_find(const struct api *api, const char *name)
 {
-    struct cluster *cluster = find(service, name);
+    struct cluster *cluster = find(api, name);
     if (cluster != NULL) {
         cluster_touch(cluster);
     }
     return cluster;
 }
 
-qvt_status cluster_look_up(const struct service *service, const char *requested, const char **name,
-                           struct cluster **out, qvt_error *error)
+qvt_status cluster_look_up(const struct api *api, const char *requested, const char **name, struct cluster **out,
+                           qvt_error *error)
 {
     *name = requested[0] == '\0' ? "default" : requested;
     QVT_TRY(validate_cluster(qvt_slice_text(*name), "cluster", error));
-    *out = cluster_find(service, *name);
-    return *out != NULL || service->listed ? QVT_OK : service_ready(service, error);
+    *out = cluster_find(api, *name);
+    return *out != NULL || api->listed ? QVT_OK : api_ready(api, error);
 }
 
 /* ---- what the replica tells ---- */
@@ -78,7 +78,7 @@ static void note_news(struct cluster *cluster, const struct change *change)
 {
     cluster->generation++;
     cluster->has_news = !replica_is_putting_back(cluster->replica);
-    route_waits_note(&cluster->service->route_waits, cluster, change);
+    route_waits_note(&cluster->api->route_waits, cluster, change);
     cluster_wake(cluster);
 }
 
@@ -90,10 +90,10 @@ static void on_view(void *data)
 static void on_change(void *data, struct change *change)
 {
     struct cluster *cluster = data;
-    change_log_add(&cluster->changes, cluster->service->options.log, cluster->name, change);
+    change_log_add(&cluster->changes, cluster->api->options.log, cluster->name, change);
     count_expired(cluster, change);
     conflicts_note(cluster, change);
-    upgrade_note(cluster->upgrade, change);
+    controller_note(cluster->controller, change);
     drain_log_note(cluster, change);
     rollout_log_note(cluster, change);
     cluster->known_empty = false;
@@ -109,10 +109,10 @@ static void on_unload(void *data)
 static void on_other_history(void *data, const char *silo_id, const char *store_id)
 {
     struct cluster *cluster = data;
-    log_write(cluster->service->options.log, LOG_WARN, "decisions may be lost", log_text("cluster", cluster->name),
+    log_write(cluster->api->options.log, LOG_WARN, "decisions may be lost", log_text("cluster", cluster->name),
               log_text("why", "the store was empty, and a silo comes from another history"), log_text("silo", silo_id),
               log_text("before", store_id));
-    cluster->service->metrics.decisions_maybe_lost++;
+    cluster->api->metrics.decisions_maybe_lost++;
 }
 
 /* If the store has another history than before, changes that clients were told of may be lost. */
@@ -123,12 +123,12 @@ static void note_store_id(struct cluster *cluster)
         /* Somebody deleted the cluster, and the store has forgotten it. */
         cluster->listed = false;
         cluster->known_empty = true;
-        demand_begin_anew(upgrade_demand(cluster->upgrade));
+        demand_begin_anew(controller_demand(cluster->controller));
     } else if (cluster->store_id[0] != '\0' && strcmp(cluster->store_id, head->store_id) != 0) {
-        log_write(cluster->service->options.log, LOG_WARN, "history lost", log_text("cluster", cluster->name),
+        log_write(cluster->api->options.log, LOG_WARN, "history lost", log_text("cluster", cluster->name),
                   log_text("store_id", head->store_id), log_text("before", cluster->store_id),
                   log_uint("revision", head->revision));
-        cluster->service->metrics.histories_lost++;
+        cluster->api->metrics.histories_lost++;
     }
     memcpy(cluster->store_id, head->store_id, sizeof(cluster->store_id));
 }
@@ -137,13 +137,13 @@ static void on_ready(void *data)
 {
     struct cluster *cluster = data;
     note_store_id(cluster);
-    const struct store *store = cluster->service->options.store;
+    const struct store *store = cluster->api->options.store;
     if (!store_is_shared(store) && registry_head(replica_registry(cluster->replica))->revision > 0) {
         /* Watchers of the previous process may still answer finds. On a shared store, that process has reported them
          * itself. */
         cluster->left_us = store_monotonic_us(store);
     }
-    upgrade_note(cluster->upgrade, NULL);
+    controller_note(cluster->controller, NULL);
     rollout_log_note(cluster, NULL);
     note_news(cluster, NULL);
     write_release_waiting(cluster);
@@ -153,51 +153,50 @@ static void on_ready(void *data)
 
 static void take_out(struct cluster *cluster)
 {
-    struct service *service = cluster->service;
-    size_t index = search(service, cluster->name);
-    service->cluster_count--;
-    memmove(&service->clusters[index], &service->clusters[index + 1],
-            (service->cluster_count - index) * sizeof(struct cluster *));
-    answer_cache_forget(&service->cache, cluster);
+    struct api *api = cluster->api;
+    size_t index = search(api, cluster->name);
+    api->cluster_count--;
+    memmove(&api->clusters[index], &api->clusters[index + 1], (api->cluster_count - index) * sizeof(struct cluster *));
+    answer_cache_forget(&api->cache, cluster);
     list_remove(&cluster->touched);
     list_remove(&cluster->in_turn);
-    deadlines_remove(&service->due, &cluster->due);
+    deadlines_remove(&api->due, &cluster->due);
 }
 
 static void on_replica_closed(void *data)
 {
     struct cluster *cluster = data;
-    struct service *service = cluster->service;
+    struct api *api = cluster->api;
     list_remove(&cluster->touched);
-    change_log_flush(&cluster->changes, service->options.log, cluster->name);
+    change_log_flush(&cluster->changes, api->options.log, cluster->name);
     rollout_log_forget(cluster);
-    upgrade_free(cluster->upgrade);
+    controller_free(cluster->controller);
     free(cluster->contested);
     free(cluster);
-    service_closed_one(service);
+    api_closed_one(api);
 }
 
 void cluster_close(struct cluster *cluster)
 {
     take_out(cluster);
-    cluster->service->closing++;
+    cluster->api->closing++;
     replica_close(cluster->replica, on_replica_closed, cluster);
 }
 
-/* Adds a cluster without a replica to the service. */
-static struct cluster *add_cluster(struct service *service, const char *name, bool listed)
+/* Adds a cluster without a replica to the API. */
+static struct cluster *add_cluster(struct api *api, const char *name, bool listed)
 {
     struct cluster *cluster = calloc(1, sizeof(*cluster));
-    struct cluster **clusters = realloc(service->clusters, (service->cluster_count + 1) * sizeof(struct cluster *));
-    service->clusters = clusters != NULL ? clusters : service->clusters;
-    if (cluster == NULL || clusters == NULL || deadlines_reserve(&service->due, service->cluster_count + 1) != QVT_OK) {
+    struct cluster **clusters = realloc(api->clusters, (api->cluster_count + 1) * sizeof(struct cluster *));
+    api->clusters = clusters != NULL ? clusters : api->clusters;
+    if (cluster == NULL || clusters == NULL || deadlines_reserve(&api->due, api->cluster_count + 1) != QVT_OK) {
         free(cluster);
         return NULL;
     }
-    cluster->service = service;
+    cluster->api = api;
     cluster->left_us = INT64_MIN;
     cluster->listed = listed;
-    cluster->known_empty = !listed || service->listed;
+    cluster->known_empty = !listed || api->listed;
     snprintf(cluster->name, sizeof(cluster->name), "%s", name);
     list_init(&cluster->watchers);
     list_init(&cluster->waiting);
@@ -205,24 +204,24 @@ static struct cluster *add_cluster(struct service *service, const char *name, bo
     list_init(&cluster->in_turn);
     cluster->due.index = DEADLINE_NONE;
     cluster_touch(cluster);
-    size_t index = search(service, name);
-    memmove(&clusters[index + 1], &clusters[index], (service->cluster_count - index) * sizeof(struct cluster *));
+    size_t index = search(api, name);
+    memmove(&clusters[index + 1], &clusters[index], (api->cluster_count - index) * sizeof(struct cluster *));
     clusters[index] = cluster;
-    service->cluster_count++;
+    api->cluster_count++;
     return cluster;
 }
 
-static qvt_status make_cluster(struct service *service, const char *name, bool listed, struct cluster **out)
+static qvt_status make_cluster(struct api *api, const char *name, bool listed, struct cluster **out)
 {
-    struct cluster *cluster = add_cluster(service, name, listed);
+    struct cluster *cluster = add_cluster(api, name, listed);
     if (cluster == NULL) {
         return QVT_NO_MEMORY;
     }
     const struct replica_options options = {
-        .store = service->options.store,
+        .store = api->options.store,
         .cluster = cluster->name,
-        .entropy = service->options.entropy,
-        .limits = service->options.limits,
+        .entropy = api->options.entropy,
+        .limits = api->options.limits,
         .observer = {.on_wake = on_wake,
                      .on_change = on_change,
                      .on_unload = on_unload,
@@ -237,14 +236,14 @@ static qvt_status make_cluster(struct service *service, const char *name, bool l
         free(cluster);
         return status;
     }
-    const struct upgrade_options upgrade = {
+    const struct controller_options controller = {
         .replica = cluster->replica,
-        .store = service->options.store,
-        .tracker = service->tracker,
-        .callers = {watch_look_at_callers, cluster, service->options.cache_ttl_ms},
+        .store = api->options.store,
+        .tracker = api->tracker,
+        .callers = {watch_look_at_callers, cluster, api->options.cache_ttl_ms},
         .gate = {drain_check_stop, drain_ask_others, cluster},
     };
-    status = upgrade_new(&cluster->upgrade, &upgrade);
+    status = controller_new(&cluster->controller, &controller);
     if (status != QVT_OK) {
         cluster_close(cluster);
         return status;
@@ -267,68 +266,67 @@ static bool is_being_created(const struct cluster *cluster)
     return cluster->submitted > 0 || !list_is_empty(&cluster->waiting);
 }
 
-static qvt_status refuse_to_create(const struct service *service, const char *name, qvt_error *error)
+static qvt_status refuse_to_create(const struct api *api, const char *name, qvt_error *error)
 {
     return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_CLUSTERS",
                          "cluster \"%s\" would be one more than the limit of %u clusters", name,
-                         service->options.clusters_max);
+                         api->options.clusters_max);
 }
 
 /* Clusters that exist and clusters that are only watched are counted apart, each up to the limit. So watchers cannot
  * keep others from creating a cluster. */
-static qvt_status check_limit(const struct service *service, const char *name, enum cluster_use use, qvt_error *error)
+static qvt_status check_limit(const struct api *api, const char *name, enum cluster_use use, qvt_error *error)
 {
-    uint32_t max = service->options.clusters_max;
+    uint32_t max = api->options.clusters_max;
     uint32_t missing = 0;
     uint32_t watched = 0;
-    if (service->cluster_count < max) {
+    if (api->cluster_count < max) {
         return QVT_OK;
     }
-    for (size_t i = 0; i < service->cluster_count; i++) {
-        bool is_missing = !exists(service->clusters[i]);
+    for (size_t i = 0; i < api->cluster_count; i++) {
+        bool is_missing = !exists(api->clusters[i]);
         missing += is_missing ? 1 : 0;
-        watched += is_missing && !is_being_created(service->clusters[i]) ? 1 : 0;
+        watched += is_missing && !is_being_created(api->clusters[i]) ? 1 : 0;
     }
     if (use == CLUSTER_WATCH && watched >= max) {
         return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_CLUSTERS",
                              "nobody created cluster \"%s\", and %u others like it are being watched already", name,
                              max);
     }
-    bool may_exist = store_is_shared(service->options.store) && missing < max;
-    if (use == CLUSTER_WRITE && service->cluster_count - watched >= max && !may_exist) {
-        return refuse_to_create(service, name, error);
+    bool may_exist = store_is_shared(api->options.store) && missing < max;
+    if (use == CLUSTER_WRITE && api->cluster_count - watched >= max && !may_exist) {
+        return refuse_to_create(api, name, error);
     }
     return QVT_OK;
 }
 
 qvt_status cluster_check_write(const struct cluster *cluster, qvt_error *error)
 {
-    const struct service *service = cluster->service;
+    const struct api *api = cluster->api;
     uint32_t others = 0;
-    if (cluster->submitted > 0 || exists(cluster) || service->cluster_count <= service->options.clusters_max) {
+    if (cluster->submitted > 0 || exists(cluster) || api->cluster_count <= api->options.clusters_max) {
         return QVT_OK;
     }
-    for (size_t i = 0; i < service->cluster_count; i++) {
-        others += service->clusters[i]->submitted > 0 || exists(service->clusters[i]) ? 1 : 0;
+    for (size_t i = 0; i < api->cluster_count; i++) {
+        others += api->clusters[i]->submitted > 0 || exists(api->clusters[i]) ? 1 : 0;
     }
-    return others < service->options.clusters_max ? QVT_OK : refuse_to_create(service, cluster->name, error);
+    return others < api->options.clusters_max ? QVT_OK : refuse_to_create(api, cluster->name, error);
 }
 
-qvt_status cluster_open(struct service *service, const char *name, enum cluster_use use, struct cluster **out,
-                        qvt_error *error)
+qvt_status cluster_open(struct api *api, const char *name, enum cluster_use use, struct cluster **out, qvt_error *error)
 {
-    *out = find(service, name);
+    *out = find(api, name);
     bool is_new = *out == NULL;
     if (!is_new && use != CLUSTER_LOAD) {
         cluster_touch(*out);
     }
     if (is_new || (use == CLUSTER_WRITE && !exists(*out) && !is_being_created(*out))) {
-        QVT_TRY(check_limit(service, name, use, error));
+        QVT_TRY(check_limit(api, name, use, error));
     }
     if (!is_new) {
         return QVT_OK;
     }
-    if (make_cluster(service, name, use == CLUSTER_LOAD, out) != QVT_OK) {
+    if (make_cluster(api, name, use == CLUSTER_LOAD, out) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for cluster \"%s\"", name);
     }
     return QVT_OK;
@@ -339,7 +337,7 @@ qvt_status cluster_open(struct service *service, const char *name, enum cluster_
 void cluster_touch(struct cluster *cluster)
 {
     if (list_is_empty(&cluster->touched)) {
-        list_push_back(&cluster->service->touched, &cluster->touched);
+        list_push_back(&cluster->api->touched, &cluster->touched);
     }
 }
 
@@ -347,7 +345,7 @@ void cluster_wake(struct cluster *cluster)
 {
     cluster->woken = true;
     cluster_touch(cluster);
-    service_wake(cluster->service);
+    api_wake(cluster->api);
 }
 
 /* If a heartbeat came while the cluster was being opened, the silo asks again before this time is over. */
@@ -371,39 +369,39 @@ static bool is_idle(const struct cluster *cluster)
 
 static int64_t deadline_us(const struct cluster *cluster)
 {
-    int64_t due_us = earlier_of(replica_deadline_us(cluster->replica), upgrade_deadline_us(cluster->upgrade));
+    int64_t due_us = earlier_of(replica_deadline_us(cluster->replica), controller_deadline_us(cluster->controller));
     if (!list_is_empty(&cluster->waiting) && replica_load_failed(cluster->replica)) {
         due_us = earlier_of(due_us, cluster->waiting_till_us);
     }
     return is_idle(cluster) ? earlier_of(due_us, kept_until_us(cluster)) : due_us;
 }
 
-static void begin_turn(struct service *service, struct cluster *cluster)
+static void begin_turn(struct api *api, struct cluster *cluster)
 {
     list_remove(&cluster->touched);
     list_remove(&cluster->in_turn);
-    list_push_back(&service->turning, &cluster->in_turn);
-    service->visits++;
+    list_push_back(&api->turning, &cluster->in_turn);
+    api->visits++;
 }
 
-void clusters_begin_turn(struct service *service, int64_t now_us)
+void clusters_begin_turn(struct api *api, int64_t now_us)
 {
-    while (!list_is_empty(&service->touched)) {
-        begin_turn(service, LIST_ENTRY(service->touched.next, struct cluster, touched));
+    while (!list_is_empty(&api->touched)) {
+        begin_turn(api, LIST_ENTRY(api->touched.next, struct cluster, touched));
     }
     struct deadline *first = NULL;
-    while ((first = deadlines_first(&service->due)) != NULL && first->due_us <= now_us) {
+    while ((first = deadlines_first(&api->due)) != NULL && first->due_us <= now_us) {
         struct cluster *cluster = LIST_ENTRY(first, struct cluster, due);
-        deadlines_remove(&service->due, first);
+        deadlines_remove(&api->due, first);
         if (list_is_empty(&cluster->in_turn)) {
-            begin_turn(service, cluster);
+            begin_turn(api, cluster);
         }
     }
 }
 
-/* The new deadline covers whatever touched the cluster during its turn. So it stays in service->touched only if it
+/* The new deadline covers whatever touched the cluster during its turn. So it stays in api->touched only if it
  * was woken. */
-static void end_turn(struct service *service, struct cluster *cluster)
+static void end_turn(struct api *api, struct cluster *cluster)
 {
     int64_t due_us = deadline_us(cluster);
     list_remove(&cluster->in_turn);
@@ -411,40 +409,39 @@ static void end_turn(struct service *service, struct cluster *cluster)
         list_remove(&cluster->touched);
     }
     if (due_us == INT64_MAX) {
-        deadlines_remove(&service->due, &cluster->due);
+        deadlines_remove(&api->due, &cluster->due);
     } else {
-        deadlines_set(&service->due, &cluster->due, due_us);
+        deadlines_set(&api->due, &cluster->due, due_us);
     }
 }
 
-void clusters_end_turn(struct service *service, int64_t now_us)
+void clusters_end_turn(struct api *api, int64_t now_us)
 {
-    while (!list_is_empty(&service->turning)) {
-        struct cluster *cluster = LIST_ENTRY(service->turning.next, struct cluster, in_turn);
+    while (!list_is_empty(&api->turning)) {
+        struct cluster *cluster = LIST_ENTRY(api->turning.next, struct cluster, in_turn);
         if (is_idle(cluster) && kept_until_us(cluster) <= now_us) {
             cluster_close(cluster);
         } else {
-            end_turn(service, cluster);
+            end_turn(api, cluster);
         }
     }
 }
 
-int64_t clusters_deadline_us(const struct service *service)
+int64_t clusters_deadline_us(const struct api *api)
 {
-    const struct deadline *first = deadlines_first(&service->due);
+    const struct deadline *first = deadlines_first(&api->due);
     int64_t due_us = first == NULL ? INT64_MAX : first->due_us;
-    for (struct list *node = service->touched.next; node != &service->touched; node = node->next) {
+    for (struct list *node = api->touched.next; node != &api->touched; node = node->next) {
         due_us = earlier_of(due_us, deadline_us(LIST_ENTRY(node, struct cluster, touched)));
     }
     return due_us;
 }
 
-const struct registry_silo *cluster_peek_silo(const struct service *service, const char *cluster_name,
-                                              const char *silo_id)
+const struct registry_silo *cluster_peek_silo(const struct api *api, const char *cluster_name, const char *silo_id)
 {
     struct cluster *cluster = NULL;
     const char *name;
-    if (cluster_look_up(service, cluster_name, &name, &cluster, NULL) != QVT_OK || cluster == NULL ||
+    if (cluster_look_up(api, cluster_name, &name, &cluster, NULL) != QVT_OK || cluster == NULL ||
         replica_ready(cluster->replica, NULL) != QVT_OK) {
         return NULL;
     }

@@ -18,13 +18,13 @@ static bool is_of_open_watch(qvt_rpc_unary *unary, const qvt_rpc_method *method)
 
 /* Puts the name of the caller's credential into the request, whatever the caller wrote there. The name is copied,
  * because the authorizer may forget it before the write is done. */
-static qvt_status sign(struct service *service, qvt_rpc_unary *unary, ProtobufCMessage *request, qvt_error *error)
+static qvt_status sign(struct api *api, qvt_rpc_unary *unary, ProtobufCMessage *request, qvt_error *error)
 {
     char **signature = permission_text_field(request, "who");
     if (signature == NULL) {
         return QVT_OK;
     }
-    const char *name = authorizer_name(service->options.authorizer, unary->caller);
+    const char *name = authorizer_name(api->options.authorizer, unary->caller);
     size_t size = strlen(name) + 1;
     char *who = qvt_rpc_unary_alloc(unary, size);
     if (who == NULL) {
@@ -38,29 +38,29 @@ static qvt_status sign(struct service *service, qvt_rpc_unary *unary, ProtobufCM
 qvt_status admit_request(void *self, qvt_rpc_unary *unary, const qvt_rpc_method *method, ProtobufCMessage *request,
                          qvt_error *error)
 {
-    struct service *service = self;
-    if (service->options.authorizer == NULL || is_of_open_watch(unary, method)) {
+    struct api *api = self;
+    if (api->options.authorizer == NULL || is_of_open_watch(unary, method)) {
         return QVT_OK;
     }
-    QVT_TRY(authorizer_admit(service->options.authorizer, unary->caller, method, request, error));
-    return sign(service, unary, request, error);
+    QVT_TRY(authorizer_admit(api->options.authorizer, unary->caller, method, request, error));
+    return sign(api, unary, request, error);
 }
 
-qvt_status service_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error)
+qvt_status api_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error)
 {
-    struct service *service = data;
+    struct api *api = data;
     const struct authorizer_shown shown = {
         .authorization = qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), "authorization"),
         .names = qvt_rpc_server_call_peer_names(call),
         .peer = qvt_rpc_server_call_peer(call),
     };
-    return authorizer_identify(service->options.authorizer, method, &shown, &qvt_rpc_server_call_unary(call)->caller,
+    return authorizer_identify(api->options.authorizer, method, &shown, &qvt_rpc_server_call_unary(call)->caller,
                                error);
 }
 
 /* ---- which handler serves which method ---- */
 
-const quark_version_v1_version_tracker_handlers *service_handlers(void)
+const quark_version_v1_version_tracker_handlers *api_handlers(void)
 {
     static const quark_version_v1_version_tracker_handlers HANDLERS = {
         .admit = admit_request,
@@ -113,16 +113,16 @@ const quark_version_v1_version_tracker_handlers *service_handlers(void)
     return &HANDLERS;
 }
 
-qvt_status service_serve(struct service *service, qvt_rpc_server *server)
+qvt_status api_serve(struct api *api, qvt_rpc_server *server)
 {
     static const qvt_rpc_handler FIND = {.on_request = find_on_request, .unmeasured = true};
     const qvt_rpc_method *methods = quark_version_v1_version_tracker.methods;
     QVT_TRY(qvt_rpc_server_add_method(server, &methods[QUARK_VERSION_V1_VERSION_TRACKER_FIND_COMPATIBLE_SILOS], &FIND,
-                                      service));
-    service->grpc_handlers = *service_handlers();
-    service->grpc_handlers.find_compatible_silos = NULL;
-    service->grpc_handlers.heartbeat_stream = heartbeat_stream_handler;
-    service->grpc_handlers.watch = watch_stream_handler;
-    service->grpc = (quark_version_v1_version_tracker_service){&service->grpc_handlers, service};
-    return quark_version_v1_version_tracker_serve(server, &service->grpc);
+                                      api));
+    api->grpc_handlers = *api_handlers();
+    api->grpc_handlers.find_compatible_silos = NULL;
+    api->grpc_handlers.heartbeat_stream = heartbeat_stream_handler;
+    api->grpc_handlers.watch = watch_stream_handler;
+    api->grpc = (quark_version_v1_version_tracker_service){&api->grpc_handlers, api};
+    return quark_version_v1_version_tracker_serve(server, &api->grpc);
 }

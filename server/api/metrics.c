@@ -48,7 +48,7 @@ static unsigned row_of(const qvt_rpc_method *method)
     return method->index < CALL_METHODS && &ours[method->index] == method ? method->index : CALL_OTHER;
 }
 
-static void log_call(const struct log *log, const struct service_call *call, unsigned row)
+static void log_call(const struct log *log, const struct api_call *call, unsigned row)
 {
     char id[CALL_ID_TEXT_MAX];
     call_id_text(id, call_metrics_protocol(call->protocol), call->id);
@@ -69,24 +69,24 @@ static void log_call(const struct log *log, const struct service_call *call, uns
     log_event(log, LOG_DEBUG, "call", fields, count);
 }
 
-void service_call_ended(struct service *service, const struct service_call *call)
+void api_call_ended(struct api *api, const struct api_call *call)
 {
-    struct call_metrics *calls = &service->metrics.calls;
+    struct call_metrics *calls = &api->metrics.calls;
     unsigned row = row_of(call->method);
     calls->ended[call->protocol][row][qvt_status_to_grpc(call->status)]++;
     calls->refused[call->protocol] += call->served ? 0 : 1;
     if (call->took_us != UINT64_MAX && row < CALL_METHODS) {
         histogram_add(&calls->took_us[call->protocol][row], &histogram_times_us, call->took_us);
     }
-    const struct log *log = service->options.log;
+    const struct log *log = api->options.log;
     if (log != NULL && log->level <= LOG_DEBUG) {
         log_call(log, call, row);
     }
 }
 
-void service_on_call_end(void *data, const qvt_rpc_call_end *end)
+void api_on_call_end(void *data, const qvt_rpc_call_end *end)
 {
-    const struct service_call call = {
+    const struct api_call call = {
         .protocol = CALL_GRPC,
         .id = qvt_rpc_server_call_id(end->call),
         .method = end->method,
@@ -97,14 +97,14 @@ void service_on_call_end(void *data, const qvt_rpc_call_end *end)
         .took_us = end->took_us,
         .served = end->served,
     };
-    service_call_ended(data, &call);
+    api_call_ended(data, &call);
 }
 
 /* ---- clusters ---- */
 
-size_t service_cluster_count(const struct service *service)
+size_t api_cluster_count(const struct api *api)
 {
-    return service->cluster_count;
+    return api->cluster_count;
 }
 
 static size_t count_watchers(const struct cluster *cluster)
@@ -122,7 +122,7 @@ static uint32_t known_or_zero(uint32_t value, uint32_t array_size)
     return value < array_size ? value : 0;
 }
 
-static void count_rollouts(const struct registry *registry, struct service_cluster *out)
+static void count_rollouts(const struct registry *registry, struct api_cluster *out)
 {
     struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
@@ -130,7 +130,7 @@ static void count_rollouts(const struct registry *registry, struct service_clust
     }
 }
 
-static void count_drains(const struct registry *registry, struct service_cluster *out)
+static void count_drains(const struct registry *registry, struct api_cluster *out)
 {
     struct image *image = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
@@ -143,12 +143,12 @@ static void count_drains(const struct registry *registry, struct service_cluster
     }
 }
 
-void service_cluster_at(const struct service *service, size_t index, struct service_cluster *out)
+void api_cluster_at(const struct api *api, size_t index, struct api_cluster *out)
 {
-    struct cluster *cluster = service->clusters[index];
+    struct cluster *cluster = api->clusters[index];
     struct registry *registry = replica_registry(cluster->replica);
     const struct position *head = registry_head(registry);
-    *out = (struct service_cluster){
+    *out = (struct api_cluster){
         .name = cluster->name,
         .head = head,
         .counts = registry_counts(registry),
@@ -169,12 +169,12 @@ void service_cluster_at(const struct service *service, size_t index, struct serv
     out->ready = replica_ready(cluster->replica, &out->fault) == QVT_OK;
 }
 
-void blocked_link_metrics_each(const struct service *service,
+void blocked_link_metrics_each(const struct api *api,
                                void (*visit)(void *data, const struct blocked_link_metrics *link), void *data)
 {
-    for (size_t i = 0; i < service_cluster_count(service); i++) {
-        const struct registry *registry = replica_registry(service->clusters[i]->replica);
-        struct blocked_link_metrics shown = {.cluster = service->clusters[i]->name};
+    for (size_t i = 0; i < api_cluster_count(api); i++) {
+        const struct registry *registry = replica_registry(api->clusters[i]->replica);
+        struct blocked_link_metrics shown = {.cluster = api->clusters[i]->name};
         const struct image *first_block = NULL;
         struct home_links links;
         qvt_slice actor_type;
@@ -194,29 +194,29 @@ void blocked_link_metrics_each(const struct service *service,
     }
 }
 
-const struct service_metrics *service_metrics(const struct service *service)
+const struct api_metrics *api_metrics(const struct api *api)
 {
-    return &service->metrics;
+    return &api->metrics;
 }
 
-const struct store_metrics *service_store_metrics(const struct service *service)
+const struct store_metrics *api_store_metrics(const struct api *api)
 {
-    return store_metrics(service->options.store);
+    return store_metrics(api->options.store);
 }
 
 /* ---- callers ---- */
 
-qvt_status caller_metrics_read(struct caller_troubles *out, const struct service *service, size_t index)
+qvt_status caller_metrics_read(struct caller_troubles *out, const struct api *api, size_t index)
 {
-    const struct cluster *cluster = service->clusters[index];
-    struct demand *demand = upgrade_demand(cluster->upgrade);
+    const struct cluster *cluster = api->clusters[index];
+    struct demand *demand = controller_demand(cluster->controller);
     return versions_count_troubles(out, replica_registry(cluster->replica), demand, demand_now_us(demand));
 }
 
-const struct traffic *traffic_metrics_read(const struct service *service, size_t index, const char **cluster)
+const struct traffic *traffic_metrics_read(const struct api *api, size_t index, const char **cluster)
 {
-    *cluster = service->clusters[index]->name;
-    return &upgrade_calls(service->clusters[index]->upgrade)->traffic;
+    *cluster = api->clusters[index]->name;
+    return &controller_calls(api->clusters[index]->controller)->traffic;
 }
 
 /* ---- rollouts ---- */
@@ -303,7 +303,7 @@ static qvt_status add_rollouts(struct rollout_metrics *metrics, const struct clu
             continue;
         }
         struct rollout_status status;
-        qvt_status result = rollouts_status(upgrade_rollouts(cluster->upgrade), rollout, &status);
+        qvt_status result = rollouts_status(controller_rollouts(cluster->controller), rollout, &status);
         if (result != QVT_NO_MEMORY) {
             result = add_types(metrics, cluster, image, result == QVT_OK ? &status : NULL);
         }
@@ -428,14 +428,14 @@ static qvt_status add_lineups(struct rollout_metrics *metrics, const struct clus
     return QVT_OK;
 }
 
-qvt_status rollout_metrics_read(struct rollout_metrics *out, const struct service *service)
+qvt_status rollout_metrics_read(struct rollout_metrics *out, const struct api *api)
 {
     *out = (struct rollout_metrics){.types = NULL};
-    for (size_t i = 0; i < service->cluster_count; i++) {
-        QVT_TRY(add_rollouts(out, service->clusters[i]));
-        QVT_TRY(add_currents(out, service->clusters[i]));
-        QVT_TRY(add_lineups(out, service->clusters[i], RECORD_KIND_SERVICE));
-        QVT_TRY(add_lineups(out, service->clusters[i], RECORD_KIND_ACTOR_TYPE));
+    for (size_t i = 0; i < api->cluster_count; i++) {
+        QVT_TRY(add_rollouts(out, api->clusters[i]));
+        QVT_TRY(add_currents(out, api->clusters[i]));
+        QVT_TRY(add_lineups(out, api->clusters[i], RECORD_KIND_SERVICE));
+        QVT_TRY(add_lineups(out, api->clusters[i], RECORD_KIND_ACTOR_TYPE));
     }
     keep_last_rollouts(out);
     return QVT_OK;

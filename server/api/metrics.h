@@ -38,10 +38,10 @@ void call_id_text(char out[CALL_ID_TEXT_MAX], const char *protocol, uint64_t id)
 
 /* ---- callers ---- */
 
-struct service;
+struct api;
 
-/* Of the cluster with this index, as for service_cluster_at. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status caller_metrics_read(struct caller_troubles *out, const struct service *service, size_t index);
+/* Of the cluster with this index, as for api_cluster_at. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status caller_metrics_read(struct caller_troubles *out, const struct api *api, size_t index);
 
 /* ---- links between silos ---- */
 
@@ -55,11 +55,11 @@ struct blocked_link_metrics {
 };
 
 /* Calls the function for each such link in all clusters. */
-void blocked_link_metrics_each(const struct service *service,
+void blocked_link_metrics_each(const struct api *api,
                                void (*visit)(void *data, const struct blocked_link_metrics *link), void *data);
 
-/* The same for the calls that silos reported. Both results are borrowed until the service's next turn. */
-const struct traffic *traffic_metrics_read(const struct service *service, size_t index, const char **cluster);
+/* The same for the calls that silos reported. Both results are borrowed until the API's next turn. */
+const struct traffic *traffic_metrics_read(const struct api *api, size_t index, const char **cluster);
 
 /* ---- rollouts and current versions ---- */
 
@@ -128,9 +128,9 @@ struct rollout_metrics {
     size_t unproven_count;
 };
 
-/* Reads all clusters. Texts are borrowed until the service's next turn. End `out` with rollout_metrics_deinit, also
+/* Reads all clusters. Texts are borrowed until the API's next turn. End `out` with rollout_metrics_deinit, also
  * after a failure. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_metrics_read(struct rollout_metrics *out, const struct service *service);
+QVT_MUST_CHECK qvt_status rollout_metrics_read(struct rollout_metrics *out, const struct api *api);
 void rollout_metrics_deinit(struct rollout_metrics *metrics);
 
 #endif

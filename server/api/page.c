@@ -31,8 +31,8 @@ uint64_t page_fingerprint(const struct read *read, uint64_t list)
 qvt_status page_begin(struct page *page, struct read *read, uint32_t page_size, const char *token, uint64_t fingerprint,
                       qvt_error *error)
 {
-    uint32_t max = read->service->options.page_size_max;
-    size_t message_max = read->service->options.message_bytes_max;
+    uint32_t max = read->api->options.page_size_max;
+    size_t message_max = read->api->options.message_bytes_max;
     *page = (struct page){
         .encoder = &read->encoder,
         .after = qvt_slice_text(""),
@@ -40,7 +40,7 @@ qvt_status page_begin(struct page *page, struct read *read, uint32_t page_size, 
         .left = page_size == 0 || page_size > max ? max : page_size,
         .bytes_max = message_max > 2 * ANSWER_SLACK ? message_max - ANSWER_SLACK : message_max / 2,
     };
-    qvt_status status = token[0] == '\0' ? QVT_OK : read_token(page, token, &read->service->page_token);
+    qvt_status status = token[0] == '\0' ? QVT_OK : read_token(page, token, &read->api->page_token);
     if (status == QVT_NO_MEMORY) {
         return qvt_error_set(error, status, NULL, "out of memory for the list");
     }

@@ -30,7 +30,7 @@ enum page_list {
 /* A number for the filters of a list, for page_begin. `list` is a page_list, or the statuses that ListSilos asks for. */
 uint64_t page_fingerprint(const struct read *read, uint64_t list);
 
-/* page_size 0 or above the service's maximum: the maximum. INVALID_ARGUMENT: the token is not one that this list gave
+/* page_size 0 or above the API's maximum: the maximum. INVALID_ARGUMENT: the token is not one that this list gave
  * for these filters. */
 QVT_MUST_CHECK qvt_status page_begin(struct page *page, struct read *read, uint32_t page_size, const char *token,
                                      uint64_t fingerprint, qvt_error *error);

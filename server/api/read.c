@@ -22,8 +22,8 @@ enum { SCRATCH_KEPT = 256 * 1024 };
  * created if the last list of clusters does not have it, so the answer is as old as that list. */
 static qvt_status choose_registry(struct read *read, bool from_mirror, qvt_error *error)
 {
-    read->registry = read->service->empty;
-    read->age_ms = service_list_age_ms(read->service);
+    read->registry = read->api->empty;
+    read->age_ms = api_list_age_ms(read->api);
     if (read->cluster == NULL) {
         return QVT_OK;
     }
@@ -47,7 +47,7 @@ static qvt_status check_min_position(const struct read *read, qvt_error *error)
     if (found == RESUME_LIVE || found == RESUME_WALK) {
         return QVT_OK;
     }
-    if (found == RESUME_AHEAD && store_is_shared(read->service->options.store)) {
+    if (found == RESUME_AHEAD && store_is_shared(read->api->options.store)) {
         (void)qvt_error_set(error, QVT_UNAVAILABLE, "BEHIND", "this replica has not seen min_position yet");
         error->retry_delay_ms = 100;
         return QVT_UNAVAILABLE;
@@ -58,13 +58,13 @@ static qvt_status check_min_position(const struct read *read, qvt_error *error)
 
 static qvt_status begin_answer(struct read *read, bool from_mirror, qvt_error *error)
 {
-    struct service *service = read->service;
-    QVT_TRY(cluster_look_up(service, read->plan->cluster, &read->cluster_name, &read->cluster, error));
+    struct api *api = read->api;
+    QVT_TRY(cluster_look_up(api, read->plan->cluster, &read->cluster_name, &read->cluster, error));
     QVT_TRY(choose_registry(read, from_mirror, error));
     QVT_TRY(check_min_position(read, error));
-    buf_clear(&service->shares.list);
-    service->shares.bytes = 0;
-    read->encoder = answer_begin(service, registry_head(read->registry), read->age_ms);
+    buf_clear(&api->shares.list);
+    api->shares.bytes = 0;
+    read->encoder = answer_begin(api, registry_head(read->registry), read->age_ms);
     return QVT_OK;
 }
 
@@ -121,7 +121,7 @@ static void end_answer(struct read *read, qvt_rpc_unary *unary, qvt_status statu
 enum { UNDER_WAY_MAX = 16 };
 
 struct slow_read {
-    struct list in_service; /* in service->slow_reads or late_reads */
+    struct list in_api; /* in api->slow_reads or late_reads */
     qvt_rpc_unary *unary;
     struct read_plan plan;
     bool from_mirror;
@@ -133,15 +133,15 @@ struct slow_read {
 
 static struct slow_read *first_of(const struct list *list)
 {
-    return LIST_ENTRY(list->next, struct slow_read, in_service);
+    return LIST_ENTRY(list->next, struct slow_read, in_api);
 }
 
 static void free_slow(struct slow_read *slow)
 {
-    list_remove(&slow->in_service);
+    list_remove(&slow->in_api);
     slow->read.cluster->reading--;
     if (slow->pin != NULL) {
-        slow->read.service->slow_read_count--;
+        slow->read.api->slow_read_count--;
         slow->read.rest->free(slow->read.rest);
     }
     registry_pin_free(slow->pin);
@@ -150,13 +150,13 @@ static void free_slow(struct slow_read *slow)
     free(slow);
 }
 
-/* Moves what the read has encoded out of the service's buffers, because the next answer needs them. */
+/* Moves what the read has encoded out of the API's buffers, because the next answer needs them. */
 static qvt_status take_over(struct slow_read *slow)
 {
     struct encoder *encoder = &slow->read.encoder;
     QVT_TRY(encoder->status);
     QVT_TRY(registry_pin_new(&slow->pin, slow->read.registry));
-    slow->read.service->slow_read_count++;
+    slow->read.api->slow_read_count++;
     QVT_TRY(buf_append_slice(&slow->out, buf_slice(encoder->out)));
     if (encoder->shares != NULL) {
         QVT_TRY(buf_append_slice(&slow->shares.list, buf_slice(&encoder->shares->list)));
@@ -179,16 +179,16 @@ qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *e
     return status;
 }
 
-bool slow_reads_are_full(const struct service *service)
+bool slow_reads_are_full(const struct api *api)
 {
-    return service->slow_read_count >= UNDER_WAY_MAX;
+    return api->slow_read_count >= UNDER_WAY_MAX;
 }
 
 /* Takes read->rest, and what the read has encoded. If many are under way, the read begins anew when one of them has
  * ended. */
 static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror)
 {
-    struct service *service = read->service;
+    struct api *api = read->api;
     struct slow_read *slow = malloc(sizeof(*slow));
     if (slow == NULL) {
         read->rest->free(read->rest);
@@ -202,12 +202,12 @@ static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror
     if (qvt_rpc_server_call_of_unary(unary) != NULL) {
         qvt_rpc_server_call_expect_large(qvt_rpc_server_call_of_unary(unary));
     }
-    if (slow_reads_are_full(service)) {
+    if (slow_reads_are_full(api)) {
         read->rest->free(read->rest);
-        list_push_back(&service->late_reads, &slow->in_service);
+        list_push_back(&api->late_reads, &slow->in_api);
         return;
     }
-    list_push_back(&service->slow_reads, &slow->in_service);
+    list_push_back(&api->slow_reads, &slow->in_api);
     if (take_over(slow) != QVT_OK) {
         if (slow->pin == NULL) {
             read->rest->free(read->rest);
@@ -216,7 +216,7 @@ static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror
         answer_fail_without_memory(unary);
         return;
     }
-    service_wake(service);
+    api_wake(api);
 }
 
 static void refuse(struct slow_read *slow, const qvt_error *error)
@@ -253,8 +253,8 @@ static void give_turn(struct slow_read *slow)
         free_slow(slow);
         return;
     }
-    list_remove(&slow->in_service);
-    list_push_back(&slow->read.service->slow_reads, &slow->in_service);
+    list_remove(&slow->in_api);
+    list_push_back(&slow->read.api->slow_reads, &slow->in_api);
 }
 
 static void trim(struct buf *buf)
@@ -265,13 +265,13 @@ static void trim(struct buf *buf)
 }
 
 /* Answers the request now, or begins to. from_mirror: it reads replica_registry, not replica_view. */
-static void answer_now(struct service *service, qvt_rpc_unary *unary, const struct read_plan *plan, bool from_mirror)
+static void answer_now(struct api *api, qvt_rpc_unary *unary, const struct read_plan *plan, bool from_mirror)
 {
-    struct read read = {.service = service, .plan = plan};
+    struct read read = {.api = api, .plan = plan};
     qvt_error error;
     qvt_status status = begin_answer(&read, from_mirror, &error);
     if (status == QVT_OK) {
-        read.encoder.shares = qvt_rpc_server_call_of_unary(unary) == NULL ? NULL : &service->shares;
+        read.encoder.shares = qvt_rpc_server_call_of_unary(unary) == NULL ? NULL : &api->shares;
         status = plan->answer(&read, plan->request, &error);
     }
     if (read.rest != NULL) {
@@ -279,13 +279,13 @@ static void answer_now(struct service *service, qvt_rpc_unary *unary, const stru
     } else {
         end_answer(&read, unary, status, &error);
     }
-    trim(&service->scratch);
-    trim(&service->shares.list);
+    trim(&api->scratch);
+    trim(&api->shares.list);
 }
 
-static void begin_late(struct service *service)
+static void begin_late(struct api *api)
 {
-    struct slow_read *late = first_of(&service->late_reads);
+    struct slow_read *late = first_of(&api->late_reads);
     if (drop_unwanted(late)) {
         return;
     }
@@ -293,18 +293,18 @@ static void begin_late(struct service *service)
     qvt_rpc_unary *unary = late->unary;
     bool from_mirror = late->from_mirror;
     free_slow(late);
-    answer_now(service, unary, &plan, from_mirror);
+    answer_now(api, unary, &plan, from_mirror);
 }
 
-void slow_reads_turn(struct service *service)
+void slow_reads_turn(struct api *api)
 {
-    if (!list_is_empty(&service->late_reads) && !slow_reads_are_full(service)) {
-        begin_late(service);
-    } else if (!list_is_empty(&service->slow_reads)) {
-        give_turn(first_of(&service->slow_reads));
+    if (!list_is_empty(&api->late_reads) && !slow_reads_are_full(api)) {
+        begin_late(api);
+    } else if (!list_is_empty(&api->slow_reads)) {
+        give_turn(first_of(&api->slow_reads));
     }
-    if (!list_is_empty(&service->slow_reads) || !list_is_empty(&service->late_reads)) {
-        service_wake(service);
+    if (!list_is_empty(&api->slow_reads) || !list_is_empty(&api->late_reads)) {
+        api_wake(api);
     }
 }
 
@@ -312,14 +312,14 @@ static void refuse_all(struct list *reads, const qvt_error *error)
 {
     for (struct list *node = reads->next, *next = NULL; node != reads; node = next) {
         next = node->next;
-        refuse(LIST_ENTRY(node, struct slow_read, in_service), error);
+        refuse(LIST_ENTRY(node, struct slow_read, in_api), error);
     }
 }
 
-void slow_reads_refuse(struct service *service, const qvt_error *error)
+void slow_reads_refuse(struct api *api, const qvt_error *error)
 {
-    refuse_all(&service->slow_reads, error);
-    refuse_all(&service->late_reads, error);
+    refuse_all(&api->slow_reads, error);
+    refuse_all(&api->late_reads, error);
 }
 
 /* ---- waiting until the mirror is current ---- */
@@ -336,19 +336,19 @@ static void on_synced(void *data, qvt_status status, const qvt_error *error)
     struct waiting_read *waiting = data;
     waiting->cluster->reading--;
     if (status == QVT_OK) {
-        answer_now(waiting->cluster->service, waiting->unary, &waiting->plan, true);
+        answer_now(waiting->cluster->api, waiting->unary, &waiting->plan, true);
     } else {
         answer_fail(waiting->unary, error);
     }
 }
 
-static void answer_when_current(struct service *service, qvt_rpc_unary *unary, const struct read_plan *plan)
+static void answer_when_current(struct api *api, qvt_rpc_unary *unary, const struct read_plan *plan)
 {
     qvt_error error;
     const char *name = NULL;
     struct cluster *cluster = NULL;
-    if (cluster_look_up(service, plan->cluster, &name, &cluster, &error) != QVT_OK ||
-        cluster_open(service, name, CLUSTER_WATCH, &cluster, &error) != QVT_OK) {
+    if (cluster_look_up(api, plan->cluster, &name, &cluster, &error) != QVT_OK ||
+        cluster_open(api, name, CLUSTER_WATCH, &cluster, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
@@ -366,7 +366,7 @@ static void answer_when_current(struct service *service, qvt_rpc_unary *unary, c
     replica_sync(cluster->replica, plan->linearizable ? NULL : &least, on_synced, waiting);
 }
 
-void read_serve(struct service *service, qvt_rpc_unary *unary, const struct read_plan *plan)
+void read_serve(struct api *api, qvt_rpc_unary *unary, const struct read_plan *plan)
 {
     qvt_error error;
     if (answer_settle_position(plan->min_position, "min_position.text", &error) != QVT_OK) {
@@ -374,9 +374,9 @@ void read_serve(struct service *service, qvt_rpc_unary *unary, const struct read
         return;
     }
     bool wants_current = plan->linearizable || (plan->min_position != NULL && plan->min_position->revision > 0);
-    if (wants_current && store_is_shared(service->options.store)) {
-        answer_when_current(service, unary, plan);
+    if (wants_current && store_is_shared(api->options.store)) {
+        answer_when_current(api, unary, plan);
     } else {
-        answer_now(service, unary, plan, false);
+        answer_now(api, unary, plan, false);
     }
 }

@@ -32,14 +32,14 @@ struct read_plan {
 /* The rest of an answer that is encoded in several turns of the loop, so that other requests are served in between.
  * A method embeds this as the first member of its own state. */
 struct read_rest {
-    /* Encodes the part for the next service->silos_a_turn silos. *is_done: the answer is complete. */
+    /* Encodes the part for the next api->silos_a_turn silos. *is_done: the answer is complete. */
     qvt_status (*encode)(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error);
     void (*free)(struct read_rest *rest);
 };
 
 /* A read under way. */
 struct read {
-    struct service *service;
+    struct api *api;
     const struct read_plan *plan;
     const char *cluster_name;
     struct cluster *cluster;   /* NULL: nobody created it */
@@ -52,7 +52,7 @@ struct read {
 /* Answers the request now, or when the mirror is as current as the plan wants. Besides what the method itself refuses,
  * the call fails with UNAVAILABLE (not loaded, or not current in time), INVALID_ARGUMENT, or ABORTED reason
  * HISTORY_LOST: min_position is not in this history, and no other replica can have it. */
-void read_serve(struct service *service, qvt_rpc_unary *unary, const struct read_plan *plan);
+void read_serve(struct api *api, qvt_rpc_unary *unary, const struct read_plan *plan);
 
 /* Encodes the first part now, and any further parts in later turns. Takes ownership of `rest`. In later turns, the
  * method may use the silos that it has seen, as registry_pin_new says. All other pointers into the registry are
@@ -60,12 +60,12 @@ void read_serve(struct service *service, qvt_rpc_unary *unary, const struct read
 QVT_MUST_CHECK qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *error);
 
 /* Whether so many reads take several turns that the next such read has to wait, and then begins anew. */
-bool slow_reads_are_full(const struct service *service);
+bool slow_reads_are_full(const struct api *api);
 
 /* Lets one of these reads encode its next part. They take turns. */
-void slow_reads_turn(struct service *service);
+void slow_reads_turn(struct api *api);
 
 /* Ends all of them with the error. */
-void slow_reads_refuse(struct service *service, const qvt_error *error);
+void slow_reads_refuse(struct api *api, const qvt_error *error);
 
 #endif

@@ -12,7 +12,7 @@ static void warn(const struct cluster *cluster, const struct registry_conflict *
 {
     const struct registry_silo *silo = conflict->silo;
     const struct registry_silo *other = &conflict->other;
-    const struct log *log = cluster->service->options.log;
+    const struct log *log = cluster->api->options.log;
     if (conflict->kind == REGISTRY_CONFLICT_ID) {
         log_write(log, LOG_WARN, "two processes use one silo id and end each other", log_text("cluster", cluster->name),
                   log_slice("silo", silo->id), log_slice("address", silo->address), log_uint("port", silo->port),
@@ -54,9 +54,9 @@ static struct contested_id *find_entry(struct cluster *cluster, qvt_slice silo_i
 /* Returns whether the id has become contested just now. */
 static bool contest(struct cluster *cluster, qvt_slice silo_id)
 {
-    int64_t now_us = store_monotonic_us(cluster->service->options.store);
+    int64_t now_us = store_monotonic_us(cluster->api->options.store);
     struct contested_id *entry = find_entry(cluster, silo_id, now_us);
-    cluster->service->metrics.contested_ids++;
+    cluster->api->metrics.contested_ids++;
     if (entry == NULL) {
         return false;
     }
@@ -68,7 +68,7 @@ static bool contest(struct cluster *cluster, qvt_slice silo_id)
 
 const struct registry_silo *conflicts_next_contested(const struct cluster *cluster, size_t *cursor)
 {
-    int64_t now_us = store_monotonic_us(cluster->service->options.store);
+    int64_t now_us = store_monotonic_us(cluster->api->options.store);
     while (*cursor < cluster->contested_count) {
         const struct contested_id *entry = &cluster->contested[(*cursor)++];
         const struct registry_silo *silo =
@@ -139,7 +139,7 @@ static void note_contents(const struct cluster *cluster, const struct registry_s
 {
     struct registry_other_contents other;
     if (registry_other_contents(silo, &other)) {
-        log_write(cluster->service->options.log, LOG_WARN, "two silos offer one version with other contents",
+        log_write(cluster->api->options.log, LOG_WARN, "two silos offer one version with other contents",
                   log_text("cluster", cluster->name), log_slice("silo", silo->id),
                   log_slice("other_silo", other.silo_id), log_slice("type", other.actor_type),
                   log_slice("version", other.version));

@@ -31,7 +31,7 @@ struct write {
     struct list in_cluster; /* cluster->waiting; alone once submitted */
     struct cluster *cluster;
     qvt_rpc_unary *unary;
-    struct service_caller caller;
+    struct api_caller caller;
     struct write_plan plan;
     qvt_slice answer; /* while the store makes a copy */
 };
@@ -111,50 +111,48 @@ static void reply_when_copied(struct write *write, const struct encoder *encoder
 static void reply(struct write *write, const struct replica_outcome *outcome)
 {
     const struct cluster *cluster = write->cluster;
-    struct encoder encoder =
-        answer_begin(cluster->service, &outcome->position, replica_mirror_age_ms(cluster->replica));
+    struct encoder encoder = answer_begin(cluster->api, &outcome->position, replica_mirror_age_ms(cluster->replica));
     if (write->plan.answer == NULL) {
         encode_record(&encoder, outcome->image);
     } else {
         write->plan.answer(&encoder, cluster, &write->plan.command, outcome->image);
     }
     encode_unchanged(&encoder, &write->plan, !outcome->changed);
-    if (store_is_shared(cluster->service->options.store) && is_decision(&write->plan.command)) {
+    if (store_is_shared(cluster->api->options.store) && is_decision(&write->plan.command)) {
         reply_when_copied(write, &encoder);
     } else {
         answer_end(&encoder, write->unary);
     }
 }
 
-static void refuse(const struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan,
-                   const qvt_error *error)
+static void refuse(const struct api *api, qvt_rpc_unary *unary, const struct write_plan *plan, const qvt_error *error)
 {
-    if (service->options.authorizer != NULL) {
-        authorizer_note_refusal(service->options.authorizer, unary->caller, plan->cluster, error);
+    if (api->options.authorizer != NULL) {
+        authorizer_note_refusal(api->options.authorizer, unary->caller, plan->cluster, error);
     }
     if (plan->on_refused != NULL) {
-        plan->on_refused(service, &plan->command, error);
+        plan->on_refused(api, &plan->command, error);
     }
     answer_fail(unary, error);
 }
 
-static void describe_caller(const struct service *service, qvt_rpc_unary *unary, struct service_caller *out)
+static void describe_caller(const struct api *api, qvt_rpc_unary *unary, struct api_caller *out)
 {
     qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(unary);
-    *out = (struct service_caller){.peer = ""};
+    *out = (struct api_caller){.peer = ""};
     if (call != NULL) {
         out->trace = trace_read(qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), TRACE_HEADER));
         snprintf(out->peer, sizeof(out->peer), "%s", qvt_rpc_server_call_peer(call));
         utf8_format(out->certificate, sizeof(out->certificate), "%s",
                     qvt_rpc_server_call_peer_names(call)->common_name);
-    } else if (service->options.describe_caller != NULL) {
-        service->options.describe_caller(unary, out);
+    } else if (api->options.describe_caller != NULL) {
+        api->options.describe_caller(unary, out);
     }
 }
 
 static void log_outcome(const struct write *write, const struct replica_outcome *outcome)
 {
-    const struct log *log = write->cluster->service->options.log;
+    const struct log *log = write->cluster->api->options.log;
     if (log == NULL || log->level > LOG_DEBUG) {
         return;
     }
@@ -171,16 +169,16 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
     struct write *write = data;
     struct cluster *cluster = write->cluster;
     cluster->submitted--;
-    service_note_store(cluster->service);
+    api_note_store(cluster->api);
     if (outcome->changed) {
-        change_log_settle(&cluster->changes, cluster->service->options.log, cluster->name, &outcome->position,
+        change_log_settle(&cluster->changes, cluster->api->options.log, cluster->name, &outcome->position,
                           &write->caller);
     }
     log_outcome(write, outcome);
     if (outcome->status == QVT_OK) {
         reply(write, outcome);
     } else {
-        refuse(cluster->service, write->unary, &write->plan, outcome->error);
+        refuse(cluster->api, write->unary, &write->plan, outcome->error);
     }
 }
 
@@ -188,7 +186,7 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
 static qvt_status check_wanted(void *data, qvt_error *error)
 {
     const struct write *write = data;
-    const struct service_options *options = &write->cluster->service->options;
+    const struct api_options *options = &write->cluster->api->options;
     const qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(write->unary);
     const bool has_gone = call != NULL ? server_caller_has_gone(call)
                                        : options->has_caller_gone != NULL && options->has_caller_gone(write->unary);
@@ -217,7 +215,7 @@ static void submit(struct write *write)
     struct cluster *cluster = write->cluster;
     qvt_error error;
     if (cluster_check_write(cluster, &error) != QVT_OK) {
-        cluster->asked_us = store_monotonic_us(cluster->service->options.store);
+        cluster->asked_us = store_monotonic_us(cluster->api->options.store);
         answer_fail(write->unary, &error);
         return;
     }
@@ -225,7 +223,7 @@ static void submit(struct write *write)
     write->plan.command.check_wanted = ends_incarnation(&write->plan.command) ? NULL : check_wanted;
     write->plan.command.is_history_young = replica_is_history_young(cluster->replica);
     if (write->plan.needs_baseline) {
-        exchange_ask(&upgrade_calls(cluster->upgrade)->traffic.baselines, on_baseline, write);
+        exchange_ask(&controller_calls(cluster->controller)->traffic.baselines, on_baseline, write);
     } else {
         replica_submit(cluster->replica, &write->plan.command, on_outcome, write);
     }
@@ -253,23 +251,23 @@ void write_fail_waiting(struct cluster *cluster, const qvt_error *error)
 }
 
 /* Whether the command creates the cluster. If it is refused or changes nothing, it is answered here. */
-static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan)
+static bool creates_cluster(struct api *api, qvt_rpc_unary *unary, const struct write_plan *plan)
 {
     struct batch *batch = NULL;
     struct proposal proposal;
     qvt_error error;
-    if (batch_new(&batch, service->empty) != QVT_OK) {
+    if (batch_new(&batch, api->empty) != QVT_OK) {
         answer_fail_without_memory(unary);
         return false;
     }
     bool creates = false;
-    if (batch_propose(batch, &plan->command, store_wall_us(service->options.store), service->options.entropy, &proposal,
+    if (batch_propose(batch, &plan->command, store_wall_us(api->options.store), api->options.entropy, &proposal,
                       &error) != QVT_OK) {
-        refuse(service, unary, plan, &error);
+        refuse(api, unary, plan, &error);
     } else {
         creates = proposal.change != NULL;
         if (!creates) {
-            struct encoder encoder = answer_begin(service, registry_head(service->empty), 0);
+            struct encoder encoder = answer_begin(api, registry_head(api->empty), 0);
             encode_record(&encoder, proposal.image);
             encode_unchanged(&encoder, plan, true);
             answer_end(&encoder, unary);
@@ -282,10 +280,10 @@ static bool creates_cluster(struct service *service, qvt_rpc_unary *unary, const
 
 /* Copies the caller's credential into the call's memory, because the authorizer may forget it before the command is
  * proposed. The credential may have been removed already, if the write has waited for other trackers. */
-static qvt_status add_caller(struct service *service, qvt_rpc_unary *unary, const char *cluster,
-                             struct command *command, qvt_error *error)
+static qvt_status add_caller(struct api *api, qvt_rpc_unary *unary, const char *cluster, struct command *command,
+                             qvt_error *error)
 {
-    struct authorizer *authorizer = service->options.authorizer;
+    struct authorizer *authorizer = api->options.authorizer;
     if (authorizer == NULL) {
         return QVT_OK;
     }
@@ -299,23 +297,23 @@ static qvt_status add_caller(struct service *service, qvt_rpc_unary *unary, cons
     return QVT_OK;
 }
 
-void write_serve(struct service *service, qvt_rpc_unary *unary, const struct write_plan *asked)
+void write_serve(struct api *api, qvt_rpc_unary *unary, const struct write_plan *asked)
 {
     qvt_error error;
     const char *name = NULL;
     struct cluster *cluster = NULL;
     struct write_plan plan = *asked;
-    if (cluster_look_up(service, plan.cluster, &name, &cluster, &error) != QVT_OK ||
-        add_caller(service, unary, name, &plan.command, &error) != QVT_OK) {
+    if (cluster_look_up(api, plan.cluster, &name, &cluster, &error) != QVT_OK ||
+        add_caller(api, unary, name, &plan.command, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
     /* If others write the store too, only the store knows who created the cluster. */
-    bool ours = !store_is_shared(service->options.store);
-    if (cluster == NULL && ours && !creates_cluster(service, unary, &plan)) {
+    bool ours = !store_is_shared(api->options.store);
+    if (cluster == NULL && ours && !creates_cluster(api, unary, &plan)) {
         return;
     }
-    if (cluster_open(service, name, CLUSTER_WRITE, &cluster, &error) != QVT_OK) {
+    if (cluster_open(api, name, CLUSTER_WRITE, &cluster, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
@@ -326,15 +324,15 @@ void write_serve(struct service *service, qvt_rpc_unary *unary, const struct wri
     }
     *write = (struct write){.cluster = cluster, .unary = unary, .plan = plan};
     list_init(&write->in_cluster);
-    describe_caller(service, unary, &write->caller);
+    describe_caller(api, unary, &write->caller);
     write->plan.command.traceparent = write->caller.trace.parent;
     if (!cluster->known_empty || replica_ready(cluster->replica, NULL) == QVT_OK) {
         submit(write);
         return;
     }
     if (list_is_empty(&cluster->waiting)) {
-        cluster->waiting_till_us = store_monotonic_us(service->options.store) + WAITING_US;
+        cluster->waiting_till_us = store_monotonic_us(api->options.store) + WAITING_US;
     }
     list_push_back(&cluster->waiting, &write->in_cluster);
-    service_wake(service);
+    api_wake(api);
 }

@@ -18,7 +18,7 @@ struct write_plan {
     uint32_t unchanged_field; /* of the answer: it is set if the write changed nothing. 0: there is none */
     bool needs_baseline; /* the other trackers are asked for their counts of calls before the command is submitted */
     /* Called before the call fails because the command was refused or not stored. May be NULL. */
-    void (*on_refused)(const struct service *service, const struct command *command, const qvt_error *error);
+    void (*on_refused)(const struct api *api, const struct command *command, const qvt_error *error);
 };
 
 /* The write_answer for an answer without a body. */
@@ -30,7 +30,7 @@ void write_answer_nothing(struct encoder *encoder, const struct cluster *cluster
     ((struct write_plan){.cluster = (asked)->cluster, .request_id = (asked)->request_id, __VA_ARGS__})
 
 /* Answers the request, maybe before it returns. Copies the plan. */
-void write_serve(struct service *service, qvt_rpc_unary *unary, const struct write_plan *plan);
+void write_serve(struct api *api, qvt_rpc_unary *unary, const struct write_plan *plan);
 
 /* Submits the writes that waited for the cluster to load. */
 void write_release_waiting(struct cluster *cluster);

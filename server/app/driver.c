@@ -15,7 +15,7 @@ static void on_timer(uv_timer_t *timer)
  * is due already runs in the next turn of the loop, after the requests that came meanwhile. */
 static void arm(struct driver *driver)
 {
-    int64_t deadline_us = service_deadline_us(driver->service);
+    int64_t deadline_us = api_deadline_us(driver->api);
     if (deadline_us >= driver->armed_us) {
         return;
     }
@@ -32,8 +32,8 @@ static void arm(struct driver *driver)
 static void run(struct turn *turn)
 {
     struct driver *driver = LIST_ENTRY(turn, struct driver, turn);
-    if (driver->service != NULL) {
-        service_turn(driver->service);
+    if (driver->api != NULL) {
+        api_turn(driver->api);
         driver->on_turned(driver->data);
         arm(driver);
     }
@@ -54,15 +54,15 @@ void driver_wake(void *data)
     turn_want(&driver->turn);
 }
 
-void driver_start(struct driver *driver, struct service *service)
+void driver_start(struct driver *driver, struct api *api)
 {
-    driver->service = service;
+    driver->api = api;
     turn_want(&driver->turn);
 }
 
 void driver_close(struct driver *driver)
 {
-    driver->service = NULL;
+    driver->api = NULL;
     uv_close((uv_handle_t *)&driver->timer, NULL);
     standstill_close(&driver->standstill);
     turn_close(&driver->turn, NULL);

@@ -1,4 +1,4 @@
-/* Calls service_turn after the input that woke the service has been read, and when a deadline of the service has
+/* Calls api_turn after the input that woke the API has been read, and when a deadline of the API has
  * come. */
 #ifndef QVT_SERVER_APP_DRIVER_H
 #define QVT_SERVER_APP_DRIVER_H
@@ -11,7 +11,7 @@
 
 /* The caller owns it. It must not move from driver_init until the loop has ended. */
 struct driver {
-    struct service *service; /* NULL until driver_start */
+    struct api *api; /* NULL until driver_start */
     struct store *store;
     struct turn turn;
     uv_timer_t timer;
@@ -21,15 +21,15 @@ struct driver {
     void *data;
 };
 
-/* on_turned comes after each turn of the service. */
+/* on_turned comes after each turn of the API. */
 void driver_init(struct driver *driver, uv_loop_t *loop, struct store *store, void (*on_turned)(void *data),
                  void *data);
 
-/* Asks for a turn: what the service's on_wake calls. */
+/* Asks for a turn: what the API's on_wake calls. */
 void driver_wake(void *data);
 
-/* Follows the service, which may have asked for a turn already. */
-void driver_start(struct driver *driver, struct service *service);
+/* Follows the API, which may have asked for a turn already. */
+void driver_start(struct driver *driver, struct api *api);
 
 void driver_close(struct driver *driver);
 

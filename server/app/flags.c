@@ -305,7 +305,7 @@ static qvt_status read_all(struct settings *settings, int argc, char *const *arg
             QVT_TRY(read_flag(argc, argv, &at, is_given, settings, error));
         }
     }
-    if (settings->service.limits.lease_min_ms > settings->service.limits.lease_max_ms) {
+    if (settings->api.limits.lease_min_ms > settings->api.limits.lease_max_ms) {
         qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--min-lease-ttl is above --max-lease-ttl");
         flags_locate_error(settings, error);
         return QVT_INVALID_ARGUMENT;

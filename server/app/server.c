@@ -1,11 +1,11 @@
 /* Starts the parts of qvtd in one event loop, and stops them.
  *
- * The start opens the store, then the service, then the listeners. The server is ready when all records are loaded.
+ * The start opens the store, then the API, then the listeners. The server is ready when all records are loaded.
  * SIGHUP, or a change of the files, reads credentials and certificates again.
  *
  * After SIGTERM or SIGINT, health checks fail, but everything is served for --lame-duck or until the next signal.
  * Then the server closes the listeners, ends the watches, gives open calls --drain-grace to end, and closes the
- * service and the store. Each step begins when the one before is done.
+ * API and the store. Each step begins when the one before is done.
  *
  * If a part cannot start, the parts before it are stopped in the same way, and server_run returns the error. If
  * files cannot be read again, the old credentials and certificates stay in force. */
@@ -48,7 +48,7 @@ struct server {
     struct start_wait start_wait;
     struct store *store;
     struct authorizer *authorizer; /* NULL: without --auth-file */
-    struct service *service;
+    struct api *api;
     struct driver driver;
     struct entropy_pool entropy;
     qvt_rpc_runtime *runtime;
@@ -80,7 +80,7 @@ static void tell_health(void *data)
 {
     struct server *server = data;
     bool answers = server->ready && !server->leaving;
-    standard_tell(&server->standard, answers, answers && service_is_writable(server->service));
+    standard_tell(&server->standard, answers, answers && api_is_writable(server->api));
 }
 
 static void release_port(struct server *server)
@@ -161,10 +161,10 @@ static void on_gateway_closed(void *data)
     store_close(server->store, on_store_closed, server);
 }
 
-static void on_service_closed(void *data)
+static void on_api_closed(void *data)
 {
     struct server *server = data;
-    server->service = NULL;
+    server->api = NULL;
     if (server->gateway != NULL) {
         gateway_close(server->gateway, on_gateway_closed, server);
     } else {
@@ -172,7 +172,7 @@ static void on_service_closed(void *data)
     }
 }
 
-/* Closes the service when the open calls have ended, or when their time is over. */
+/* Closes the API when the open calls have ended, or when their time is over. */
 static void on_drain_look(uv_timer_t *timer)
 {
     struct server *server = timer->data;
@@ -180,11 +180,11 @@ static void on_drain_look(uv_timer_t *timer)
     if (server->grpc_closed && health_port_is_closed(&server->health_port) &&
         (http_idle || uv_now(&server->loop) >= server->drain_until_ms)) {
         uv_timer_stop(timer);
-        server->driver.service = NULL;
+        server->driver.api = NULL;
         if (server->gateway != NULL) {
             gateway_refuse(server->gateway);
         }
-        service_close(server->service, on_service_closed, server);
+        api_close(server->api, on_api_closed, server);
     }
 }
 
@@ -212,11 +212,11 @@ static void drain(struct server *server)
         server->grpc_closed = true;
     } else {
         qvt_error error;
-        (void)service_refuse_stopping(&error);
+        (void)api_refuse_stopping(&error);
         qvt_rpc_server_shutdown(server->grpc, server->settings->drain_grace_ms, on_grpc_closed, server);
         qvt_rpc_server_end_streams(server->grpc, &error);
     }
-    service_drain(server->service);
+    api_drain(server->api);
     uv_timer_start(&server->drain_timer, on_drain_look, 0, DRAIN_LOOK_MS);
 }
 
@@ -293,8 +293,8 @@ static void reload_auth(struct server *server)
     file_watch_note_read(&server->auth_files);
     if (!security_reload_authorizer(server->authorizer, server->settings, server->log)) {
         file_watch_note_failure(&server->auth_files);
-    } else if (server->service != NULL) {
-        service_recheck(server->service);
+    } else if (server->api != NULL) {
+        api_recheck(server->api);
     }
 }
 
@@ -327,9 +327,9 @@ static void on_signal(uv_signal_t *handle, int number)
 
 /* ---- start ---- */
 
-static qvt_status start_service(struct server *server, qvt_error *error)
+static qvt_status start_api(struct server *server, qvt_error *error)
 {
-    struct service_options options = server->settings->service;
+    struct api_options options = server->settings->api;
     options.store = server->store;
     options.entropy = &server->entropy.entropy;
     options.log = server->log;
@@ -337,8 +337,8 @@ static qvt_status start_service(struct server *server, qvt_error *error)
     options.message_bytes_max = server->settings->grpc.max_message_bytes;
     options.describe_caller = gateway_describe_caller;
     options.has_caller_gone = gateway_has_caller_gone;
-    options.observer = (struct service_observer){on_wake, on_loaded, server};
-    if (service_new(&server->service, &options) != QVT_OK) {
+    options.observer = (struct api_observer){on_wake, on_loaded, server};
+    if (api_new(&server->api, &options) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
     return QVT_OK;
@@ -348,17 +348,16 @@ static qvt_status start_grpc(struct server *server, qvt_error *error)
 {
     qvt_rpc_runtime_options runtime = QVT_RPC_RUNTIME_OPTIONS_INIT;
     qvt_rpc_server_options options = server->settings->grpc;
-    options.on_call_end = service_on_call_end;
-    options.on_headers = server->authorizer == NULL ? NULL : service_on_headers;
-    options.data = server->service;
+    options.on_call_end = api_on_call_end;
+    options.on_headers = server->authorizer == NULL ? NULL : api_on_headers;
+    options.data = server->api;
     runtime.uv_loop = &server->loop;
     if (qvt_rpc_runtime_new(&server->runtime, &runtime) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
     runtime_use_log(server->runtime, server->log);
     if (qvt_rpc_server_new(&server->grpc, server->runtime, &options) != QVT_OK ||
-        service_serve(server->service, server->grpc) != QVT_OK ||
-        standard_start(&server->standard, server->grpc) != QVT_OK) {
+        api_serve(server->api, server->grpc) != QVT_OK || standard_start(&server->standard, server->grpc) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
     qvt_rpc_server_use_tls(server->grpc, server->tls);
@@ -372,7 +371,7 @@ static qvt_status start_http(struct server *server, qvt_error *error)
     struct gateway_options options = server->settings->http;
     char address[LISTENING_ADDRESS_MAX];
     options.loop = &server->loop;
-    options.service = server->service;
+    options.api = server->api;
     options.authorizer = server->authorizer;
     options.log = server->log;
     options.grpc = server->grpc;
@@ -413,7 +412,7 @@ static void serve(struct server *server)
     driver_init(&server->driver, &server->loop, server->store, tell_health, server);
     init_handles(server);
     start_wait_end(&server->start_wait);
-    if (start_service(server, &error) != QVT_OK) {
+    if (start_api(server, &error) != QVT_OK) {
         *server->error = error;
         on_gateway_closed(server);
         return;
@@ -422,7 +421,7 @@ static void serve(struct server *server)
         fail(server, &error);
         return;
     }
-    driver_start(&server->driver, server->service);
+    driver_start(&server->driver, server->api);
     systemd_notify("", "loading records");
 }
 

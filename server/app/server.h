@@ -1,4 +1,4 @@
-/* The running server: store, service, gRPC and HTTP in one loop, from start to drained. */
+/* The running server: store, API, gRPC and HTTP in one loop, from start to drained. */
 #ifndef QVT_SERVER_APP_SERVER_H
 #define QVT_SERVER_APP_SERVER_H
 

@@ -39,12 +39,12 @@ struct settings {
     uint32_t reload_interval_ms; /* 0: only SIGHUP reads files again */
 
     /* The options of each part, as far as flags set them. The function that starts the part sets the rest. Where
-     * `http` or `service` has the same limit as `grpc`, it gets the value of `grpc`. */
+     * `http` or `api` has the same limit as `grpc`, it gets the value of `grpc`. */
     struct authorizer_options authorizer;
     qvt_rpc_tls_server_options tls; /* without a certificate_file: cleartext */
     qvt_rpc_server_options grpc;
     struct gateway_options http;
-    struct service_options service;
+    struct api_options api;
 };
 
 /* The defaults. */

@@ -5,7 +5,7 @@ qvt_library(qvt_control
         balancer.c
         builds.c
         calls.c
-        control.c
+        controller.c
         cut_off.c
         demand.c
         demand_room.c

@@ -1,4 +1,4 @@
-/* Turns a complete HTTP request into a call of the service, and the service's answer into JSON.
+/* Turns a complete HTTP request into a call of the API, and the API's answer into JSON.
  *
  * After the checks for browsers, pages.c serves the paths that are no methods. For a method, the generated routes
  * match the path. The request message is filled from the body, the query, the path and the conditional headers. The
@@ -229,7 +229,7 @@ static qvt_status read_request(struct reading *reading, const struct json_match 
 static void call_method(struct request *request, const struct json_match *match, const char *query)
 {
     static const qvt_rpc_unary_carrier CARRIER = {reply, fail, alloc, "http"};
-    struct service *service = request->gateway->options.service;
+    struct api *api = request->gateway->options.api;
     struct reading reading = {.request = request};
     qvt_error error;
     qvt_error_clear(&error);
@@ -241,8 +241,8 @@ static void call_method(struct request *request, const struct json_match *match,
         (void)qvt_error_set(&error, status, NULL, "the request could not be read");
     }
     request->unary.carrier = &CARRIER;
-    if (status != QVT_OK || service_handlers()->admit(service, &request->unary, request->binding->method,
-                                                      reading.message, &error) != QVT_OK) {
+    if (status != QVT_OK ||
+        api_handlers()->admit(api, &request->unary, request->binding->method, reading.message, &error) != QVT_OK) {
         request_fail(request, &error);
         return;
     }
@@ -254,7 +254,7 @@ static void call_method(struct request *request, const struct json_match *match,
     } else if (match->route->method == QUARK_VERSION_V1_VERSION_TRACKER_WATCH) {
         event_stream_start(request, (const Quark__Version__V1__WatchRequest *)reading.message);
     } else {
-        request->binding->dispatch(service_handlers(), service, &request->unary, reading.message);
+        request->binding->dispatch(api_handlers(), api, &request->unary, reading.message);
     }
 }
 
@@ -336,7 +336,7 @@ void request_dispatch(struct request *request)
 {
     if (request->gateway->refusing) {
         qvt_error error;
-        (void)service_refuse_stopping(&error);
+        (void)api_refuse_stopping(&error);
         request_fail(request, &error);
         return;
     }

@@ -13,8 +13,8 @@ struct gateway;
 
 struct gateway_options {
     uv_loop_t *loop;               /* outlives the gateway */
-    struct service *service;       /* outlives the gateway's requests */
-    struct authorizer *authorizer; /* as the service's; NULL: everybody may do everything */
+    struct api *api;               /* outlives the gateway's requests */
+    struct authorizer *authorizer; /* as the API's; NULL: everybody may do everything */
     const struct log *log;         /* outlives the gateway; may be NULL */
     uint32_t body_bytes_max;
     uint64_t unfinished_bytes_max; /* of all bodies that are not served yet; 0: any number */
@@ -41,10 +41,10 @@ QVT_MUST_CHECK qvt_status gateway_new(struct gateway **out, const struct gateway
 /* The listened address with its real port; borrowed. */
 const char *gateway_address(const struct gateway *gateway);
 
-/* service_options.describe_caller for requests that the gateway handed to the service. */
-void gateway_describe_caller(const qvt_rpc_unary *unary, struct service_caller *out);
+/* api_options.describe_caller for requests that the gateway handed to the API. */
+void gateway_describe_caller(const qvt_rpc_unary *unary, struct api_caller *out);
 
-/* service_options.has_caller_gone for the same requests. */
+/* api_options.has_caller_gone for the same requests. */
 bool gateway_has_caller_gone(const qvt_rpc_unary *unary);
 
 /* Connections from now on use these credentials; only when it was made with some. Takes a reference. */
@@ -54,18 +54,18 @@ void gateway_use_tls(struct gateway *gateway, qvt_rpc_tls *tls);
  * no client still uses one when the tracker does stop. */
 void gateway_leave(struct gateway *gateway);
 
-/* Takes no more connections. Requests that have come are answered. Event streams end when the service ends their
+/* Takes no more connections. Requests that have come are answered. Event streams end when the API ends their
  * watches. */
 void gateway_drain(struct gateway *gateway);
 
-/* Answers new requests with UNAVAILABLE, without the service. Call it before service_close. */
+/* Answers new requests with UNAVAILABLE, without the API. Call it before api_close. */
 void gateway_refuse(struct gateway *gateway);
 
 /* Whether no request is open, every answer has been sent, and no client has just connected. */
 bool gateway_is_idle(const struct gateway *gateway);
 
 /* Closes every connection, then frees the gateway and calls on_closed. Every request must have been answered by the
- * service (service_drain and service_close see to that). */
+ * API (api_drain and api_close see to that). */
 void gateway_close(struct gateway *gateway, void (*on_closed)(void *data), void *data);
 
 #endif

@@ -64,7 +64,7 @@ static void identify_caller(struct request *request)
     (void)MHD_get_connection_values(request->connection, MHD_HEADER_KIND, wipe_authorization, NULL);
 }
 
-void gateway_describe_caller(const qvt_rpc_unary *unary, struct service_caller *out)
+void gateway_describe_caller(const qvt_rpc_unary *unary, struct api_caller *out)
 {
     const struct request *request = (const struct request *)unary;
     static_assert(sizeof(out->peer) >= NET_ADDRESS_TEXT_MAX, "an address has room");

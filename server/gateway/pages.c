@@ -1,4 +1,4 @@
-/* The paths that are no methods of the service: /healthz, /readyz, /readyz/writes, /whoami, /openapi.json, /metrics,
+/* The paths that are no methods of the API: /healthz, /readyz, /readyz/writes, /whoami, /openapi.json, /metrics,
  * /prometheus/targets and the console.
  *
  * The table at the end says for each page whether it needs a credential. intake.c asks it when the headers have
@@ -23,7 +23,7 @@ static const char *status_of_fault(const qvt_error *fault)
     return fault->reason != NULL && strcmp(fault->reason, "WARMING_UP") == 0 ? "warming_up" : "failed";
 }
 
-static const char *status_of_cluster(const struct service_cluster *cluster)
+static const char *status_of_cluster(const struct api_cluster *cluster)
 {
     if (!cluster->ready) {
         return status_of_fault(&cluster->fault);
@@ -37,7 +37,7 @@ static void write_member(struct json_writer *writer, const char *quoted, const c
     json_writer_string(writer, value);
 }
 
-static void write_cluster(struct json_writer *writer, const struct service_cluster *cluster)
+static void write_cluster(struct json_writer *writer, const struct api_cluster *cluster)
 {
     json_writer_begin_object(writer);
     write_member(writer, "\"cluster\"", cluster->name);
@@ -63,18 +63,18 @@ struct readiness {
 
 static struct readiness judge_readiness(const struct gateway *gateway, qvt_error *error)
 {
-    const struct service *service = gateway->options.service;
-    struct readiness readiness = {.status = "ready", .message = "", .total = service_cluster_count(service)};
+    const struct api *api = gateway->options.api;
+    struct readiness readiness = {.status = "ready", .message = "", .total = api_cluster_count(api)};
     for (size_t i = 0; i < readiness.total; i++) {
-        struct service_cluster cluster;
-        service_cluster_at(service, i, &cluster);
+        struct api_cluster cluster;
+        api_cluster_at(api, i, &cluster);
         readiness.ready += cluster.ready ? 1 : 0;
         readiness.age_ms = cluster.age_ms > readiness.age_ms ? cluster.age_ms : readiness.age_ms;
     }
     if (gateway->leaving) {
         readiness.status = "draining";
         readiness.message = "the server is shutting down";
-    } else if (service_ready(service, error) != QVT_OK) {
+    } else if (api_ready(api, error) != QVT_OK) {
         readiness.status = status_of_fault(error);
         readiness.message = error->message;
     } else if (readiness.age_ms > 0) {
@@ -85,13 +85,13 @@ static struct readiness judge_readiness(const struct gateway *gateway, qvt_error
 }
 
 /* Only clusters that are not simply ready are listed: there may be a thousand. */
-static void write_clusters(struct json_writer *writer, const struct service *service)
+static void write_clusters(struct json_writer *writer, const struct api *api)
 {
     json_writer_name(writer, "\"clusters\"");
     json_writer_begin_array(writer);
-    for (size_t i = 0; i < service_cluster_count(service); i++) {
-        struct service_cluster cluster;
-        service_cluster_at(service, i, &cluster);
+    for (size_t i = 0; i < api_cluster_count(api); i++) {
+        struct api_cluster cluster;
+        api_cluster_at(api, i, &cluster);
         if (!cluster.ready || cluster.age_ms > 0) {
             write_cluster(writer, &cluster);
         }
@@ -99,7 +99,7 @@ static void write_clusters(struct json_writer *writer, const struct service *ser
     json_writer_end_array(writer);
 }
 
-static void write_details(struct json_writer *writer, const struct readiness *readiness, const struct service *service)
+static void write_details(struct json_writer *writer, const struct readiness *readiness, const struct api *api)
 {
     if (readiness->message[0] != '\0') {
         write_member(writer, "\"message\"", readiness->message);
@@ -110,7 +110,7 @@ static void write_details(struct json_writer *writer, const struct readiness *re
     json_writer_uint32(writer, (uint32_t)readiness->total);
     json_writer_name(writer, "\"clustersReady\"");
     json_writer_uint32(writer, (uint32_t)readiness->ready);
-    write_clusters(writer, service);
+    write_clusters(writer, api);
 }
 
 static bool caller_reads_all(const struct request *request)
@@ -126,7 +126,7 @@ static qvt_status write_readiness(struct buf *out, const struct readiness *readi
     json_writer_begin_object(&writer);
     write_member(&writer, "\"status\"", readiness->status);
     if (caller_reads_all(request)) {
-        write_details(&writer, readiness, request->gateway->options.service);
+        write_details(&writer, readiness, request->gateway->options.api);
     }
     json_writer_end_object(&writer);
     return writer.status == QVT_OK ? buf_append_byte(out, '\n') : writer.status;
@@ -139,8 +139,8 @@ static void answer_readiness(struct request *request, bool for_writes)
     qvt_error error;
     struct buf body = BUF_INIT;
     struct readiness readiness = judge_readiness(gateway, &error);
-    const struct service *service = gateway->options.service;
-    bool can = for_writes ? service_is_writable(service) : service_ready(service, NULL) == QVT_OK;
+    const struct api *api = gateway->options.api;
+    bool can = for_writes ? api_is_writable(api) : api_ready(api, NULL) == QVT_OK;
     qvt_status status = write_readiness(&body, &readiness, request);
     request_answer(request, status, can && !gateway->leaving ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
                    "application/json", &body);
@@ -154,7 +154,7 @@ static void serve_readiness(struct request *request)
     answer_readiness(request, false);
 }
 
-/* The same body, with 200 only while service_is_writable is true. */
+/* The same body, with 200 only while api_is_writable is true. */
 static void serve_write_readiness(struct request *request)
 {
     answer_readiness(request, true);

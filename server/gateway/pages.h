@@ -1,4 +1,4 @@
-/* Private to server/gateway: the pages, which answer without a method of the service. */
+/* Private to server/gateway: the pages, which answer without a method of the API. */
 #ifndef QVT_SERVER_GATEWAY_PAGES_H
 #define QVT_SERVER_GATEWAY_PAGES_H
 

@@ -1,7 +1,7 @@
 /* Reads the headers of an HTTP request, and gives its answer.
  *
  * Every answer ends in request_answer_with, which adds the common headers and resumes the connection. intake.c then
- * hands the response to the daemon. The end of a call is reported to the service for its metrics.
+ * hands the response to the daemon. The end of a call is reported to the API for its metrics.
  *
  * An error is answered as google.rpc.Status in JSON, with the HTTP status of its code. Without memory for a
  * response, the connection is closed. */
@@ -73,7 +73,7 @@ void request_report(const struct request *request, qvt_status status, const char
     const qvt_rpc_method *methods = quark_version_v1_version_tracker_methods;
     const qvt_rpc_metadata_entry trace = {qvt_slice_text(TRACE_HEADER),
                                           qvt_slice_text(request_header(request, TRACE_HEADER))};
-    const struct service_call call = {
+    const struct api_call call = {
         .protocol = CALL_HTTP,
         .id = request->unary.id,
         .method = request->binding == NULL ? NULL : &methods[request->binding - first],
@@ -84,7 +84,7 @@ void request_report(const struct request *request, qvt_status status, const char
         .took_us = request->began_ns == 0 ? UINT64_MAX : (uv_hrtime() - request->began_ns) / 1000,
         .served = request->served,
     };
-    service_call_ended(request->gateway->options.service, &call);
+    api_call_ended(request->gateway->options.api, &call);
 }
 
 static void add_id(const struct request *request, struct MHD_Response *response)

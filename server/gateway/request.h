@@ -58,7 +58,7 @@ struct gateway {
     unsigned open_parts;
     bool leaving;  /* the tracker is about to stop */
     bool draining; /* no new connections */
-    bool refusing; /* the service is being closed */
+    bool refusing; /* the API is being closed */
     void (*on_closed)(void *data);
     void *on_closed_data;
 };
@@ -136,7 +136,7 @@ void request_answer_static(struct request *request, const char *content_type, qv
 /* The response that request_answer_static would give, for request_answer_with. NULL: no memory. */
 struct MHD_Response *request_static_response(struct request *request, const char *content_type, qvt_slice body);
 
-/* Tells the service that the call has ended, once; not for pages, and not when the service is being closed. */
+/* Tells the API that the call has ended, once; not for pages, and not when the API is being closed. */
 void request_report(const struct request *request, qvt_status status, const char *message);
 
 /* Answers with google.rpc.Status as JSON. */

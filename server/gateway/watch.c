@@ -4,7 +4,7 @@
  * empty, the connection is suspended. The daemon does not notice then that the client leaves, so a poll waits for
  * UV_DISCONNECT.
  *
- * A watch that cannot begin is answered with an ordinary error. If the service ends the watch later, the queued
+ * A watch that cannot begin is answered with an ordinary error. If the API ends the watch later, the queued
  * messages are still sent, and then the connection closes. The socket of a stalled client is shut down at once. */
 #include "server/gateway/watch.h"
 
@@ -331,7 +331,7 @@ void event_stream_start(struct request *request, const Quark__Version__V1__Watch
         .record_kind_count = watch->n_record_kinds,
         .resume_after = resumes ? &resume_after : NULL,
     };
-    if (watcher_new(&stream->watcher, request->gateway->options.service, &query, &sink, &error) != QVT_OK) {
+    if (watcher_new(&stream->watcher, request->gateway->options.api, &query, &sink, &error) != QVT_OK) {
         on_free(stream);
         request_fail(request, &error);
         return;

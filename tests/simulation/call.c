@@ -310,22 +310,22 @@ static void fill(struct call *call)
 
 static void handle(struct call *call)
 {
-    struct service *service = call->tracker->service;
+    struct api *api = call->tracker->api;
     qvt_rpc_unary *unary = &call->unary;
     switch (call->ask.kind) {
-    case ASK_REGISTER: handle_register_silo(service, unary, &call->request.register_silo); break;
-    case ASK_VERSIONS: handle_register_silo_versions(service, unary, &call->request.versions); break;
-    case ASK_UPDATE: handle_update_silo(service, unary, &call->request.update); break;
-    case ASK_UNREGISTER: handle_unregister_silo(service, unary, &call->request.unregister); break;
-    case ASK_HEARTBEAT: handle_heartbeat(service, unary, &call->request.heartbeat); break;
-    case ASK_SET_POLICY: handle_set_policy(service, unary, &call->request.set_policy); break;
-    case ASK_DELETE_POLICY: handle_delete_policy(service, unary, &call->request.delete_policy); break;
-    case ASK_DELETE_CLUSTER: handle_delete_cluster(service, unary, &call->request.delete_cluster); break;
-    case ASK_END_MOVES: handle_end_moves(service, unary, &call->request.end_moves); break;
-    case ASK_MOVE_ACTOR: handle_move_actor(service, unary, &call->request.move_actor); break;
-    case ASK_GET_SILO: handle_get_silo(service, unary, &call->request.get_silo); break;
-    case ASK_GET_POLICY: handle_get_policy(service, unary, &call->request.get_policy); break;
-    default: upgrade_ask_handle(&call->upgrade, call->ask.kind, service, unary); break;
+    case ASK_REGISTER: handle_register_silo(api, unary, &call->request.register_silo); break;
+    case ASK_VERSIONS: handle_register_silo_versions(api, unary, &call->request.versions); break;
+    case ASK_UPDATE: handle_update_silo(api, unary, &call->request.update); break;
+    case ASK_UNREGISTER: handle_unregister_silo(api, unary, &call->request.unregister); break;
+    case ASK_HEARTBEAT: handle_heartbeat(api, unary, &call->request.heartbeat); break;
+    case ASK_SET_POLICY: handle_set_policy(api, unary, &call->request.set_policy); break;
+    case ASK_DELETE_POLICY: handle_delete_policy(api, unary, &call->request.delete_policy); break;
+    case ASK_DELETE_CLUSTER: handle_delete_cluster(api, unary, &call->request.delete_cluster); break;
+    case ASK_END_MOVES: handle_end_moves(api, unary, &call->request.end_moves); break;
+    case ASK_MOVE_ACTOR: handle_move_actor(api, unary, &call->request.move_actor); break;
+    case ASK_GET_SILO: handle_get_silo(api, unary, &call->request.get_silo); break;
+    case ASK_GET_POLICY: handle_get_policy(api, unary, &call->request.get_policy); break;
+    default: upgrade_ask_handle(&call->upgrade, call->ask.kind, api, unary); break;
     }
 }
 

@@ -108,7 +108,7 @@ struct call *call_new(struct world *world, struct tracker *tracker, const struct
 /* on_end will not be called. NULL is fine. */
 void call_cancel(struct call *call);
 
-/* For has_caller_gone in struct service_options. */
+/* For has_caller_gone in struct api_options. */
 bool call_has_caller_gone(const qvt_rpc_unary *unary);
 
 bool ask_is_write(const struct ask *ask);

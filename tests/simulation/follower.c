@@ -143,7 +143,7 @@ static void run_connect(struct event *event)
     }
     follower->tracker = tracker;
     follower->last_arrival_us = now(follower);
-    if (watcher_new(&follower->watcher, tracker->service, &query, &mine, &error) != QVT_OK) {
+    if (watcher_new(&follower->watcher, tracker->api, &query, &mine, &error) != QVT_OK) {
         follower->watcher = NULL;
         follower_cut(follower);
         return;

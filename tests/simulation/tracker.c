@@ -32,7 +32,7 @@ static bool is_stopped(struct tracker *tracker, struct event *event)
 
 static void arm(struct tracker *tracker)
 {
-    int64_t deadline_us = service_deadline_us(tracker->service);
+    int64_t deadline_us = api_deadline_us(tracker->api);
     if (deadline_us == INT64_MAX) {
         timeline_remove(&tracker->world->timeline, &tracker->deadline);
     } else {
@@ -44,7 +44,7 @@ static void arm(struct tracker *tracker)
 
 static void turn(struct tracker *tracker)
 {
-    service_turn(tracker->service);
+    api_turn(tracker->api);
     arm(tracker);
     tracker_look(tracker);
 }
@@ -99,7 +99,7 @@ void tracker_start(struct tracker *tracker)
     tracker->wakes_us = 0;
     tracker->head = (struct position){.revision = 0};
     link_init(&tracker->link, world, tracker->index);
-    const struct service_options options = {
+    const struct api_options options = {
         .store = &tracker->link.base,
         .entropy = &world->tokens.entropy,
         .limits = world->limits,
@@ -114,7 +114,7 @@ void tracker_start(struct tracker *tracker)
         .observer = {on_wake, on_ready, tracker},
     };
     world_trace(world, "%s starts", tracker->name);
-    qvt_status status = service_new(&tracker->service, &options);
+    qvt_status status = api_new(&tracker->api, &options);
     QVT_ASSERT(status == QVT_OK);
     on_wake(tracker);
 }
@@ -129,10 +129,10 @@ static void end_process(struct tracker *tracker)
     timeline_remove(timeline, &tracker->restart);
     world_tracker_gone(tracker->world, tracker);
     link_die(&tracker->link);
-    service_close(tracker->service, on_closed, tracker);
+    api_close(tracker->api, on_closed, tracker);
     link_fail_all(&tracker->link);
     QVT_ASSERT(tracker->closed);
-    tracker->service = NULL;
+    tracker->api = NULL;
 }
 
 void tracker_kill(struct tracker *tracker, int64_t down_us)
@@ -160,10 +160,10 @@ bool tracker_listens(const struct tracker *tracker)
 
 void tracker_look(struct tracker *tracker)
 {
-    if (!tracker->up || service_cluster_count(tracker->service) == 0) {
+    if (!tracker->up || api_cluster_count(tracker->api) == 0) {
         return;
     }
-    struct replica *replica = tracker->service->clusters[0]->replica;
+    struct replica *replica = tracker->api->clusters[0]->replica;
     const struct position *head = registry_head(replica_registry(replica));
     if (!position_equal(head, &tracker->head) && replica_ready(replica, NULL) == QVT_OK) {
         judge_mirror(&tracker->world->judge, tracker, &tracker->head, head);

@@ -1,4 +1,4 @@
-/* A replica process: the real service over a link to the shared store, with a loop of its own. It is killed, stopped and
+/* A replica process: the real API over a link to the shared store, with a loop of its own. It is killed, stopped and
  * started again. */
 #ifndef QVT_TESTS_SIMULATION_TRACKER_H
 #define QVT_TESTS_SIMULATION_TRACKER_H
@@ -16,7 +16,7 @@ struct tracker {
     bool up;
     bool closed;
     struct link link;
-    struct service *service;
+    struct api *api;
     struct position head; /* of its mirror, as last seen */
     int64_t wakes_us;     /* a stop has put its events off until then, even if the faults end earlier */
     struct event turn;

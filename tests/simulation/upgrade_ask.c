@@ -118,17 +118,16 @@ void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask)
     }
 }
 
-void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, struct service *service,
-                        qvt_rpc_unary *unary)
+void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, struct api *api, qvt_rpc_unary *unary)
 {
     switch (kind) {
-    case ASK_START_ROLLOUT: handle_start_rollout(service, unary, &upgrade->request.start); break;
-    case ASK_CONTROL_ROLLOUT: handle_control_rollout(service, unary, &upgrade->request.control); break;
-    case ASK_DRAIN: handle_drain_silo(service, unary, &upgrade->request.drain); break;
-    case ASK_CANCEL_DRAIN: handle_cancel_drain(service, unary, &upgrade->request.cancel); break;
-    case ASK_CHECK_STOP: handle_check_stop(service, unary, &upgrade->request.check_stop); break;
-    case ASK_LIST_VERSIONS: handle_list_versions(service, unary, &upgrade->request.list_versions); break;
-    case ASK_CHECK_READY: handle_check_silo_ready(service, unary, &upgrade->request.check_ready); break;
-    default: handle_find_compatible_silos(service, unary, &upgrade->request.find); break;
+    case ASK_START_ROLLOUT: handle_start_rollout(api, unary, &upgrade->request.start); break;
+    case ASK_CONTROL_ROLLOUT: handle_control_rollout(api, unary, &upgrade->request.control); break;
+    case ASK_DRAIN: handle_drain_silo(api, unary, &upgrade->request.drain); break;
+    case ASK_CANCEL_DRAIN: handle_cancel_drain(api, unary, &upgrade->request.cancel); break;
+    case ASK_CHECK_STOP: handle_check_stop(api, unary, &upgrade->request.check_stop); break;
+    case ASK_LIST_VERSIONS: handle_list_versions(api, unary, &upgrade->request.list_versions); break;
+    case ASK_CHECK_READY: handle_check_silo_ready(api, unary, &upgrade->request.check_ready); break;
+    default: handle_find_compatible_silos(api, unary, &upgrade->request.find); break;
     }
 }

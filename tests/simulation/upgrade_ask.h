@@ -4,7 +4,7 @@
 
 #include "tests/simulation/call.h"
 
-struct service;
+struct api;
 
 #define UPGRADE_ASK_STEPS 4u
 
@@ -38,7 +38,6 @@ Quark__Version__V1__RolloutPolicy *upgrade_ask_steps(struct upgrade_ask *upgrade
 
 /* The request borrows from the ask. */
 void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask);
-void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, struct service *service,
-                        qvt_rpc_unary *unary);
+void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, struct api *api, qvt_rpc_unary *unary);
 
 #endif

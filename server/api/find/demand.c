@@ -14,11 +14,11 @@ enum { CALLER_BYTES_MAX = 256 };
 static void note(const struct cluster *cluster, uint64_t caller, const struct demand_question *question, qvt_slice name,
                  uint64_t finds)
 {
-    const struct service *service = cluster->service;
-    if (name.len == 0 && service->options.authorizer != NULL) {
-        name = qvt_slice_text(authorizer_name(service->options.authorizer, caller));
+    const struct api *api = cluster->api;
+    if (name.len == 0 && api->options.authorizer != NULL) {
+        name = qvt_slice_text(authorizer_name(api->options.authorizer, caller));
     }
-    struct demand *demand = upgrade_demand(cluster->upgrade);
+    struct demand *demand = controller_demand(cluster->controller);
     name.len = utf8_cut(name, CALLER_BYTES_MAX);
     demand_note(demand, replica_registry(cluster->replica), question, name, finds, demand_now_us(demand));
 }
@@ -93,21 +93,21 @@ void finds_on_served(void *data, const struct cluster *cluster, uint64_t caller,
     note(cluster, caller, &question, name, served);
 }
 
-void finds_turn(struct service *service, int64_t now_us)
+void finds_turn(struct api *api, int64_t now_us)
 {
-    if (service->finds_counted_us + COUNT_EVERY_US <= now_us) {
-        service->finds_counted_us = now_us;
-        answer_cache_count(&service->cache);
+    if (api->finds_counted_us + COUNT_EVERY_US <= now_us) {
+        api->finds_counted_us = now_us;
+        answer_cache_count(&api->cache);
     }
 }
 
-int64_t finds_deadline_us(const struct service *service)
+int64_t finds_deadline_us(const struct api *api)
 {
-    return service->cache.bytes > 0 ? service->finds_counted_us + COUNT_EVERY_US : INT64_MAX;
+    return api->cache.bytes > 0 ? api->finds_counted_us + COUNT_EVERY_US : INT64_MAX;
 }
 
 struct demand *finds_demand(const struct cluster *cluster)
 {
-    answer_cache_count(&cluster->service->cache);
-    return upgrade_demand(cluster->upgrade);
+    answer_cache_count(&cluster->api->cache);
+    return controller_demand(cluster->controller);
 }

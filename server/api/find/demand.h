@@ -13,12 +13,12 @@ void finds_count(struct cluster *cluster, uint64_t caller,
 /* Counts the finds that a watcher answered itself. */
 void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark__Version__V1__DemandCount *reported);
 
-/* The on_served of the answer cache; its data is the service. */
+/* The on_served of the answer cache; its data is the API. */
 void finds_on_served(void *data, const struct cluster *cluster, uint64_t caller, qvt_slice request, uint64_t served);
 
 /* Counts what the cache has answered until now, if it is time. */
-void finds_turn(struct service *service, int64_t now_us);
-int64_t finds_deadline_us(const struct service *service);
+void finds_turn(struct api *api, int64_t now_us);
+int64_t finds_deadline_us(const struct api *api);
 
 /* The demand of the cluster, with every find that this tracker has answered until now. */
 struct demand *finds_demand(const struct cluster *cluster);

@@ -28,7 +28,7 @@ typedef Quark__Version__V1__FindCompatibleSilosRequest find_request;
 static const qvt_rpc_method *const METHOD =
     &quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_FIND_COMPATIBLE_SILOS];
 
-/* The silos that have the type, and what placement_answer says of them. The arrays lie in service->candidates. */
+/* The silos that have the type, and what placement_answer says of them. The arrays lie in api->candidates. */
 struct choice {
     uint32_t count;
     uint32_t chosen;
@@ -83,7 +83,7 @@ qvt_status find_read_question(const struct read *read, const find_request *reque
 static qvt_status place(const struct read *read, const struct placement_question *question, qvt_slice actor_type,
                         struct choice *out, qvt_error *error)
 {
-    if (make_room(out, &read->service->candidates) != QVT_OK) {
+    if (make_room(out, &read->api->candidates) != QVT_OK) {
         (void)qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
         return QVT_NO_MEMORY;
     }
@@ -164,21 +164,21 @@ static qvt_status find_home(struct read *read, const find_request *request, cons
 /* ---- the cache of answers ---- */
 
 /* Answers a request whose bytes were answered since the cluster's last change. */
-static bool answer_again(struct service *service, qvt_rpc_unary *unary, qvt_slice wire)
+static bool answer_again(struct api *api, qvt_rpc_unary *unary, qvt_slice wire)
 {
     qvt_slice answer;
     qvt_error error;
-    const struct cluster *cluster = answer_cache_get(&service->cache, unary->caller, wire, &answer);
+    const struct cluster *cluster = answer_cache_get(&api->cache, unary->caller, wire, &answer);
     if (cluster == NULL) {
         return false;
     }
-    struct authorizer *authorizer = service->options.authorizer;
+    struct authorizer *authorizer = api->options.authorizer;
     if (authorizer != NULL &&
         authorizer_admit_read(authorizer, unary->caller, METHOD->name, cluster->name, &error) != QVT_OK) {
         qvt_rpc_unary_fail(unary, &error);
         return true;
     }
-    service->metrics.finds_from_cache++;
+    api->metrics.finds_from_cache++;
     qvt_rpc_unary_reply(unary, &answer, 1);
     return true;
 }
@@ -188,10 +188,9 @@ static bool answer_again(struct service *service, qvt_rpc_unary *unary, qvt_slic
 static bool keep(struct read *read)
 {
     const struct read_plan *plan = read->plan;
-    return read->registry != read->service->empty && read->age_ms == 0 && plan->min_position == NULL &&
+    return read->registry != read->api->empty && read->age_ms == 0 && plan->min_position == NULL &&
            !plan->linearizable && read->encoder.status == QVT_OK &&
-           answer_cache_put(&read->service->cache, plan->caller, plan->wire, buf_slice(read->encoder.out),
-                            read->cluster);
+           answer_cache_put(&read->api->cache, plan->caller, plan->wire, buf_slice(read->encoder.out), read->cluster);
 }
 
 /* ---- the handlers ---- */
@@ -208,21 +207,21 @@ static qvt_status find(struct read *read, const void *message, qvt_error *error)
         if (status != QVT_OK) {
             QVT_TRY(registry_homes_error(status, request->actor_type, error));
         }
-    } else if (choice.count > read->service->silos_a_turn) {
+    } else if (choice.count > read->api->silos_a_turn) {
         QVT_TRY(find_many(read, &asked.question, actor_type, request->explain, error));
     } else {
         QVT_TRY(place(read, &asked.question, actor_type, &choice, error));
         encode(&read->encoder, &choice, request->explain);
     }
-    read->service->finds_placed++;
-    bool is_counted_later = read->rest == NULL ? keep(read) : slow_reads_are_full(read->service);
+    read->api->finds_placed++;
+    bool is_counted_later = read->rest == NULL ? keep(read) : slow_reads_are_full(read->api);
     if (!is_counted_later) {
         finds_count(read->cluster, read->plan->caller, request);
     }
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_find_compatible_silos, FindCompatibleSilos)
+API_HANDLER(handle_find_compatible_silos, FindCompatibleSilos)
 {
     struct read_plan plan = READ_PLAN(request, find);
     plan.caller = unary->caller;
@@ -231,22 +230,22 @@ SERVICE_HANDLER(handle_find_compatible_silos, FindCompatibleSilos)
 
 void find_on_request(qvt_rpc_server_call *call, qvt_slice wire, void *data)
 {
-    struct service *service = data;
+    struct api *api = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
     ProtobufCMessage *message = NULL;
     qvt_error error;
-    if (answer_again(service, unary, wire)) {
+    if (answer_again(api, unary, wire)) {
         return;
     }
     qvt_rpc_server_call_measure(call);
     if (qvt_rpc_unary_decode(unary, &quark__version__v1__find_compatible_silos_request__descriptor, wire, &message,
                              &error) != QVT_OK ||
-        admit_request(service, unary, METHOD, message, &error) != QVT_OK) {
+        admit_request(api, unary, METHOD, message, &error) != QVT_OK) {
         qvt_rpc_unary_fail(unary, &error);
         return;
     }
     struct read_plan plan = READ_PLAN((const find_request *)message, find);
     plan.caller = unary->caller;
     plan.wire = wire;
-    read_serve(service, unary, &plan);
+    read_serve(api, unary, &plan);
 }

@@ -282,7 +282,7 @@ static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *i
 {
     struct many *many = (struct many *)rest;
     (void)error;
-    for (uint32_t i = 0; i < read->service->silos_a_turn && !*is_done; i++) {
+    for (uint32_t i = 0; i < read->api->silos_a_turn && !*is_done; i++) {
         *is_done = !encode_silo(many, &read->encoder);
     }
     return QVT_OK;

@@ -37,12 +37,12 @@ enum { LOOKS_A_TURN = 4 };
 struct routes_call {
     qvt_rpc_unary look; /* gets the answer of each read */
     qvt_rpc_unary *unary;
-    struct service *service;
+    struct api *api;
     const Quark__Version__V1__GetRoutesRequest *request;
     const char *cluster_name; /* NULL until the first look has succeeded */
     int64_t until_us;
     bool is_known;    /* the last look found the routes that the caller has */
-    struct list node; /* in service->route_waits, while it waits */
+    struct list node; /* in api->route_waits, while it waits */
 };
 
 /* ---- the routes ---- */
@@ -88,7 +88,7 @@ static qvt_status route_to_holders(struct routes **out, struct hosts *hosts, con
 {
     struct route_home homes[HOME_SLOTS];
     struct registry_homes *held;
-    QVT_TRY(make_room(hosts, &read->service->candidates, HOME_SLOTS));
+    QVT_TRY(make_room(hosts, &read->api->candidates, HOME_SLOTS));
     QVT_TRY(registry_homes_new(&held, read->registry, actor_type));
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         homes[i].holder = add_holder(hosts, read->registry, actor_type, held->slots[i].holder);
@@ -102,7 +102,7 @@ static qvt_status route_to_all(struct routes **out, struct hosts *hosts, const s
                                const struct placement_question *question)
 {
     hosts->count = registry_candidate_count(read->registry, actor_type);
-    QVT_TRY(make_room(hosts, &read->service->candidates, hosts->count));
+    QVT_TRY(make_room(hosts, &read->api->candidates, hosts->count));
     registry_candidates(read->registry, actor_type, hosts->candidates, hosts->hosts);
     return routes_new(out, question, hosts->candidates, hosts->count, NULL);
 }
@@ -172,7 +172,7 @@ static qvt_status read_routes(struct read *read, const void *request, qvt_error 
     }
     call->is_known = encode_routes(&read->encoder, routes, &hosts, call->request->known_digest);
     free(routes);
-    read->service->finds_placed++;
+    read->api->finds_placed++;
     if (call->cluster_name == NULL) {
         call->cluster_name = read->cluster_name;
         finds_count(read->cluster, call->unary->caller, &find);
@@ -196,7 +196,7 @@ static void move_to(struct list *list, struct routes_call *call)
 static void leave_waits(struct routes_call *call)
 {
     list_remove(&call->node);
-    call->service->route_waits.count--;
+    call->api->route_waits.count--;
 }
 
 static bool is_same_wait(const struct routes_call *a, const struct routes_call *b)
@@ -216,7 +216,7 @@ static void rest(struct route_waits *waits, struct routes_call *call)
 /* The call has just found that its routes are unchanged. That spares the look of all due calls that ask the same. */
 static void begin_wait(struct routes_call *call, int64_t now_us)
 {
-    struct route_waits *waits = &call->service->route_waits;
+    struct route_waits *waits = &call->api->route_waits;
     if (waits->sweep_us == INT64_MAX) {
         waits->sweep_us = now_us + SWEEP_EVERY_US;
     }
@@ -228,7 +228,7 @@ static void begin_wait(struct routes_call *call, int64_t now_us)
             rest(waits, call_at(node));
         }
     }
-    service_wake(call->service);
+    api_wake(call->api);
 }
 
 static void on_look_failed(qvt_rpc_unary *look, const qvt_error *error)
@@ -239,15 +239,15 @@ static void on_look_failed(qvt_rpc_unary *look, const qvt_error *error)
 static void on_look_answered(qvt_rpc_unary *look, const qvt_slice *parts, size_t part_count)
 {
     struct routes_call *call = (struct routes_call *)look;
-    const struct service *service = call->service;
-    const int64_t now_us = store_monotonic_us(service->options.store);
+    const struct api *api = call->api;
+    const int64_t now_us = store_monotonic_us(api->options.store);
     qvt_error error;
     if (!call->is_known || call->until_us <= now_us) {
         qvt_rpc_unary_reply(call->unary, parts, part_count);
-    } else if (service->draining) {
-        (void)service_refuse_stopping(&error);
+    } else if (api->draining) {
+        (void)api_refuse_stopping(&error);
         answer_fail(call->unary, &error);
-    } else if (service->route_waits.count == ROUTE_WAITS_MAX) {
+    } else if (api->route_waits.count == ROUTE_WAITS_MAX) {
         (void)qvt_error_set(&error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_WAITS",
                             "%d calls wait for routes already; ask again later, or without known_digest",
                             ROUTE_WAITS_MAX);
@@ -272,7 +272,7 @@ static bool has_left(struct routes_call *call)
 /* The first look has waited for min_position and for the store, so this one reads the mirror at once. */
 static void look_again(struct routes_call *call)
 {
-    struct authorizer *authorizer = call->service->options.authorizer;
+    struct authorizer *authorizer = call->api->options.authorizer;
     const struct read_plan plan = {
         .cluster = call->cluster_name, .answer = read_routes, .request = call->request, .data = call};
     qvt_error error;
@@ -284,7 +284,7 @@ static void look_again(struct routes_call *call)
                                                            call->cluster_name, &error) != QVT_OK) {
         answer_fail(call->unary, &error);
     } else {
-        read_serve(call->service, &call->look, &plan);
+        read_serve(call->api, &call->look, &plan);
     }
 }
 
@@ -326,9 +326,9 @@ void route_waits_note(struct route_waits *waits, const struct cluster *cluster, 
     }
 }
 
-void route_waits_turn(struct service *service, int64_t now_us)
+void route_waits_turn(struct api *api, int64_t now_us)
 {
-    struct route_waits *waits = &service->route_waits;
+    struct route_waits *waits = &api->route_waits;
     if (waits->sweep_us <= now_us) {
         sweep(waits, now_us);
     }
@@ -336,7 +336,7 @@ void route_waits_turn(struct service *service, int64_t now_us)
         look_again(call_at(waits->due.next));
     }
     if (!list_is_empty(&waits->due)) {
-        service_wake(service);
+        api_wake(api);
     }
 }
 
@@ -348,7 +348,7 @@ int64_t route_waits_deadline_us(const struct route_waits *waits)
 void route_waits_refuse(struct route_waits *waits)
 {
     qvt_error error;
-    (void)service_refuse_stopping(&error);
+    (void)api_refuse_stopping(&error);
     while (waits->count > 0) {
         struct routes_call *call = call_at(list_is_empty(&waits->due) ? waits->resting.next : waits->due.next);
         leave_waits(call);
@@ -364,10 +364,10 @@ static bool is_valid_wait(const Google__Protobuf__Duration *wait)
                             duration_us(wait) <= WAIT_MAX_S * INT64_C(1000000));
 }
 
-SERVICE_HANDLER(handle_get_routes, GetRoutes)
+API_HANDLER(handle_get_routes, GetRoutes)
 {
     static const qvt_rpc_unary_carrier CARRIER = {on_look_answered, on_look_failed, alloc_for_look, "routes"};
-    struct service *service = self;
+    struct api *api = self;
     qvt_error error;
     if (!is_valid_wait(request->wait)) {
         (void)qvt_error_field(&error, "wait", "wait: a call waits 0 to %d s", WAIT_MAX_S);
@@ -383,12 +383,12 @@ SERVICE_HANDLER(handle_get_routes, GetRoutes)
     *call = (struct routes_call){
         .look = {.carrier = &CARRIER},
         .unary = unary,
-        .service = service,
+        .api = api,
         .request = request,
-        .until_us = store_monotonic_us(service->options.store) + wait_us,
+        .until_us = store_monotonic_us(api->options.store) + wait_us,
     };
     list_init(&call->node);
     struct read_plan plan = READ_PLAN(request, read_routes);
     plan.data = call;
-    read_serve(service, &call->look, &plan);
+    read_serve(api, &call->look, &plan);
 }

@@ -9,7 +9,7 @@ enum { ROUTE_WAITS_MAX = 4096 };
 
 struct change;
 struct cluster;
-struct service;
+struct api;
 
 struct route_waits {
     struct list resting; /* struct routes_call: nothing has changed for their type since they last looked */
@@ -25,7 +25,7 @@ void route_waits_init(struct route_waits *waits);
 void route_waits_note(struct route_waits *waits, const struct cluster *cluster, const struct change *change);
 
 /* Lets some calls look at their routes again, and answers those that are done. */
-void route_waits_turn(struct service *service, int64_t now_us);
+void route_waits_turn(struct api *api, int64_t now_us);
 int64_t route_waits_deadline_us(const struct route_waits *waits);
 
 /* Ends all calls that wait, because the tracker stops. */

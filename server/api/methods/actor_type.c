@@ -190,7 +190,7 @@ static qvt_status list_versions(struct read *read, const void *message, qvt_erro
     return read->cluster == NULL ? QVT_OK : answer_list(read, &listing, only, error);
 }
 
-SERVICE_HANDLER(handle_list_versions, ListVersions)
+API_HANDLER(handle_list_versions, ListVersions)
 {
     read_serve(self, unary, &READ_PLAN(request, list_versions));
 }
@@ -209,12 +209,12 @@ static qvt_status get_state(struct read *read, const void *message, qvt_error *e
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_actor_type_state, GetActorTypeState)
+API_HANDLER(handle_get_actor_type_state, GetActorTypeState)
 {
     read_serve(self, unary, &READ_PLAN(request, get_state));
 }
 
-SERVICE_HANDLER(handle_set_state_floor, SetStateFloor)
+API_HANDLER(handle_set_state_floor, SetStateFloor)
 {
     const struct command command = {.kind = COMMAND_SET_STATE_FLOOR, .set_state_floor = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));

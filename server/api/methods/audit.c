@@ -213,7 +213,7 @@ static qvt_status list_entries(struct read *read, const void *message, qvt_error
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_list_audit_entries, ListAuditEntries)
+API_HANDLER(handle_list_audit_entries, ListAuditEntries)
 {
     read_serve(self, unary, &READ_PLAN(request, list_entries));
 }

@@ -67,22 +67,22 @@ static qvt_status get_version(struct read *read, const void *message, qvt_error 
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_silo_capabilities, GetSiloCapabilities)
+API_HANDLER(handle_get_silo_capabilities, GetSiloCapabilities)
 {
     read_serve(self, unary, &READ_PLAN(request, get_capabilities));
 }
 
-SERVICE_HANDLER(handle_list_silo_capabilities, ListSiloCapabilities)
+API_HANDLER(handle_list_silo_capabilities, ListSiloCapabilities)
 {
     read_serve(self, unary, &READ_PLAN(request, list_capabilities));
 }
 
-SERVICE_HANDLER(handle_get_actor_type_version, GetActorTypeVersion)
+API_HANDLER(handle_get_actor_type_version, GetActorTypeVersion)
 {
     read_serve(self, unary, &READ_PLAN(request, get_version));
 }
 
-SERVICE_HANDLER(handle_register_silo_versions, RegisterSiloVersions)
+API_HANDLER(handle_register_silo_versions, RegisterSiloVersions)
 {
     const struct command command = {.kind = COMMAND_REGISTER_VERSIONS, .register_versions = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));

@@ -17,9 +17,9 @@
 
 typedef Quark__Version__V1__ListClustersRequest list_request;
 
-static bool may_read(const struct service *service, uint64_t caller, const char *cluster)
+static bool may_read(const struct api *api, uint64_t caller, const char *cluster)
 {
-    return service->options.authorizer == NULL || authorizer_reads(service->options.authorizer, caller, cluster);
+    return api->options.authorizer == NULL || authorizer_reads(api->options.authorizer, caller, cluster);
 }
 
 /* A cluster that cannot be read is shown with its name only, if the store has it. */
@@ -38,7 +38,7 @@ static void encode_cluster(struct encoder *encoder, const struct cluster *cluste
     const struct registry *registry = ready ? replica_registry(cluster->replica) : NULL;
     const struct cluster_info info = {
         .name = cluster->name,
-        .now_us = store_wall_us(cluster->service->options.store),
+        .now_us = store_wall_us(cluster->api->options.store),
         .age_ms = replica_mirror_age_ms(cluster->replica),
     };
     size_t offset = encode_begin(encoder);
@@ -46,23 +46,23 @@ static void encode_cluster(struct encoder *encoder, const struct cluster *cluste
     encode_end(encoder, LIST_CLUSTERS_RESPONSE_FIELD_CLUSTERS, offset);
 }
 
-static void answer_list(struct service *service, qvt_rpc_unary *unary, const list_request *request)
+static void answer_list(struct api *api, qvt_rpc_unary *unary, const list_request *request)
 {
-    struct read read = {.service = service, .cluster_name = "", .encoder = {.out = &service->scratch}};
+    struct read read = {.api = api, .cluster_name = "", .encoder = {.out = &api->scratch}};
     struct page page;
     qvt_error error;
-    buf_clear(&service->scratch);
-    if ((!service->listed && service_ready(service, &error) != QVT_OK) ||
+    buf_clear(&api->scratch);
+    if ((!api->listed && api_ready(api, &error) != QVT_OK) ||
         page_begin(&page, &read, request->page_size, request->page_token, page_fingerprint(&read, PAGE_CLUSTERS),
                    &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
-    for (size_t i = 0; i < service->cluster_count; i++) {
-        const struct cluster *cluster = service->clusters[i];
+    for (size_t i = 0; i < api->cluster_count; i++) {
+        const struct cluster *cluster = api->clusters[i];
         qvt_slice name = qvt_slice_text(cluster->name);
         if (qvt_slice_compare(name, page.after) <= 0 || !is_shown(cluster) ||
-            !may_read(service, unary->caller, cluster->name)) {
+            !may_read(api, unary->caller, cluster->name)) {
             continue;
         }
         size_t offset = encode_begin(&read.encoder);
@@ -78,60 +78,60 @@ static void answer_list(struct service *service, qvt_rpc_unary *unary, const lis
 
 /* Lives in the call's memory. */
 struct waiting_list {
-    struct list link; /* in service->cluster_lists */
+    struct list link; /* in api->cluster_lists */
     qvt_rpc_unary *unary;
     const list_request *request;
     uint64_t listing; /* the number of the first listing that begins after the call */
 };
 
-bool cluster_lists_want_listing(const struct service *service)
+bool cluster_lists_want_listing(const struct api *api)
 {
-    struct list *last = service->cluster_lists.prev;
-    return last != &service->cluster_lists && LIST_ENTRY(last, struct waiting_list, link)->listing > service->listings;
+    struct list *last = api->cluster_lists.prev;
+    return last != &api->cluster_lists && LIST_ENTRY(last, struct waiting_list, link)->listing > api->listings;
 }
 
-static bool is_loading(const struct service *service)
+static bool is_loading(const struct api *api)
 {
-    for (size_t i = 0; i < service->cluster_count; i++) {
-        const struct replica *replica = service->clusters[i]->replica;
-        if (service->clusters[i]->listed && replica_ready(replica, NULL) != QVT_OK && !replica_load_failed(replica)) {
+    for (size_t i = 0; i < api->cluster_count; i++) {
+        const struct replica *replica = api->clusters[i]->replica;
+        if (api->clusters[i]->listed && replica_ready(replica, NULL) != QVT_OK && !replica_load_failed(replica)) {
             return true;
         }
     }
     return false;
 }
 
-static void settle_one(struct service *service, const struct waiting_list *waiting, const qvt_error *error)
+static void settle_one(struct api *api, const struct waiting_list *waiting, const qvt_error *error)
 {
     qvt_error silence;
-    if (error == NULL && service->list_outage.since_us != 0) {
+    if (error == NULL && api->list_outage.since_us != 0) {
         (void)qvt_error_set(&silence, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "the store does not answer");
         error = &silence;
     }
     if (error != NULL) {
         answer_fail(waiting->unary, error);
     } else {
-        answer_list(service, waiting->unary, waiting->request);
+        answer_list(api, waiting->unary, waiting->request);
     }
 }
 
-void cluster_lists_settle(struct service *service, const qvt_error *error)
+void cluster_lists_settle(struct api *api, const qvt_error *error)
 {
-    while (!list_is_empty(&service->cluster_lists)) {
-        struct waiting_list *first = LIST_ENTRY(service->cluster_lists.next, struct waiting_list, link);
-        if (error == NULL && (service->listing || first->listing > service->listings || is_loading(service))) {
+    while (!list_is_empty(&api->cluster_lists)) {
+        struct waiting_list *first = LIST_ENTRY(api->cluster_lists.next, struct waiting_list, link);
+        if (error == NULL && (api->listing || first->listing > api->listings || is_loading(api))) {
             return;
         }
         list_remove(&first->link);
-        settle_one(service, first, error);
+        settle_one(api, first, error);
     }
 }
 
-SERVICE_HANDLER(handle_list_clusters, ListClusters)
+API_HANDLER(handle_list_clusters, ListClusters)
 {
-    struct service *service = self;
-    if (!request->linearizable || !store_is_shared(service->options.store)) {
-        answer_list(service, unary, request);
+    struct api *api = self;
+    if (!request->linearizable || !store_is_shared(api->options.store)) {
+        answer_list(api, unary, request);
         return;
     }
     struct waiting_list *waiting = qvt_rpc_unary_alloc(unary, sizeof(*waiting));
@@ -139,9 +139,9 @@ SERVICE_HANDLER(handle_list_clusters, ListClusters)
         answer_fail_without_memory(unary);
         return;
     }
-    *waiting = (struct waiting_list){.unary = unary, .request = request, .listing = service->listings + 1};
-    list_push_back(&service->cluster_lists, &waiting->link);
-    service_wake(service);
+    *waiting = (struct waiting_list){.unary = unary, .request = request, .listing = api->listings + 1};
+    list_push_back(&api->cluster_lists, &waiting->link);
+    api_wake(api);
 }
 
 /* ---- GetClusterStatus ---- */
@@ -187,20 +187,20 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_cluster_status, GetClusterStatus)
+API_HANDLER(handle_get_cluster_status, GetClusterStatus)
 {
     read_serve(self, unary, &READ_PLAN(request, get_status));
 }
 
 /* ---- writes ---- */
 
-SERVICE_HANDLER(handle_resume_expiry, ResumeExpiry)
+API_HANDLER(handle_resume_expiry, ResumeExpiry)
 {
     const struct command command = {.kind = COMMAND_RESUME_ON_REQUEST, .resume_expiry = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));
 }
 
-SERVICE_HANDLER(handle_create_cluster, CreateCluster)
+API_HANDLER(handle_create_cluster, CreateCluster)
 {
     const struct write_plan plan = {
         .cluster = request->cluster,
@@ -212,7 +212,7 @@ SERVICE_HANDLER(handle_create_cluster, CreateCluster)
     write_serve(self, unary, &plan);
 }
 
-SERVICE_HANDLER(handle_delete_cluster, DeleteCluster)
+API_HANDLER(handle_delete_cluster, DeleteCluster)
 {
     const struct write_plan plan = {
         .cluster = request->cluster,

@@ -90,7 +90,7 @@ static void describe_blocked(const struct stop_check *check, char out[OPEN_DRAIN
 static bool may_have_lost_caller(const struct cluster *cluster, const struct registry_drain *drain,
                                  const struct stop_check *check)
 {
-    struct demand *demand = upgrade_demand(cluster->upgrade);
+    struct demand *demand = controller_demand(cluster->controller);
     return drain->needed && check->is_last_of_version && drain->started_at_us < check->counted_since_us &&
            !demand_is_known(demand, demand_now_us(demand));
 }
@@ -142,7 +142,7 @@ static void encode_drain(struct encoder *encoder, const struct cluster *cluster,
     size_t offset = encode_begin(encoder);
     encode_note(encoder, buf_append_slice(encoder->out, image_value(image)));
     const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), image_key(image));
-    const struct drains_place queue = drains_place(upgrade_drains(cluster->upgrade), image_key(image));
+    const struct drains_place queue = drains_place(controller_drains(cluster->controller), image_key(image));
     encode_queue(encoder, &queue);
     encode_uint(encoder, DRAIN_FIELD_ACTORS, registry_silo_drains(silo) ? replica_actors(cluster->replica, silo) : 0);
     encode_end(encoder, ANSWER_BODY, offset);
@@ -227,12 +227,12 @@ static qvt_status list_drains(struct read *read, const void *message, qvt_error 
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_drain, GetDrain)
+API_HANDLER(handle_get_drain, GetDrain)
 {
     read_serve(self, unary, &READ_PLAN(request, get_drain));
 }
 
-SERVICE_HANDLER(handle_list_drains, ListDrains)
+API_HANDLER(handle_list_drains, ListDrains)
 {
     read_serve(self, unary, &READ_PLAN(request, list_drains));
 }
@@ -240,10 +240,10 @@ SERVICE_HANDLER(handle_list_drains, ListDrains)
 /* ---- writes ---- */
 
 /* Encodes the result of the check as fields of the answer, into the call's memory. */
-static qvt_status keep_check(struct service *service, qvt_rpc_unary *unary, const struct stop_check *check,
-                             qvt_slice *out, qvt_error *error)
+static qvt_status keep_check(struct api *api, qvt_rpc_unary *unary, const struct stop_check *check, qvt_slice *out,
+                             qvt_error *error)
 {
-    struct encoder encoder = {.out = &service->scratch};
+    struct encoder encoder = {.out = &api->scratch};
     buf_clear(encoder.out);
     encode_uint(&encoder, DRAIN_SILO_RESPONSE_FIELD_RESULT, check->result);
     stop_encode_rows(&encoder, DRAIN_SILO_RESPONSE_FIELD_ROWS, check);
@@ -268,8 +268,7 @@ static bool is_to_check(const struct registry_silo *silo, const struct registry_
 
 /* Runs the stop check. FAILED_PRECONDITION, reason BLOCKED: the check says BLOCKED, and the request is careful and
  * not forced. */
-static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, struct drain_command *command,
-                             qvt_error *error)
+static qvt_status check_stop(struct api *api, qvt_rpc_unary *unary, struct drain_command *command, qvt_error *error)
 {
     const Quark__Version__V1__DrainSiloRequest *request = command->request;
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
@@ -277,7 +276,7 @@ static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, stru
     struct cluster *cluster = NULL;
     struct stop_check check;
     char why[OPEN_DRAIN_WHY_MAX];
-    QVT_TRY(cluster_look_up(service, request->cluster, &name, &cluster, error));
+    QVT_TRY(cluster_look_up(api, request->cluster, &name, &cluster, error));
     if (cluster == NULL || replica_ready(cluster->replica, NULL) != QVT_OK) {
         return QVT_OK;
     }
@@ -289,7 +288,7 @@ static qvt_status check_stop(struct service *service, qvt_rpc_unary *unary, stru
         return QVT_OK;
     }
     QVT_TRY(judge_stop(&check, cluster, &silo_id, error));
-    qvt_status status = keep_check(service, unary, &check, &command->checked, error);
+    qvt_status status = keep_check(api, unary, &check, &command->checked, error);
     command->forced = check.result == STOP_BLOCKED && request->force;
     bool may_refuse = request->careful && !request->force && last.phase != DRAIN_PHASE_QUEUED;
     if (status == QVT_OK && check.result == STOP_BLOCKED && may_refuse) {
@@ -309,12 +308,12 @@ static void answer_drain(struct encoder *encoder, const struct cluster *cluster,
     encode_note(encoder, buf_append_slice(encoder->out, command->drain_silo.checked));
 }
 
-static void serve_drain(struct service *service, qvt_rpc_unary *unary, const void *message, bool has_heard)
+static void serve_drain(struct api *api, qvt_rpc_unary *unary, const void *message, bool has_heard)
 {
     const Quark__Version__V1__DrainSiloRequest *request = message;
     struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = request}};
     qvt_error error;
-    qvt_status status = check_stop(service, unary, &command.drain_silo, &error);
+    qvt_status status = check_stop(api, unary, &command.drain_silo, &error);
     if (status == QVT_OK && !has_heard && !request->force) {
         status = qvt_error_set(&error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE",
                                "the store does not answer, so the other trackers cannot be asked for their callers");
@@ -323,10 +322,10 @@ static void serve_drain(struct service *service, qvt_rpc_unary *unary, const voi
         answer_fail(unary, &error);
         return;
     }
-    write_serve(service, unary, &WRITE_PLAN(request, .command = command, .answer = answer_drain));
+    write_serve(api, unary, &WRITE_PLAN(request, .command = command, .answer = answer_drain));
 }
 
-SERVICE_HANDLER(handle_drain_silo, DrainSilo)
+API_HANDLER(handle_drain_silo, DrainSilo)
 {
     if (request->careful) {
         stop_ask_others(self, unary, request->cluster, request, serve_drain);
@@ -344,7 +343,7 @@ static void answer_cancel(struct encoder *encoder, const struct cluster *cluster
     }
 }
 
-SERVICE_HANDLER(handle_cancel_drain, CancelDrain)
+API_HANDLER(handle_cancel_drain, CancelDrain)
 {
     const struct command command = {.kind = COMMAND_CANCEL_DRAIN, .cancel_drain = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_cancel));

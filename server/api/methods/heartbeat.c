@@ -27,37 +27,37 @@ struct beat {
 };
 
 /* Such a silo may leave its versions out. */
-static bool has_service(const struct service *service, const heartbeat_request *request)
+static bool has_service(const struct api *api, const heartbeat_request *request)
 {
-    const struct registry_silo *silo = cluster_peek_silo(service, request->cluster, request->silo_id);
+    const struct registry_silo *silo = cluster_peek_silo(api, request->cluster, request->silo_id);
     return silo != NULL && silo->has_service;
 }
 
 /* Finds the cluster. A heartbeat never creates one. If others write the store too, only the store knows whether
  * somebody created the cluster, so it is opened. The answer is UNAVAILABLE until it is loaded. */
-static qvt_status find_cluster(struct service *service, const heartbeat_request *request, struct cluster **out,
+static qvt_status find_cluster(struct api *api, const heartbeat_request *request, struct cluster **out,
                                qvt_error *error)
 {
     const char *name = NULL;
     QVT_TRY(validate_silo_id(qvt_slice_text(request->silo_id), "silo_id", error));
     for (size_t i = 0; i < request->n_calls; i++) {
         const Quark__Version__V1__CallCount *calls = request->calls[i];
-        const bool is_zero = calls->version[0] == '\0' && has_service(service, request);
+        const bool is_zero = calls->version[0] == '\0' && has_service(api, request);
         QVT_TRY(
             validate_type_version(calls->actor_type, qvt_slice_text(is_zero ? "0" : calls->version), "calls", error));
     }
     QVT_TRY(loads_check(request->load, error));
-    QVT_TRY(cluster_look_up(service, request->cluster, &name, out, error));
-    if (store_is_shared(service->options.store)) {
-        QVT_TRY(cluster_open(service, name, CLUSTER_WATCH, out, error));
-        (*out)->asked_us = store_monotonic_us(service->options.store);
+    QVT_TRY(cluster_look_up(api, request->cluster, &name, out, error));
+    if (store_is_shared(api->options.store)) {
+        QVT_TRY(cluster_open(api, name, CLUSTER_WATCH, out, error));
+        (*out)->asked_us = store_monotonic_us(api->options.store);
     }
     return *out != NULL ? QVT_OK : incarnation_refuse_unknown(qvt_slice_text(request->silo_id), error);
 }
 
 static void encode_drain(struct encoder *encoder, const struct beat *beat, const struct registry_silo *silo)
 {
-    struct drains_answer drain = drains_hear(upgrade_drains(beat->cluster->upgrade), silo, beat->request->empty);
+    struct drains_answer drain = drains_hear(controller_drains(beat->cluster->controller), silo, beat->request->empty);
     encode_uint(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_PHASE, drain.phase);
     if (drain_runs(drain.phase)) {
         cluster_wake(beat->cluster);
@@ -68,15 +68,15 @@ static void encode_drain(struct encoder *encoder, const struct beat *beat, const
 /* Only the calls of a heartbeat that is answered count, because the silo sends the others again. */
 static struct encoder encode(const struct beat *beat, const struct replica_heartbeat *heartbeat)
 {
-    struct service *service = beat->cluster->service;
-    service->metrics.heartbeats++;
+    struct api *api = beat->cluster->api;
+    api->metrics.heartbeats++;
     if (heartbeat->silo != NULL) {
-        calls_note(upgrade_calls(beat->cluster->upgrade), heartbeat->silo,
-                   proxies_join_calls(upgrade_proxies(beat->cluster->upgrade), heartbeat->silo, beat->request));
-        loads_note(upgrade_loads(beat->cluster->upgrade), heartbeat->silo, beat->request);
+        calls_note(controller_calls(beat->cluster->controller), heartbeat->silo,
+                   proxies_join_calls(controller_proxies(beat->cluster->controller), heartbeat->silo, beat->request));
+        loads_note(controller_loads(beat->cluster->controller), heartbeat->silo, beat->request);
         cluster_touch(beat->cluster);
     }
-    struct encoder encoder = answer_begin(service, &heartbeat->position, replica_mirror_age_ms(beat->cluster->replica));
+    struct encoder encoder = answer_begin(api, &heartbeat->position, replica_mirror_age_ms(beat->cluster->replica));
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_INCARNATION, heartbeat->incarnation);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_LEASE_REMAINING_MS, heartbeat->lease_remaining_ms);
     if (heartbeat->silo != NULL && heartbeat->silo->scheduling == SCHEDULING_DRAINING) {
@@ -104,7 +104,7 @@ static void on_answer(void *data, const struct replica_heartbeat *heartbeat)
     }
 }
 
-SERVICE_HANDLER(handle_heartbeat, Heartbeat)
+API_HANDLER(handle_heartbeat, Heartbeat)
 {
     qvt_error error;
     struct beat *beat = qvt_rpc_unary_alloc(unary, sizeof(*beat));

@@ -61,7 +61,7 @@ static void encode_hottest(struct read *read, const struct shown_loads *shown, c
 static void encode_last_moves(struct read *read, qvt_slice actor_type)
 {
     struct encoder *encoder = &read->encoder;
-    const struct past_moves *past = upgrade_past_moves(read->cluster->upgrade);
+    const struct past_moves *past = controller_past_moves(read->cluster->controller);
     const struct past_move *move = past_moves_next(past, actor_type, NULL);
     for (uint32_t i = 0; move != NULL && i < LAST_MOVES_MAX; i++, move = past_moves_next(past, actor_type, move)) {
         const size_t offset = encode_begin(encoder);
@@ -77,7 +77,7 @@ static void encode_last_moves(struct read *read, qvt_slice actor_type)
 void home_loads_encode(struct read *read, qvt_slice actor_type, const struct registry_homes *homes,
                        struct shown_loads *shown)
 {
-    const struct loads *loads = upgrade_loads(read->cluster->upgrade);
+    const struct loads *loads = controller_loads(read->cluster->controller);
     struct hottest actors = {.count = 0};
     double load = 0, weight = 0;
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
@@ -96,7 +96,7 @@ void home_loads_encode(struct read *read, qvt_slice actor_type, const struct reg
 
 void home_loads_encode_silo(struct read *read, const struct shown_loads *shown, const struct home_silo *silo)
 {
-    const struct reported_load *reported = loads_find(upgrade_loads(read->cluster->upgrade), silo->incarnation);
+    const struct reported_load *reported = loads_find(controller_loads(read->cluster->controller), silo->incarnation);
     struct encoder *encoder = &read->encoder;
     double type_load = 0;
     encode_uint(encoder, SILO_SLOTS_FIELD_UNHEALTHY, silo->is_unhealthy);

@@ -172,14 +172,14 @@ static qvt_status get_homes(struct read *read, const void *message, qvt_error *e
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_homes, GetHomes)
+API_HANDLER(handle_get_homes, GetHomes)
 {
     read_serve(self, unary, &READ_PLAN(request, get_homes));
 }
 
 /* ---- writes ---- */
 
-SERVICE_HANDLER(handle_end_moves, EndMoves)
+API_HANDLER(handle_end_moves, EndMoves)
 {
     const struct write_plan plan = {
         .cluster = request->cluster,
@@ -223,7 +223,7 @@ static void answer_move(struct encoder *encoder, const struct cluster *cluster, 
     }
 }
 
-SERVICE_HANDLER(handle_move_actor, MoveActor)
+API_HANDLER(handle_move_actor, MoveActor)
 {
     const struct command command = {.kind = COMMAND_MOVE_ACTOR, .move_actor = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_move));

@@ -115,29 +115,29 @@ static qvt_status list_policies(struct read *read, const void *message, qvt_erro
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_policy, GetPolicy)
+API_HANDLER(handle_get_policy, GetPolicy)
 {
     read_serve(self, unary, &READ_PLAN(request, get_policy));
 }
 
-SERVICE_HANDLER(handle_list_policies, ListPolicies)
+API_HANDLER(handle_list_policies, ListPolicies)
 {
     read_serve(self, unary, &READ_PLAN(request, list_policies));
 }
 
-SERVICE_HANDLER(handle_set_policy, SetPolicy)
+API_HANDLER(handle_set_policy, SetPolicy)
 {
     const struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));
 }
 
-SERVICE_HANDLER(handle_delete_policy, DeletePolicy)
+API_HANDLER(handle_delete_policy, DeletePolicy)
 {
     const struct command command = {.kind = COMMAND_DELETE_POLICY, .delete_policy = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));
 }
 
-SERVICE_HANDLER(handle_apply_policies, ApplyPolicies)
+API_HANDLER(handle_apply_policies, ApplyPolicies)
 {
     const struct write_plan plan = {
         .cluster = request->cluster,

@@ -13,7 +13,7 @@ typedef Quark__Version__V1__GetProxiesRequest get_request;
 /* NULL: nobody has created the cluster, so it has no silos. */
 static struct proxies *proxies_of(const struct read *read)
 {
-    return read->cluster == NULL ? NULL : upgrade_proxies(read->cluster->upgrade);
+    return read->cluster == NULL ? NULL : controller_proxies(read->cluster->controller);
 }
 
 static void encode_use(struct read *read, const char *actor_type, uint64_t incarnation)
@@ -141,13 +141,13 @@ static qvt_status get_proxies(struct read *read, const void *message, qvt_error 
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_report_proxy, ReportProxy)
+API_HANDLER(handle_report_proxy, ReportProxy)
 {
     read_serve(self, unary,
                &(struct read_plan){.cluster = request->cluster, .request = request, .answer = report_proxy});
 }
 
-SERVICE_HANDLER(handle_get_proxies, GetProxies)
+API_HANDLER(handle_get_proxies, GetProxies)
 {
     read_serve(self, unary, &READ_PLAN(request, get_proxies));
 }

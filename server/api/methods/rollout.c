@@ -97,7 +97,7 @@ static void warn_of_lacked(struct read *read, const rollout_message *rollout, qv
 static qvt_status add_progress(struct read *read, const rollout_message *rollout)
 {
     struct rollout_status status;
-    qvt_status result = rollouts_status(upgrade_rollouts(read->cluster->upgrade), rollout, &status);
+    qvt_status result = rollouts_status(controller_rollouts(read->cluster->controller), rollout, &status);
     if (result == QVT_OK) {
         encode_progress(read, rollout, &status);
     }
@@ -210,12 +210,12 @@ static qvt_status list_rollouts(struct read *read, const void *message, qvt_erro
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_rollout, GetRollout)
+API_HANDLER(handle_get_rollout, GetRollout)
 {
     read_serve(self, unary, &READ_PLAN(request, get_rollout));
 }
 
-SERVICE_HANDLER(handle_list_rollouts, ListRollouts)
+API_HANDLER(handle_list_rollouts, ListRollouts)
 {
     read_serve(self, unary, &READ_PLAN(request, list_rollouts));
 }
@@ -233,7 +233,7 @@ static void answer_start(struct encoder *encoder, const struct cluster *cluster,
                           rollout == NULL ? NULL : image_message(rollout));
 }
 
-SERVICE_HANDLER(handle_start_rollout, StartRollout)
+API_HANDLER(handle_start_rollout, StartRollout)
 {
     const struct command command = {.kind = COMMAND_START_ROLLOUT, .start_rollout = request};
     write_serve(self, unary,
@@ -292,7 +292,7 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     }
 }
 
-SERVICE_HANDLER(handle_control_rollout, ControlRollout)
+API_HANDLER(handle_control_rollout, ControlRollout)
 {
     struct command command = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = request};
     command.ends_freeze = qvt_rpc_unary_alloc(unary, sizeof *command.ends_freeze);

@@ -35,7 +35,7 @@ static qvt_status list_services(struct read *read, const void *message, qvt_erro
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_list_services, ListServices)
+API_HANDLER(handle_list_services, ListServices)
 {
     read_serve(self, unary, &READ_PLAN(request, list_services));
 }

@@ -168,7 +168,7 @@ static bool list_silo(struct read *read, const struct silo_filter *filter, struc
 static bool is_turn_over(const struct read *read, uint32_t silos, size_t offset)
 {
     enum { BYTES_A_TURN = 512 * 1024 };
-    return silos >= read->service->silos_a_turn || read->encoder.out->len - offset >= BYTES_A_TURN;
+    return silos >= read->api->silos_a_turn || read->encoder.out->len - offset >= BYTES_A_TURN;
 }
 
 static qvt_status list_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
@@ -191,7 +191,7 @@ static void free_listing(struct read_rest *rest)
     free(listing);
 }
 
-/* Goes on with the list in later turns. It copies page->after, which may lie in a buffer of the service that the
+/* Goes on with the list in later turns. It copies page->after, which may lie in a buffer of the API that the
  * next list overwrites. */
 static qvt_status list_on(struct read *read, const struct silo_filter *filter, const struct page *page, qvt_slice after,
                           qvt_error *error)
@@ -229,12 +229,12 @@ static qvt_status list_silos(struct read *read, const void *message, qvt_error *
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_silo, GetSilo)
+API_HANDLER(handle_get_silo, GetSilo)
 {
     read_serve(self, unary, &READ_PLAN(request, get_silo));
 }
 
-SERVICE_HANDLER(handle_list_silos, ListSilos)
+API_HANDLER(handle_list_silos, ListSilos)
 {
     read_serve(self, unary, &READ_PLAN(request, list_silos));
 }
@@ -242,30 +242,29 @@ SERVICE_HANDLER(handle_list_silos, ListSilos)
 /* ---- writes ---- */
 
 /* A silo whose incarnation is refused cannot register, so its operators look for the reason in the log. */
-static void log_refused_incarnation(const struct service *service, const struct command *command,
-                                    const qvt_error *error)
+static void log_refused_incarnation(const struct api *api, const struct command *command, const qvt_error *error)
 {
     const Quark__Version__V1__RegisterSiloRequest *request = command->register_silo;
     if (strcmp(error->field, "held.incarnation") == 0) {
-        log_write(service->options.log, LOG_WARN, "incarnation refused",
+        log_write(api->options.log, LOG_WARN, "incarnation refused",
                   log_text("cluster", request->cluster[0] == '\0' ? "default" : request->cluster),
                   log_text("silo_id", request->silo->silo_id), log_text("why", error->message));
     }
 }
 
-SERVICE_HANDLER(handle_register_silo, RegisterSilo)
+API_HANDLER(handle_register_silo, RegisterSilo)
 {
     const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command, .on_refused = log_refused_incarnation));
 }
 
-SERVICE_HANDLER(handle_update_silo, UpdateSilo)
+API_HANDLER(handle_update_silo, UpdateSilo)
 {
     const struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));
 }
 
-SERVICE_HANDLER(handle_unregister_silo, UnregisterSilo)
+API_HANDLER(handle_unregister_silo, UnregisterSilo)
 {
     const struct command command = {.kind = COMMAND_UNREGISTER_SILO, .unregister_silo = request};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command));
@@ -278,20 +277,20 @@ static qvt_status check_ready_before(struct read *read, const void *message, qvt
     const Quark__Version__V1__CheckSiloReadyRequest *request = message;
     const struct registry_silo *silo = registry_silo(read->registry, qvt_slice_text(request->silo_id));
     const struct rollout_witness *witness =
-        read->cluster == NULL ? NULL : &upgrade_rollouts(read->cluster->upgrade)->witness;
+        read->cluster == NULL ? NULL : &controller_rollouts(read->cluster->controller)->witness;
     struct ready_admission admission;
     return silo == NULL ? QVT_OK : registry_check_ready(read->registry, silo, witness, &admission, error);
 }
 
 /* If a silo was ready before, the mirror alone can answer. So its probes also succeed while the store is out of
  * reach. */
-static bool was_ready(const struct service *service, const Quark__Version__V1__CheckSiloReadyRequest *request)
+static bool was_ready(const struct api *api, const Quark__Version__V1__CheckSiloReadyRequest *request)
 {
-    const struct registry_silo *silo = cluster_peek_silo(service, request->cluster, request->silo_id);
+    const struct registry_silo *silo = cluster_peek_silo(api, request->cluster, request->silo_id);
     return silo != NULL && registry_silo_was_ready(silo);
 }
 
-SERVICE_HANDLER(handle_check_silo_ready, CheckSiloReady)
+API_HANDLER(handle_check_silo_ready, CheckSiloReady)
 {
     if (was_ready(self, request)) {
         read_serve(self, unary,

@@ -272,7 +272,7 @@ struct snapshot {
 static qvt_status check_size(const struct read *read, qvt_error *error)
 {
     size_t bytes = read->encoder.out->len;
-    uint32_t most = read->service->options.message_bytes_max;
+    uint32_t most = read->api->options.message_bytes_max;
     if (bytes <= most) {
         return QVT_OK;
     }
@@ -307,7 +307,7 @@ static bool is_complete(const struct snapshot *snapshot)
 
 static qvt_status take_silos(struct snapshot *snapshot, struct read *read)
 {
-    for (uint32_t i = 0; i < read->service->silos_a_turn && !is_complete(snapshot); i++) {
+    for (uint32_t i = 0; i < read->api->silos_a_turn && !is_complete(snapshot); i++) {
         bool is_left = snapshot->next < snapshot->count;
         QVT_TRY(is_left ? take_silo(snapshot, &read->encoder) : begin_encoding(snapshot, read->registry));
     }
@@ -344,7 +344,7 @@ static void encode_head(struct read *read)
     struct encoder *encoder = &read->encoder;
     encode_bytes(encoder, SNAPSHOT_FIELD_CLUSTER, qvt_slice_text(read->cluster_name));
     answer_position(encoder, SNAPSHOT_FIELD_POSITION, registry_head(read->registry));
-    encode_time_us(encoder, SNAPSHOT_FIELD_TIME, store_wall_us(read->service->options.store));
+    encode_time_us(encoder, SNAPSHOT_FIELD_TIME, store_wall_us(read->api->options.store));
 }
 
 static qvt_status get_snapshot(struct read *read, const void *message, qvt_error *error)
@@ -366,12 +366,12 @@ static qvt_status get_snapshot(struct read *read, const void *message, qvt_error
     return read_in_turns(read, &snapshot->rest, error);
 }
 
-SERVICE_HANDLER(handle_get_snapshot, GetSnapshot)
+API_HANDLER(handle_get_snapshot, GetSnapshot)
 {
     read_serve(self, unary, &READ_PLAN(request, get_snapshot));
 }
 
-SERVICE_HANDLER(handle_restore_snapshot, RestoreSnapshot)
+API_HANDLER(handle_restore_snapshot, RestoreSnapshot)
 {
     const struct write_plan plan = {
         .cluster = request->cluster,

@@ -32,29 +32,29 @@ struct waiting_request {
 static void on_heard(void *data, qvt_status status)
 {
     const struct waiting_request *waiting = data;
-    struct service *service = waiting->cluster->service;
+    struct api *api = waiting->cluster->api;
     qvt_error error;
     waiting->cluster->reading--;
-    if (service->on_closed != NULL) {
-        (void)service_refuse_stopping(&error);
+    if (api->on_closed != NULL) {
+        (void)api_refuse_stopping(&error);
         answer_fail(waiting->unary, &error);
         return;
     }
-    waiting->go_on(service, waiting->unary, waiting->request, status == QVT_OK);
+    waiting->go_on(api, waiting->unary, waiting->request, status == QVT_OK);
 }
 
-void stop_ask_others(struct service *service, qvt_rpc_unary *unary, const char *cluster_requested, const void *request,
+void stop_ask_others(struct api *api, qvt_rpc_unary *unary, const char *cluster_requested, const void *request,
                      stop_go_on go_on)
 {
     const char *name = NULL;
     struct cluster *cluster = NULL;
     qvt_error error;
-    if (cluster_look_up(service, cluster_requested, &name, &cluster, &error) != QVT_OK) {
+    if (cluster_look_up(api, cluster_requested, &name, &cluster, &error) != QVT_OK) {
         answer_fail(unary, &error);
         return;
     }
     if (cluster == NULL) {
-        go_on(service, unary, request, true);
+        go_on(api, unary, request, true);
         return;
     }
     struct waiting_request *waiting = qvt_rpc_unary_alloc(unary, sizeof *waiting);
@@ -389,13 +389,13 @@ static qvt_status check_alone(struct read *read, const void *message, qvt_error 
     return check_stop(read, message, false, error);
 }
 
-static void serve(struct service *service, qvt_rpc_unary *unary, const void *message, bool has_heard)
+static void serve(struct api *api, qvt_rpc_unary *unary, const void *message, bool has_heard)
 {
     const stop_request *request = message;
-    read_serve(service, unary, &READ_PLAN(request, has_heard ? check_with_others : check_alone));
+    read_serve(api, unary, &READ_PLAN(request, has_heard ? check_with_others : check_alone));
 }
 
-SERVICE_HANDLER(handle_check_stop, CheckStop)
+API_HANDLER(handle_check_stop, CheckStop)
 {
     stop_ask_others(self, unary, request->cluster, request, serve);
 }

@@ -6,11 +6,11 @@
 #include "server/control/stop_check.h"
 
 /* Goes on with a request. has_heard is false if other trackers may know callers that this one does not. */
-typedef void (*stop_go_on)(struct service *service, qvt_rpc_unary *unary, const void *request, bool has_heard);
+typedef void (*stop_go_on)(struct api *api, qvt_rpc_unary *unary, const void *request, bool has_heard);
 
 /* Asks the other trackers for the callers of the cluster, and then goes on, maybe before this returns. If the tracker stops
  * meanwhile or has no memory, the call is refused instead. */
-void stop_ask_others(struct service *service, qvt_rpc_unary *unary, const char *cluster_requested, const void *request,
+void stop_ask_others(struct api *api, qvt_rpc_unary *unary, const char *cluster_requested, const void *request,
                      stop_go_on go_on);
 
 /* Appends why the row is not SAFE, as a sentence without a full stop. Not for STOP_CAUSE_QUESTION. NO_MEMORY. */

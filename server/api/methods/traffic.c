@@ -101,7 +101,7 @@ static qvt_status encode_rollout(struct read *read, const get_request *request, 
         return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "there is no rollout %" PRIu64 "%s",
                              request->rollout, rollout == NULL ? "" : " with this actor type");
     }
-    const struct recordings *recordings = upgrade_recordings(read->cluster->upgrade);
+    const struct recordings *recordings = controller_recordings(read->cluster->controller);
     enum recording_kind kind = (int)request->period == TRAFFIC_PERIOD_STOP     ? RECORDING_STOP
                                : (int)request->period == TRAFFIC_PERIOD_RECENT ? RECORDING_RECENT
                                                                                : RECORDING_WHOLE;
@@ -136,12 +136,12 @@ static qvt_status get_traffic(struct read *read, const void *message, qvt_error 
         return qvt_error_field(error, "period", "STOP needs the number of a rollout");
     }
     if (read->cluster != NULL) {
-        encode_type(&read->encoder, &upgrade_calls(read->cluster->upgrade)->traffic, request->actor_type);
+        encode_type(&read->encoder, &controller_calls(read->cluster->controller)->traffic, request->actor_type);
     }
     return QVT_OK;
 }
 
-SERVICE_HANDLER(handle_get_traffic, GetTraffic)
+API_HANDLER(handle_get_traffic, GetTraffic)
 {
     read_serve(self, unary, &READ_PLAN(request, get_traffic));
 }

@@ -7,7 +7,7 @@
 
 #include "qvt/status.h"
 
-struct service;
+struct api;
 
 /* The problems of one kind and severity. The texts are borrowed during the visit. */
 struct problem_count {
@@ -18,7 +18,7 @@ struct problem_count {
 };
 
 /* Calls the function for each such count in all clusters that are loaded. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status problem_counts_each(const struct service *service,
+QVT_MUST_CHECK qvt_status problem_counts_each(const struct api *api,
                                               void (*visit)(void *data, const struct problem_count *count), void *data);
 
 #endif

@@ -122,7 +122,7 @@ struct problems problems_as_warnings(const struct cluster *cluster, struct encod
 {
     return (struct problems){.cluster = cluster,
                              .registry = replica_registry(cluster->replica),
-                             .wall_us = store_wall_us(cluster->service->options.store),
+                             .wall_us = store_wall_us(cluster->api->options.store),
                              .encoder = encoder,
                              .warnings_field = field};
 }
@@ -185,14 +185,14 @@ static const char *name_kind(unsigned kind)
            strlen("PROBLEM_KIND_");
 }
 
-qvt_status problem_counts_each(const struct service *service,
-                               void (*visit)(void *data, const struct problem_count *count), void *data)
+qvt_status problem_counts_each(const struct api *api, void (*visit)(void *data, const struct problem_count *count),
+                               void *data)
 {
     static const char *const SEVERITIES[PROBLEM_SEVERITIES] = {
         [SEVERITY_NOTICE] = "notice", [SEVERITY_WARNING] = "warning", [SEVERITY_CRITICAL] = "critical"};
     struct encoder failures = {.out = NULL};
-    for (size_t i = 0; i < service->cluster_count; i++) {
-        const struct cluster *cluster = service->clusters[i];
+    for (size_t i = 0; i < api->cluster_count; i++) {
+        const struct cluster *cluster = api->clusters[i];
         struct problems problems = problems_as_warnings(cluster, &failures, 0);
         if (replica_ready(cluster->replica, NULL) == QVT_OK) {
             find_all(&problems);

@@ -168,7 +168,7 @@ static void find_wait(const struct subject *subject)
 {
     struct rollout_status status;
     qvt_status result =
-        rollouts_status(upgrade_rollouts(subject->problems->cluster->upgrade), subject->rollout, &status);
+        rollouts_status(controller_rollouts(subject->problems->cluster->controller), subject->rollout, &status);
     if (result == QVT_OK) {
         add_wait(subject, &status);
     }

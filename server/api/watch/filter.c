@@ -74,7 +74,7 @@ static bool has_room(const struct list *filters, const struct watch_filter *filt
 {
     size_t bytes = 0;
     for (struct list *node = filters->next; filter->bytes > SMALL_BYTES && node != filters; node = node->next) {
-        size_t other = LIST_ENTRY(node, struct watch_filter, in_service)->bytes;
+        size_t other = LIST_ENTRY(node, struct watch_filter, in_api)->bytes;
         bytes += other > SMALL_BYTES && (other > LARGE_BYTES) == (filter->bytes > LARGE_BYTES) ? other : 0;
     }
     return bytes < ROOM_BYTES;
@@ -96,7 +96,7 @@ qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, con
         watch_names_sort(&filter->names[kind]);
     }
     for (struct list *node = filters->next; node != filters; node = node->next) {
-        struct watch_filter *known = LIST_ENTRY(node, struct watch_filter, in_service);
+        struct watch_filter *known = LIST_ENTRY(node, struct watch_filter, in_api);
         if (is_equal(known, filter)) {
             free(filter);
             known->refs++;
@@ -110,7 +110,7 @@ qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, con
                              "other watches with long lists of names take %d MiB already: name less, or use prefixes",
                              ROOM_BYTES >> 20);
     }
-    list_push_back(filters, &filter->in_service);
+    list_push_back(filters, &filter->in_api);
     *out = filter;
     return QVT_OK;
 }
@@ -123,7 +123,7 @@ void watch_filter_unref(struct watch_filter *filter)
     for (size_t i = 0; i < WATCH_FILTER_FORMATS; i++) {
         qvt_blob_unref(filter->messages[i].message);
     }
-    list_remove(&filter->in_service);
+    list_remove(&filter->in_api);
     free(filter);
 }
 

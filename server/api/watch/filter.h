@@ -20,9 +20,9 @@ struct watch_filter_message {
     qvt_blob *message;
 };
 
-/* Invariant: in the service's list of filters while refs > 0. */
+/* Invariant: in the API's list of filters while refs > 0. */
 struct watch_filter {
-    struct list in_service;
+    struct list in_api;
     uint32_t refs;
     size_t bytes;   /* of its names */
     uint32_t kinds; /* records of upgrades (record_is_for_upgrades) that the watchers know: 1 << kind */

@@ -87,7 +87,7 @@ static void note_caller(struct watcher *watcher, const watch_request *request)
     }
 }
 
-static void begin(struct service *service, qvt_rpc_server_call *call, const watch_request *request)
+static void begin(struct api *api, qvt_rpc_server_call *call, const watch_request *request)
 {
     struct watcher *watcher = NULL;
     struct position resume_after;
@@ -110,7 +110,7 @@ static void begin(struct service *service, qvt_rpc_server_call *call, const watc
         resume_after = answer_read_position(request->resume_after);
         query.resume_after = &resume_after;
     }
-    if (check_counts(request, &error) != QVT_OK || watcher_new(&watcher, service, &query, &sink, &error) != QVT_OK) {
+    if (check_counts(request, &error) != QVT_OK || watcher_new(&watcher, api, &query, &sink, &error) != QVT_OK) {
         answer_fail(qvt_rpc_server_call_unary(call), &error);
         return;
     }

@@ -2,7 +2,7 @@
  *
  * A watcher waits until its cluster is loaded. If the history has the change after its position, it follows the
  * changes from there. Otherwise it first walks through all records. It sends only while its sink takes messages, and
- * one turn serves only a limited number of watchers and messages. A started watcher is in service->ticking, the one
+ * one turn serves only a limited number of watchers and messages. A started watcher is in api->ticking, the one
  * that was quiet longest first. After one progress interval without a message, it is sent its position.
  *
  * A watch is ended if its client reads nothing for too long, if its credential no longer allows it, if the tracker
@@ -27,8 +27,8 @@ enum { PUMP_STEPS_MAX = 1000, OFFERED_MAX = 128 };
 
 struct watcher {
     struct list in_cluster;
-    struct list in_service; /* in service->ticking once it is started */
-    struct service *service;
+    struct list in_api; /* in api->ticking once it is started */
+    struct api *api;
     struct cluster *cluster;
     struct watch_filter *filter;
     struct watch_sink sink;
@@ -66,7 +66,7 @@ static void watcher_note_seen(struct watcher *watcher, const struct position *po
 
 static struct encoder begin_message(const struct watcher *watcher)
 {
-    struct encoder encoder = {.out = &watcher->service->scratch};
+    struct encoder encoder = {.out = &watcher->api->scratch};
     buf_clear(encoder.out);
     return encoder;
 }
@@ -202,19 +202,19 @@ static qvt_status watcher_step(struct watcher *watcher)
 
 static int64_t now_us(const struct watcher *watcher)
 {
-    return store_monotonic_us(watcher->service->options.store);
+    return store_monotonic_us(watcher->api->options.store);
 }
 
 static bool is_started(const struct watcher *watcher)
 {
-    return !list_is_empty(&watcher->in_service);
+    return !list_is_empty(&watcher->in_api);
 }
 
 static void restart_interval(struct watcher *watcher)
 {
     watcher->since_us = now_us(watcher);
-    list_remove(&watcher->in_service);
-    list_push_back(&watcher->service->ticking, &watcher->in_service);
+    list_remove(&watcher->in_api);
+    list_push_back(&watcher->api->ticking, &watcher->in_api);
 }
 
 static void end_with(struct watcher *watcher, const qvt_error *error)
@@ -236,7 +236,7 @@ static void end_stalled(struct watcher *watcher)
     qvt_error error;
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, "WATCHER_STALLED", "the watcher took nothing for too long");
     error.retry_delay_ms = 1000;
-    watcher->service->metrics.watches_stalled++;
+    watcher->api->metrics.watches_stalled++;
     end_with(watcher, &error);
 }
 
@@ -329,12 +329,12 @@ static unsigned start(struct watcher *watcher)
 /* ---- the begin and end of a watch ---- */
 
 /* Whether the caller may begin to watch the cluster, or go on. */
-static qvt_status check_caller(const struct service *service, uint64_t caller, const char *cluster, qvt_error *error)
+static qvt_status check_caller(const struct api *api, uint64_t caller, const char *cluster, qvt_error *error)
 {
-    if (service->draining) {
-        return service_refuse_stopping(error);
+    if (api->draining) {
+        return api_refuse_stopping(error);
     }
-    struct authorizer *authorizer = service->options.authorizer;
+    struct authorizer *authorizer = api->options.authorizer;
     return authorizer == NULL ? QVT_OK : authorizer_admit_read(authorizer, caller, "Watch", cluster, error);
 }
 
@@ -353,40 +353,39 @@ static qvt_status check_resume(const struct cluster *cluster, const struct posit
                          "the store is out of reach, and this tracker does not know the position of resume_after");
 }
 
-static qvt_status find_cluster(struct service *service, const struct watch_query *query, struct cluster **out,
-                               qvt_error *error)
+static qvt_status find_cluster(struct api *api, const struct watch_query *query, struct cluster **out, qvt_error *error)
 {
     const char *name = NULL;
-    QVT_TRY(check_caller(service, query->caller, query->cluster, error));
-    QVT_TRY(cluster_look_up(service, query->cluster, &name, out, error));
-    QVT_TRY(cluster_open(service, name, CLUSTER_WATCH, out, error));
+    QVT_TRY(check_caller(api, query->caller, query->cluster, error));
+    QVT_TRY(cluster_look_up(api, query->cluster, &name, out, error));
+    QVT_TRY(cluster_open(api, name, CLUSTER_WATCH, out, error));
     if (!(*out)->known_empty) {
         QVT_TRY(replica_ready((*out)->replica, error));
     }
     return check_resume(*out, query->resume_after, error);
 }
 
-qvt_status watcher_new(struct watcher **out, struct service *service, const struct watch_query *query,
+qvt_status watcher_new(struct watcher **out, struct api *api, const struct watch_query *query,
                        const struct watch_sink *sink, qvt_error *error)
 {
     struct cluster *cluster = NULL;
     struct watch_filter *filter = NULL;
-    QVT_TRY(watch_filter_get(&filter, &service->filters, query, error));
-    qvt_status status = find_cluster(service, query, &cluster, error);
+    QVT_TRY(watch_filter_get(&filter, &api->filters, query, error));
+    qvt_status status = find_cluster(api, query, &cluster, error);
     struct watcher *watcher = status == QVT_OK ? malloc(sizeof(*watcher)) : NULL;
     if (watcher == NULL) {
         watch_filter_unref(filter);
         return status != QVT_OK ? status : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
     }
-    *watcher = (struct watcher){
-        .service = service, .cluster = cluster, .filter = filter, .sink = *sink, .caller = query->caller};
+    *watcher =
+        (struct watcher){.api = api, .cluster = cluster, .filter = filter, .sink = *sink, .caller = query->caller};
     if (query->resume_after != NULL) {
         watcher_note_seen(watcher, query->resume_after);
     }
-    list_init(&watcher->in_service);
+    list_init(&watcher->in_api);
     list_push_back(&cluster->watchers, &watcher->in_cluster);
-    service->metrics.watchers++;
-    service->metrics.watches_total++;
+    api->metrics.watchers++;
+    api->metrics.watches_total++;
     cluster->has_news = true;
     cluster_wake(cluster);
     *out = watcher;
@@ -400,9 +399,9 @@ void watcher_free(struct watcher *watcher)
     }
     registry_walk_end(watcher->walk);
     list_remove(&watcher->in_cluster);
-    list_remove(&watcher->in_service);
+    list_remove(&watcher->in_api);
     watch_filter_unref(watcher->filter);
-    watcher->service->metrics.watchers--;
+    watcher->api->metrics.watchers--;
     cluster_wake(watcher->cluster);
     free(watcher);
 }
@@ -420,7 +419,7 @@ void watch_stop_cluster(struct cluster *cluster)
         struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
         registry_walk_end(watcher->walk);
         watcher->walk = NULL;
-        list_remove(&watcher->in_service);
+        list_remove(&watcher->in_api);
     }
 }
 
@@ -461,7 +460,7 @@ static bool is_stalled(struct watcher *watcher, int64_t now)
     }
     watcher->queued = queued;
     watcher->taken = taken;
-    return queued > 0 && now - watcher->stuck_us >= (int64_t)watcher->service->options.watch_stall_ms * 1000;
+    return queued > 0 && now - watcher->stuck_us >= (int64_t)watcher->api->options.watch_stall_ms * 1000;
 }
 
 static void tick(struct watcher *watcher, int64_t now)
@@ -476,51 +475,51 @@ static void tick(struct watcher *watcher, int64_t now)
     }
 }
 
-static int64_t next_tick_us(const struct service *service)
+static int64_t next_tick_us(const struct api *api)
 {
-    const struct watcher *first = LIST_ENTRY(service->ticking.next, struct watcher, in_service);
-    return first->since_us + (int64_t)service->options.progress_interval_ms * 1000;
+    const struct watcher *first = LIST_ENTRY(api->ticking.next, struct watcher, in_api);
+    return first->since_us + (int64_t)api->options.progress_interval_ms * 1000;
 }
 
-void watch_turn(struct service *service, int64_t now)
+void watch_turn(struct api *api, int64_t now)
 {
-    for (struct list *node = service->turning.next; node != &service->turning; node = node->next) {
+    for (struct list *node = api->turning.next; node != &api->turning; node = node->next) {
         struct cluster *cluster = LIST_ENTRY(node, struct cluster, in_turn);
         if (replica_ready(cluster->replica, NULL) == QVT_OK) {
             offer_news(cluster);
         }
     }
-    while (!list_is_empty(&service->ticking) && next_tick_us(service) <= now) {
-        tick(LIST_ENTRY(service->ticking.next, struct watcher, in_service), now);
+    while (!list_is_empty(&api->ticking) && next_tick_us(api) <= now) {
+        tick(LIST_ENTRY(api->ticking.next, struct watcher, in_api), now);
     }
 }
 
-int64_t watch_deadline_us(const struct service *service)
+int64_t watch_deadline_us(const struct api *api)
 {
-    return list_is_empty(&service->ticking) ? INT64_MAX : next_tick_us(service);
+    return list_is_empty(&api->ticking) ? INT64_MAX : next_tick_us(api);
 }
 
-void service_recheck(struct service *service)
+void api_recheck(struct api *api)
 {
-    for (size_t i = 0; i < service->cluster_count; i++) {
-        struct cluster *cluster = service->clusters[i];
+    for (size_t i = 0; i < api->cluster_count; i++) {
+        struct cluster *cluster = api->clusters[i];
         struct list *next = NULL;
         for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = next) {
             struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
             qvt_error error;
             next = node->next;
-            if (check_caller(service, watcher->caller, cluster->name, &error) != QVT_OK) {
+            if (check_caller(api, watcher->caller, cluster->name, &error) != QVT_OK) {
                 end_with(watcher, &error);
             }
         }
     }
 }
 
-void service_drain(struct service *service)
+void api_drain(struct api *api)
 {
-    service->draining = true;
-    route_waits_refuse(&service->route_waits);
-    service_recheck(service);
+    api->draining = true;
+    route_waits_refuse(&api->route_waits);
+    api_recheck(api);
 }
 
 /* ---- watchers that answer finds themselves ---- */
@@ -555,7 +554,7 @@ void watch_look_at_callers(void *data, struct acks_state *out)
     const struct cluster *cluster = data;
     *out = (struct acks_state){
         .revision = registry_head(replica_registry(cluster->replica))->revision,
-        .found_us = service_found_us(cluster->service),
+        .found_us = api_found_us(cluster->api),
         .left_us = cluster->left_us,
     };
     for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = node->next) {

@@ -13,7 +13,7 @@
 #include "server/control/acks.h"
 
 struct cluster;
-struct service;
+struct api;
 struct watcher;
 
 /* Turns an encoded WatchResponse into what a carrier sends; position is NULL within a walk. Static storage. */
@@ -32,7 +32,7 @@ struct watch_sink {
     qvt_status (*send_blob)(void *data, qvt_blob *message);
     /* Bytes that were given and not taken yet by the peer. */
     size_t (*queued)(void *data);
-    /* The service ends the watch; the watcher is gone. */
+    /* The API ends the watch; the watcher is gone. */
     void (*on_end)(void *data, const qvt_error *error);
     void *data;
 };
@@ -51,7 +51,7 @@ struct watch_query {
 /* Begins a watch. It may send messages before it returns, but does not call on_end. INVALID_ARGUMENT,
  * RESOURCE_EXHAUSTED, NO_MEMORY. UNAVAILABLE: the cluster is not loaded, the tracker stops, or it is cut off from
  * the store and knows less than the caller. */
-QVT_MUST_CHECK qvt_status watcher_new(struct watcher **out, struct service *service, const struct watch_query *query,
+QVT_MUST_CHECK qvt_status watcher_new(struct watcher **out, struct api *api, const struct watch_query *query,
                                       const struct watch_sink *sink, qvt_error *error);
 
 /* Ends the watch without on_end. Do not call this from within send. */
@@ -74,16 +74,16 @@ void watcher_answers_finds(struct watcher *watcher);
 /* The watcher's process has applied all changes up to this position. */
 void watcher_acknowledge(struct watcher *watcher, const struct position *position);
 
-/* ---- for the service ---- */
+/* ---- for the API ---- */
 
 /* What the callers of a cluster (data) may still know: the `look` of an acks_source. */
 void watch_look_at_callers(void *data, struct acks_state *out);
 
 /* Sends new changes and progress messages, and ends stalled watches. */
-void watch_turn(struct service *service, int64_t now_us);
+void watch_turn(struct api *api, int64_t now_us);
 
 /* When watch_turn must be called next, store_monotonic_us; INT64_MAX: never. */
-int64_t watch_deadline_us(const struct service *service);
+int64_t watch_deadline_us(const struct api *api);
 
 /* Stops the cluster's watchers before its registry is freed. They start again with the next registry, from where they
  * are if that is in its history. */

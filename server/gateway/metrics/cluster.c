@@ -10,11 +10,11 @@
 struct gauge {
     const char *name;
     const char *help;
-    uint64_t (*read)(const struct service_cluster *cluster);
+    uint64_t (*read)(const struct api_cluster *cluster);
 };
 
 #define READ(name, value)                                                                                              \
-    static uint64_t name(const struct service_cluster *cluster)                                                        \
+    static uint64_t name(const struct api_cluster *cluster)                                                            \
     {                                                                                                                  \
         return value;                                                                                                  \
     }
@@ -48,7 +48,7 @@ static const struct gauge GAUGES[] = {
     {"qvt_cluster_ready", "1 once the cluster's records are loaded.", ready_of},
 };
 
-static void write_silos(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_silos(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     static const char *const STATUSES[SILO_STATUS_ARRAY_SIZE] = {[SILO_STATUS_JOINING] = "JOINING",
                                                                  [SILO_STATUS_ACTIVE] = "ACTIVE",
@@ -63,7 +63,7 @@ static void write_silos(struct prometheus *prometheus, const struct service_clus
     }
 }
 
-static void write_ages(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_ages(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     prometheus_family(prometheus, "qvt_cluster_age_seconds", PROMETHEUS_GAUGE,
                       "How old answers are while the store is out of reach, else 0.");
@@ -74,7 +74,7 @@ static void write_ages(struct prometheus *prometheus, const struct service_clust
 }
 
 /* Every replica counts the silos of a cluster that expire, whichever replica saw the end of their leases. */
-static void write_expired(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_expired(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     prometheus_family(prometheus, "qvt_silos_expired_total", PROMETHEUS_COUNTER,
                       "Silos whose leases ended. Each replica counts all of its cluster.");
@@ -83,7 +83,7 @@ static void write_expired(struct prometheus *prometheus, const struct service_cl
     }
 }
 
-static void write_expiry_pauses(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_expiry_pauses(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     static const char *const REASONS[] = {[EXPIRY_DELAY_SILENT_SILOS] = "silent_silos",
                                           [EXPIRY_DELAY_STORE_SILENT] = "store_silent",
@@ -104,7 +104,7 @@ static void write_expiry_pauses(struct prometheus *prometheus, const struct serv
     }
 }
 
-static void write_rollouts(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_rollouts(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     static const char *const STATES[ROLLOUT_STATE_ARRAY_SIZE] = {
         [ROLLOUT_STATE_RUNNING] = "RUNNING", [ROLLOUT_STATE_PAUSED] = "PAUSED", [ROLLOUT_STATE_FROZEN] = "FROZEN"};
@@ -117,7 +117,7 @@ static void write_rollouts(struct prometheus *prometheus, const struct service_c
     }
 }
 
-static void write_drains(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_drains(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     prometheus_family(prometheus, "qvt_drains", PROMETHEUS_GAUGE,
                       "Silos that drain or wait for it, by phase. TIMED_OUT: the silo was not empty in time.");
@@ -130,7 +130,7 @@ static void write_drains(struct prometheus *prometheus, const struct service_clu
     }
 }
 
-static void write_slots(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_slots(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     prometheus_family(prometheus, "qvt_slots", PROMETHEUS_GAUGE,
                       "Slots of actor types with homes, by state. UNHELD: no living silo holds the slot.");
@@ -158,7 +158,7 @@ static void write_blocked_link(void *prometheus, const struct blocked_link_metri
                     1);
 }
 
-static void write_troubles(struct prometheus *prometheus, const struct service_cluster *clusters,
+static void write_troubles(struct prometheus *prometheus, const struct api_cluster *clusters,
                            const struct caller_troubles *troubles, size_t count)
 {
     prometheus_family(prometheus, "qvt_unserved_callers", PROMETHEUS_GAUGE,
@@ -178,13 +178,13 @@ static void write_troubles(struct prometheus *prometheus, const struct service_c
     }
 }
 
-static void write_callers(struct prometheus *prometheus, const struct service *service,
-                          const struct service_cluster *clusters, size_t count)
+static void write_callers(struct prometheus *prometheus, const struct api *api, const struct api_cluster *clusters,
+                          size_t count)
 {
     struct caller_troubles *troubles = malloc((count + 1) * sizeof(*troubles));
     qvt_status status = troubles == NULL ? QVT_NO_MEMORY : QVT_OK;
     for (size_t i = 0; status == QVT_OK && i < count; i++) {
-        status = caller_metrics_read(&troubles[i], service, i);
+        status = caller_metrics_read(&troubles[i], api, i);
     }
     if (status == QVT_OK) {
         write_troubles(prometheus, clusters, troubles, count);
@@ -194,7 +194,7 @@ static void write_callers(struct prometheus *prometheus, const struct service *s
     free(troubles);
 }
 
-static void write_all(struct prometheus *prometheus, const struct service_cluster *clusters, size_t count)
+static void write_all(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     prometheus_single(prometheus, "qvt_clusters", PROMETHEUS_GAUGE, "Clusters.", count);
     write_silos(prometheus, clusters, count);
@@ -213,21 +213,21 @@ static void write_all(struct prometheus *prometheus, const struct service_cluste
     }
 }
 
-void metrics_clusters_write(struct prometheus *prometheus, const struct service *service)
+void metrics_clusters_write(struct prometheus *prometheus, const struct api *api)
 {
-    size_t count = service_cluster_count(service);
-    struct service_cluster *clusters = malloc((count + 1) * sizeof(*clusters));
+    size_t count = api_cluster_count(api);
+    struct api_cluster *clusters = malloc((count + 1) * sizeof(*clusters));
     if (clusters == NULL) {
         prometheus->status = QVT_NO_MEMORY;
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        service_cluster_at(service, i, &clusters[i]);
+        api_cluster_at(api, i, &clusters[i]);
     }
     write_all(prometheus, clusters, count);
-    write_callers(prometheus, service, clusters, count);
+    write_callers(prometheus, api, clusters, count);
     prometheus_family(prometheus, "qvt_peer_link_blocked", PROMETHEUS_GAUGE,
                       "1 for each silo that cannot send actors to the peer port of another one.");
-    blocked_link_metrics_each(service, write_blocked_link, prometheus);
+    blocked_link_metrics_each(api, write_blocked_link, prometheus);
     free(clusters);
 }

@@ -79,7 +79,7 @@ static uint64_t count_finds(const struct call_metrics *calls)
     return finds;
 }
 
-static void write_calls(struct prometheus *prometheus, const struct service_metrics *metrics)
+static void write_calls(struct prometheus *prometheus, const struct api_metrics *metrics)
 {
     write_ended(prometheus, &metrics->calls);
     write_times(prometheus, &metrics->calls);
@@ -237,7 +237,7 @@ static void write_build(struct prometheus *prometheus, const struct gateway *gat
 {
     prometheus_family(prometheus, "qvt_build_info", PROMETHEUS_GAUGE, "1; the version is in the label.");
     prometheus_uint(prometheus, PROMETHEUS_LABELS({"version", QVT_VERSION}), 1);
-    bool ready = !gateway->leaving && service_ready(gateway->options.service, NULL) == QVT_OK;
+    bool ready = !gateway->leaving && api_ready(gateway->options.api, NULL) == QVT_OK;
     prometheus_single(prometheus, "qvt_ready", PROMETHEUS_GAUGE, "1 while /readyz answers 200.", ready ? 1 : 0);
 }
 
@@ -249,11 +249,11 @@ static void write_problem_count(void *prometheus, const struct problem_count *co
         count->problems);
 }
 
-static void write_problems(struct prometheus *prometheus, const struct service *service)
+static void write_problems(struct prometheus *prometheus, const struct api *api)
 {
     prometheus_family(prometheus, "qvt_problems", PROMETHEUS_GAUGE,
                       "The problems that the status lists, by kind and severity. Kinds without any are left out.");
-    const qvt_status status = problem_counts_each(service, write_problem_count, prometheus);
+    const qvt_status status = problem_counts_each(api, write_problem_count, prometheus);
     prometheus->status = prometheus->status == QVT_OK ? status : prometheus->status;
 }
 
@@ -309,10 +309,10 @@ static void make_room(struct metrics_page *page, size_t rows)
 }
 
 /* As write_table. The rows are copied only now, so that the first turn of a long page stays short. */
-static bool write_traffic(struct metrics_page *page, const struct service *service, size_t end_len)
+static bool write_traffic(struct metrics_page *page, const struct api *api, size_t end_len)
 {
     if (page->traffic.families == NULL) {
-        metrics_traffic_read(page, service);
+        metrics_traffic_read(page, api);
     }
     return write_table(&page->prometheus, &page->traffic, end_len);
 }
@@ -323,7 +323,7 @@ void metrics_go_on(struct request *request)
     struct prometheus *prometheus = &page->prometheus;
     const size_t end_len = page->body.len + BYTES_A_TURN;
     if (write_table(prometheus, &page->rollouts, end_len) ||
-        write_traffic(page, request->gateway->options.service, end_len)) {
+        write_traffic(page, request->gateway->options.api, end_len)) {
         work_queue_add(&request->gateway->long_answers, &request->answer_item, WORK_QUEUE_BYTES_A_TURN);
         return;
     }
@@ -334,7 +334,7 @@ void metrics_go_on(struct request *request)
 void metrics_serve(struct request *request)
 {
     const struct gateway *gateway = request->gateway;
-    const struct service *service = gateway->options.service;
+    const struct api *api = gateway->options.api;
     struct metrics_page *page = arena_alloc(&request->memory, sizeof *page);
     if (page == NULL) {
         request_refuse(request, 0, QVT_NO_MEMORY, NULL, "out of memory for the answer");
@@ -343,15 +343,15 @@ void metrics_serve(struct request *request)
     *page = (struct metrics_page){.body = BUF_INIT, .prometheus = {&page->body, QVT_OK, NULL}};
     arena_init(&page->copies, SIZE_MAX);
     write_build(&page->prometheus, gateway);
-    write_calls(&page->prometheus, service_metrics(service));
-    metrics_clusters_write(&page->prometheus, service);
-    write_problems(&page->prometheus, service);
+    write_calls(&page->prometheus, api_metrics(api));
+    metrics_clusters_write(&page->prometheus, api);
+    write_problems(&page->prometheus, api);
     write_auth(&page->prometheus, gateway->options.authorizer);
-    write_store(&page->prometheus, service_store_metrics(service));
+    write_store(&page->prometheus, api_store_metrics(api));
     write_transport(&page->prometheus, gateway);
     write_process(&page->prometheus);
-    metrics_rollouts_read(page, service);
-    make_room(page, page->rollouts.row_count + metrics_traffic_rows_max(service));
+    metrics_rollouts_read(page, api);
+    make_room(page, page->rollouts.row_count + metrics_traffic_rows_max(api));
     request->metrics = page;
     metrics_go_on(request);
 }

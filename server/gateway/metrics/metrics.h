@@ -47,15 +47,15 @@ void *metrics_page_alloc(struct metrics_page *page, size_t size);
 const char *metrics_page_copy(struct metrics_page *page, const char *text);
 
 /* Silos, leases, watchers, revision and history of every cluster; NO_MEMORY in its status. */
-void metrics_clusters_write(struct prometheus *prometheus, const struct service *service);
+void metrics_clusters_write(struct prometheus *prometheus, const struct api *api);
 
 /* Writes current versions and builds, and fills page->rollouts with the last rollout of each actor type. */
-void metrics_rollouts_read(struct metrics_page *page, const struct service *service);
+void metrics_rollouts_read(struct metrics_page *page, const struct api *api);
 
 /* Fills page->traffic with the calls that silos reported, by actor type and version or build. */
-void metrics_traffic_read(struct metrics_page *page, const struct service *service);
+void metrics_traffic_read(struct metrics_page *page, const struct api *api);
 
 /* The most rows that metrics_traffic_read would copy now. */
-size_t metrics_traffic_rows_max(const struct service *service);
+size_t metrics_traffic_rows_max(const struct api *api);
 
 #endif

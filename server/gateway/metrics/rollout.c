@@ -184,11 +184,11 @@ static void write_unproven(struct prometheus *prometheus, const struct unproven_
     }
 }
 
-void metrics_rollouts_read(struct metrics_page *page, const struct service *service)
+void metrics_rollouts_read(struct metrics_page *page, const struct api *api)
 {
     struct prometheus *prometheus = &page->prometheus;
     struct rollout_metrics metrics;
-    if (rollout_metrics_read(&metrics, service) == QVT_OK) {
+    if (rollout_metrics_read(&metrics, api) == QVT_OK) {
         copy_rollouts(page, &metrics);
         write_currents(prometheus, metrics.currents, metrics.current_count);
         write_builds(prometheus, metrics.builds, metrics.build_count);

@@ -159,7 +159,7 @@ static void on_failed(qvt_rpc_unary *unary, const qvt_error *error)
     request_fail(targets->request, error);
 }
 
-/* The service sends its answer in parts only over gRPC. */
+/* The API sends its answer in parts only over gRPC. */
 static void on_page(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_count)
 {
     struct targets *targets = (struct targets *)unary;
@@ -191,12 +191,12 @@ void targets_go_on(struct targets *targets)
     const struct gateway *gateway = targets->request->gateway;
     const qvt_rpc_method *method =
         &quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_LIST_SILOS];
-    struct service *service = gateway->options.service;
-    const qvt_status status = gateway->refusing ? service_refuse_stopping(&targets->error)
-                                                : service_handlers()->admit(service, &targets->unary, method,
-                                                                            &targets->list.base, &targets->error);
+    struct api *api = gateway->options.api;
+    const qvt_status status =
+        gateway->refusing ? api_refuse_stopping(&targets->error)
+                          : api_handlers()->admit(api, &targets->unary, method, &targets->list.base, &targets->error);
     if (status == QVT_OK) {
-        service_handlers()->list_silos(service, &targets->unary, &targets->list);
+        api_handlers()->list_silos(api, &targets->unary, &targets->list);
     } else {
         on_failed(&targets->unary, &targets->error);
     }

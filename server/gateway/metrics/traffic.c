@@ -60,23 +60,23 @@ static struct traffic_row copy_entry(struct metrics_page *page, const char *clus
     };
 }
 
-size_t metrics_traffic_rows_max(const struct service *service)
+size_t metrics_traffic_rows_max(const struct api *api)
 {
     const char *cluster;
     size_t most = 0;
-    for (size_t i = 0; i < service_cluster_count(service); i++) {
-        most += traffic_metrics_read(service, i, &cluster)->entries.count;
+    for (size_t i = 0; i < api_cluster_count(api); i++) {
+        most += traffic_metrics_read(api, i, &cluster)->entries.count;
     }
     return most;
 }
 
-void metrics_traffic_read(struct metrics_page *page, const struct service *service)
+void metrics_traffic_read(struct metrics_page *page, const struct api *api)
 {
     const char *cluster;
     size_t count = 0;
-    struct traffic_row *rows = metrics_page_alloc(page, metrics_traffic_rows_max(service) * sizeof *rows);
-    for (size_t i = 0; rows != NULL && i < service_cluster_count(service); i++) {
-        const struct traffic *traffic = traffic_metrics_read(service, i, &cluster);
+    struct traffic_row *rows = metrics_page_alloc(page, metrics_traffic_rows_max(api) * sizeof *rows);
+    for (size_t i = 0; rows != NULL && i < api_cluster_count(api); i++) {
+        const struct traffic *traffic = traffic_metrics_read(api, i, &cluster);
         const struct traffic_entry *entry;
         for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
             rows[count++] = copy_entry(page, cluster, entry);

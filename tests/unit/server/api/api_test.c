@@ -16,7 +16,7 @@ static void ignore_closed(void *data)
 
 static size_t cluster_count(void)
 {
-    return service_cluster_count(fixture.service);
+    return api_cluster_count(fixture.api);
 }
 
 static char *text(const char *value)
@@ -34,7 +34,7 @@ static Quark__Version__V1__FindCompatibleSilosResponse *find(const char *cluster
     request.cluster = text(cluster);
     request.actor_type = text(actor_type);
     request.version = text(version);
-    service_handlers()->find_compatible_silos(fixture.service, &call.unary, &request);
+    api_handlers()->find_compatible_silos(fixture.api, &call.unary, &request);
     CU_ASSERT_EQUAL_FATAL(call.error.status, QVT_OK);
     Quark__Version__V1__FindCompatibleSilosResponse *answer =
         quark__version__v1__find_compatible_silos_response__unpack(NULL, call.answer.len, call.answer.data);
@@ -48,11 +48,11 @@ static void drop(Quark__Version__V1__FindCompatibleSilosResponse *answer)
     quark__version__v1__find_compatible_silos_response__free_unpacked(answer, NULL);
 }
 
-static void the_service_is_ready_once_its_clusters_are_loaded(void)
+static void the_api_is_ready_once_its_clusters_are_loaded(void)
 {
     fixture_open(&fixture, NULL);
     CU_ASSERT_EQUAL(fixture.ready, 1);
-    CU_ASSERT_EQUAL(service_ready(fixture.service, NULL), QVT_OK);
+    CU_ASSERT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
     CU_ASSERT_EQUAL(cluster_count(), 0);
     fixture_close(&fixture);
 }
@@ -159,7 +159,7 @@ static void the_selector_ramp_is_refused_because_none_is_needed(void)
     request.actor_type = text("Order");
     request.selector = QUARK__VERSION__V1__SELECTOR__SELECTOR_RAMP;
     fake_call_init(&call);
-    service_handlers()->find_compatible_silos(fixture.service, &call.unary, &request);
+    api_handlers()->find_compatible_silos(fixture.api, &call.unary, &request);
     CU_ASSERT_EQUAL(call.error.status, QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(call.error.field, "selector");
     EXPECT_TEXT(call.error.message, "selector: leave out the selector RAMP: finds follow rollouts with every selector");
@@ -184,7 +184,7 @@ static void set_policy_with_ramp(const char *actor_type, int mode, int selector,
     ramp.basis_points = 500;
     policy.ramp = target[0] == '\0' ? NULL : &ramp;
     fake_call_init(&call);
-    service_handlers()->set_policy(fixture.service, &call.unary, &request);
+    api_handlers()->set_policy(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
     CU_ASSERT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
@@ -202,7 +202,7 @@ static Quark__Version__V1__GetPolicyResponse *get_policy(const char *actor_type)
     quark__version__v1__get_policy_request__init(&request);
     request.actor_type = text(actor_type);
     fake_call_init(&call);
-    service_handlers()->get_policy(fixture.service, &call.unary, &request);
+    api_handlers()->get_policy(fixture.api, &call.unary, &request);
     CU_ASSERT_EQUAL_FATAL(call.error.status, QVT_OK);
     Quark__Version__V1__GetPolicyResponse *answer =
         quark__version__v1__get_policy_response__unpack(NULL, call.answer.len, call.answer.data);
@@ -273,15 +273,15 @@ static void every_operation_says_the_same_of_an_unknown_silo(void)
     for (size_t i = 0; i < 2; i++) {
         get.cluster = capabilities.cluster = beat.cluster = text(clusters[i]);
         fake_call_init(&call);
-        service_handlers()->get_silo(fixture.service, &call.unary, &get);
+        api_handlers()->get_silo(fixture.api, &call.unary, &get);
         expect_unknown(&call);
         fake_call_deinit(&call);
         fake_call_init(&call);
-        service_handlers()->get_silo_capabilities(fixture.service, &call.unary, &capabilities);
+        api_handlers()->get_silo_capabilities(fixture.api, &call.unary, &capabilities);
         expect_unknown(&call);
         fake_call_deinit(&call);
         fake_call_init(&call);
-        service_handlers()->heartbeat(fixture.service, &call.unary, &beat);
+        api_handlers()->heartbeat(fixture.api, &call.unary, &beat);
         expect_unknown(&call);
         fake_call_deinit(&call);
     }
@@ -292,27 +292,27 @@ static void every_operation_says_the_same_of_an_unknown_silo(void)
 static void where_others_write_too_only_the_store_knows_which_clusters_there_are(void)
 {
     struct fake_call call;
-    struct service *late = fixture.service;
+    struct api *late = fixture.api;
     Quark__Version__V1__UnregisterSiloRequest request;
     quark__version__v1__unregister_silo_request__init(&request);
     request.silo_id = text("s1");
     fixture_open(&fixture, NULL);
     fixture.store->shared = true;
-    struct service *first = fixture.service;
-    const struct service_options options = first->options;
-    CU_ASSERT_EQUAL_FATAL(service_new(&late, &options), QVT_OK);
+    struct api *first = fixture.api;
+    const struct api_options options = first->options;
+    CU_ASSERT_EQUAL_FATAL(api_new(&late, &options), QVT_OK);
     fixture_settle(&fixture);
     CU_ASSERT_EQUAL(fixture_register(&fixture, "", "s1", "Order", "1.0.0"), 1);
     fake_call_init(&call);
-    service_handlers()->unregister_silo(late, &call.unary, &request);
+    api_handlers()->unregister_silo(late, &call.unary, &request);
     for (int i = 0; i < 10; i++) {
-        service_turn(late);
-        service_turn(first);
+        api_turn(late);
+        api_turn(first);
     }
     CU_ASSERT_EQUAL(call.error.status, QVT_OK);
     CU_ASSERT_EQUAL(registry_head(replica_registry(cluster_find(first, "default")->replica))->revision, 2);
     fake_call_deinit(&call);
-    service_close(late, ignore_closed, NULL);
+    api_close(late, ignore_closed, NULL);
     fixture_close(&fixture);
 }
 
@@ -321,18 +321,18 @@ static void the_limit_holds_for_new_clusters_and_never_for_those_that_exist(void
 {
     fixture_open(&fixture, NULL);
     fixture.store->shared = true;
-    struct service *first = fixture.service;
-    struct service *other = NULL;
-    struct service_options options = first->options;
+    struct api *first = fixture.api;
+    struct api *other = NULL;
+    struct api_options options = first->options;
     options.clusters_max = 4;
-    CU_ASSERT_EQUAL_FATAL(service_new(&other, &options), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(api_new(&other, &options), QVT_OK);
     CU_ASSERT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
     CU_ASSERT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
     CU_ASSERT_EQUAL(fixture_register(&fixture, "c", "silo-1", "", ""), 1);
-    fixture.service = other;
+    fixture.api = other;
     fixture_advance_ms(&fixture, 1000);
     CU_ASSERT_EQUAL(fixture_register(&fixture, "d", "silo-1", "Order", "1.0.0"), 1);
-    fixture.service = first;
+    fixture.api = first;
     /* Not listed yet: only the store knows that it exists. */
     CU_ASSERT_EQUAL(fixture_register(&fixture, "d", "silo-2", "Order", "1.0.0"), 2);
     CU_ASSERT_EQUAL(fixture_register(&fixture, "e", "silo-1", "", ""), 0);
@@ -340,12 +340,12 @@ static void the_limit_holds_for_new_clusters_and_never_for_those_that_exist(void
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("d", "Order", "1.0.0");
     CU_ASSERT_EQUAL(answer->n_silos, 2);
     drop(answer);
-    service_close(other, ignore_closed, NULL);
-    service_close(first, ignore_closed, NULL);
+    api_close(other, ignore_closed, NULL);
+    api_close(first, ignore_closed, NULL);
     options.clusters_max = 3;
-    CU_ASSERT_EQUAL_FATAL(service_new(&fixture.service, &options), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(api_new(&fixture.api, &options), QVT_OK);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(service_ready(fixture.service, NULL), QVT_OK);
+    CU_ASSERT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
     CU_ASSERT_EQUAL(cluster_count(), 4);
     fixture_close(&fixture);
 }
@@ -375,15 +375,15 @@ static void foreign_names_are_skipped_with_one_warning(void)
     ops.list = list_foreign;
     fixture.store->ops = &ops;
     fixture.store->shared = true;
-    struct service_options options = fixture.service->options;
+    struct api_options options = fixture.api->options;
     options.log = &log;
-    service_close(fixture.service, ignore_closed, NULL);
-    CU_ASSERT_EQUAL_FATAL(service_new(&fixture.service, &options), QVT_OK);
+    api_close(fixture.api, ignore_closed, NULL);
+    CU_ASSERT_EQUAL_FATAL(api_new(&fixture.api, &options), QVT_OK);
     fixture_advance_ms(&fixture, 5000);
-    CU_ASSERT_EQUAL(service_ready(fixture.service, NULL), QVT_OK);
+    CU_ASSERT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
     CU_ASSERT_EQUAL(cluster_count(), 1);
     CU_ASSERT_EQUAL(warnings, 1);
-    CU_ASSERT_PTR_NOT_NULL(cluster_find(fixture.service, "blue"));
+    CU_ASSERT_PTR_NOT_NULL(cluster_find(fixture.api, "blue"));
     fixture.store->ops = own;
     fixture_close(&fixture);
 }
@@ -391,7 +391,7 @@ static void foreign_names_are_skipped_with_one_warning(void)
 SUITE_MAIN("server/api/service", SUITE_CASE(where_others_write_too_only_the_store_knows_which_clusters_there_are),
            SUITE_CASE(the_limit_holds_for_new_clusters_and_never_for_those_that_exist),
            SUITE_CASE(foreign_names_are_skipped_with_one_warning),
-           SUITE_CASE(the_service_is_ready_once_its_clusters_are_loaded),
+           SUITE_CASE(the_api_is_ready_once_its_clusters_are_loaded),
            SUITE_CASE(a_cluster_that_nobody_created_reads_as_empty),
            SUITE_CASE(a_registration_creates_the_cluster_and_is_found), SUITE_CASE(a_refused_write_creates_no_cluster),
            SUITE_CASE(there_is_a_limit_to_clusters), SUITE_CASE(a_cluster_that_is_only_watched_goes_with_its_watcher),

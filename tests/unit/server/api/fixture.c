@@ -31,7 +31,7 @@ void fixture_open(struct fixture *fixture, const struct registry_limits *limits)
     fixture->seed = 1;
     fixture->entropy = entropy_seeded(&fixture->seed);
     CU_ASSERT_EQUAL_FATAL(store_memory_new(&fixture->store, &fixture->clock.clock), QVT_OK);
-    const struct service_options options = {
+    const struct api_options options = {
         .store = fixture->store,
         .entropy = &fixture->entropy,
         .limits = limits == NULL ? DEFAULTS : *limits,
@@ -44,7 +44,7 @@ void fixture_open(struct fixture *fixture, const struct registry_limits *limits)
         .find_cache_bytes = 1 << 20,
         .observer = {on_wake, on_ready, fixture},
     };
-    CU_ASSERT_EQUAL_FATAL(service_new(&fixture->service, &options), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(api_new(&fixture->api, &options), QVT_OK);
     fixture_settle(fixture);
 }
 
@@ -55,7 +55,7 @@ static void ignore(void *data)
 
 void fixture_close(struct fixture *fixture)
 {
-    service_close(fixture->service, ignore, NULL);
+    api_close(fixture->api, ignore, NULL);
     store_close(fixture->store, ignore, NULL);
 }
 
@@ -64,7 +64,7 @@ void fixture_settle(struct fixture *fixture)
     for (unsigned turns = 0; fixture->wants_turn; turns++) {
         CU_ASSERT_FATAL(turns < TURNS_MAX);
         fixture->wants_turn = false;
-        service_turn(fixture->service);
+        api_turn(fixture->api);
     }
 }
 
@@ -73,12 +73,12 @@ void fixture_advance_ms(struct fixture *fixture, int64_t ms)
     int64_t end = fixture->clock.monotonic_us + ms * 1000;
     for (unsigned turns = 0; fixture->clock.monotonic_us < end; turns++) {
         CU_ASSERT_FATAL(turns < TURNS_MAX + ms / 1000); /* the clocks of builds tick once a second */
-        int64_t next = service_deadline_us(fixture->service);
+        int64_t next = api_deadline_us(fixture->api);
         next = next > end ? end : next;
         if (next > fixture->clock.monotonic_us) {
             virtual_clock_advance_ms(&fixture->clock, (next - fixture->clock.monotonic_us + 999) / 1000);
         }
-        service_turn(fixture->service);
+        api_turn(fixture->api);
         fixture_settle(fixture);
     }
 }
@@ -165,7 +165,7 @@ uint64_t fixture_register_in_service(struct fixture *fixture, const char *cluste
     silo.actor_type_versions = entries;
     request.cluster = text(cluster);
     request.silo = &silo;
-    service_handlers()->register_silo(fixture->service, &call.unary, &request);
+    api_handlers()->register_silo(fixture->api, &call.unary, &request);
     fixture_settle(fixture);
     uint64_t revision = call.error.status == QVT_OK ? revision_of(&call) : 0;
     fake_call_deinit(&call);
@@ -180,7 +180,7 @@ uint64_t fixture_unregister(struct fixture *fixture, const char *cluster, const 
     fake_call_init(&call);
     request.cluster = text(cluster);
     request.silo_id = text(silo_id);
-    service_handlers()->unregister_silo(fixture->service, &call.unary, &request);
+    api_handlers()->unregister_silo(fixture->api, &call.unary, &request);
     fixture_settle(fixture);
     uint64_t revision = call.error.status == QVT_OK ? revision_of(&call) : 0;
     fake_call_deinit(&call);
@@ -262,7 +262,7 @@ qvt_status fake_watch_begin(struct fixture *fixture, struct fake_watch *watch, c
                                       .lists = {types, NULL, NULL, NULL},
                                       .counts = {type == NULL ? 0 : 1, 0, 0, 0},
                                       .resume_after = resume_after};
-    return watcher_new(&watch->watcher, fixture->service, &query, &sink, &watch->error);
+    return watcher_new(&watch->watcher, fixture->api, &query, &sink, &watch->error);
 }
 
 qvt_status fake_watch_start(struct fixture *fixture, struct fake_watch *watch, const char *cluster, const char *type,

@@ -1,4 +1,4 @@
-/* A service on the memory store with a clock that tests move, a caller of its handlers, and a watcher that keeps what it
+/* The API on the memory store with a clock that tests move, a caller of its handlers, and a watcher that keeps what it
  * is sent. */
 #ifndef QVT_TESTS_UNIT_SERVER_API_FIXTURE_H
 #define QVT_TESTS_UNIT_SERVER_API_FIXTURE_H
@@ -15,7 +15,7 @@ struct fixture {
     uint64_t seed;
     struct entropy entropy;
     struct store *store;
-    struct service *service;
+    struct api *api;
     unsigned ready;
     bool wants_turn;
 };
@@ -24,7 +24,7 @@ struct fixture {
 void fixture_open(struct fixture *fixture, const struct registry_limits *limits);
 void fixture_close(struct fixture *fixture);
 
-/* Turns as long as the service asks for one. */
+/* Turns as long as the API asks for one. */
 void fixture_settle(struct fixture *fixture);
 
 /* Moves the clock and turns as the driver would. */
@@ -65,7 +65,7 @@ struct fake_watch {
     uint64_t revision; /* of the last position */
     char last_key[64]; /* of the last record, removed key, first put or first delete */
     const qvt_blob *last_blob;
-    qvt_error error; /* with which the service ended it */
+    qvt_error error; /* with which the API ended it */
     unsigned ended;
 };
 

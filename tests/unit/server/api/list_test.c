@@ -48,7 +48,7 @@ static void register_silo(int number)
     silo.n_labels = is_large(number) ? LONG_LABELS : 0;
     silo.labels = list;
     request.silo = &silo;
-    service_handlers()->register_silo(fixture.service, &call.unary, &request);
+    api_handlers()->register_silo(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
     CU_ASSERT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
@@ -62,7 +62,7 @@ static Quark__Version__V1__ListSilosResponse *list(uint32_t page_size, const cha
     fake_call_init(&call);
     request.page_size = page_size;
     request.page_token = text(token);
-    service_handlers()->list_silos(fixture.service, &call.unary, &request);
+    api_handlers()->list_silos(fixture.api, &call.unary, &request);
     CU_ASSERT_EQUAL_FATAL(call.error.status, QVT_OK);
     Quark__Version__V1__ListSilosResponse *answer =
         quark__version__v1__list_silos_response__unpack(NULL, call.answer.len, call.answer.data);

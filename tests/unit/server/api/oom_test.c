@@ -1,4 +1,4 @@
-/* Fails the nth allocation for every n: each call still ends exactly once, nothing leaks, and the service answers
+/* Fails the nth allocation for every n: each call still ends exactly once, nothing leaks, and the API answers
  * afterwards. */
 #include <string.h>
 
@@ -30,7 +30,7 @@ static void on_ready(void *data, const qvt_error *error)
     ((struct fixture *)data)->ready++;
 }
 
-static bool open_service(void)
+static bool open_api(void)
 {
     virtual_clock_init(&clock_, INT64_C(1700000000000000));
     seed = 1;
@@ -39,7 +39,7 @@ static bool open_service(void)
     if (store_memory_new(&fixture.store, &clock_.clock) != QVT_OK) {
         return false;
     }
-    const struct service_options options = {
+    const struct api_options options = {
         .store = fixture.store,
         .entropy = &entropy,
         .limits = REGISTRY_LIMITS_DEFAULT,
@@ -52,7 +52,7 @@ static bool open_service(void)
         .find_cache_bytes = 1 << 20,
         .observer = {on_wake, on_ready, &fixture},
     };
-    if (service_new(&fixture.service, &options) != QVT_OK) {
+    if (api_new(&fixture.api, &options) != QVT_OK) {
         store_close(fixture.store, ignore, NULL);
         return false;
     }
@@ -60,9 +60,9 @@ static bool open_service(void)
     return true;
 }
 
-static void close_service(void)
+static void close_api(void)
 {
-    service_close(fixture.service, ignore, NULL);
+    api_close(fixture.api, ignore, NULL);
     store_close(fixture.store, ignore, NULL);
 }
 
@@ -75,7 +75,7 @@ static void find(void)
     fake_call_init(&call);
     request.actor_type = actor_type;
     request.explain = 1;
-    service_handlers()->find_compatible_silos(fixture.service, &call.unary, &request);
+    api_handlers()->find_compatible_silos(fixture.api, &call.unary, &request);
     fake_call_deinit(&call);
 }
 
@@ -85,7 +85,7 @@ static void list(void)
     Quark__Version__V1__ListSilosRequest request;
     quark__version__v1__list_silos_request__init(&request);
     fake_call_init(&call);
-    service_handlers()->list_silos(fixture.service, &call.unary, &request);
+    api_handlers()->list_silos(fixture.api, &call.unary, &request);
     fake_call_deinit(&call);
 }
 
@@ -95,7 +95,7 @@ static void list_versions(void)
     Quark__Version__V1__ListVersionsRequest request;
     quark__version__v1__list_versions_request__init(&request);
     fake_call_init(&call);
-    service_handlers()->list_versions(fixture.service, &call.unary, &request);
+    api_handlers()->list_versions(fixture.api, &call.unary, &request);
     fake_call_deinit(&call);
 }
 
@@ -109,17 +109,17 @@ static void check_stop(void)
     fake_call_init(&call);
     request.n_silo_ids = 1;
     request.silo_ids = silo_ids;
-    service_handlers()->check_stop(fixture.service, &call.unary, &request);
+    api_handlers()->check_stop(fixture.api, &call.unary, &request);
     fake_call_deinit(&call);
 }
 
-/* Everything a service does once; whatever of it fails for want of memory. */
+/* Everything the API does once; whatever of it fails for want of memory. */
 static void run(void)
 {
     static struct fake_watch watch;
     memset(&watch, 0, sizeof(watch));
     watch.room = 100;
-    if (!open_service()) {
+    if (!open_api()) {
         return;
     }
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
@@ -134,7 +134,7 @@ static void run(void)
         watcher_free(watch.watcher);
     }
     fixture_settle(&fixture);
-    close_service();
+    close_api();
 }
 
 static void every_allocation_may_fail(void)

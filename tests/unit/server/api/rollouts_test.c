@@ -20,7 +20,7 @@ static char *text(const char *value)
 }
 
 /* Silos send no heartbeats here, so their leases are long. */
-static void open_service(void)
+static void open_api(void)
 {
     struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
     limits.lease_default_ms = limits.lease_max_ms = 24 * 60 * MINUTE_MS;
@@ -48,7 +48,7 @@ static void start_with_steps(const char *target, const char *from, Quark__Versio
     rollout.n_steps = count;
     request.rollout = &rollout;
     fake_call_init(&call);
-    service_handlers()->start_rollout(fixture.service, &call.unary, &request);
+    api_handlers()->start_rollout(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
     CU_ASSERT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
@@ -70,7 +70,7 @@ static void control(Quark__Version__V1__RolloutAction action)
     request.action = action;
     request.why = text("a test");
     fake_call_init(&call);
-    service_handlers()->control_rollout(fixture.service, &call.unary, &request);
+    api_handlers()->control_rollout(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
     CU_ASSERT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
@@ -78,14 +78,14 @@ static void control(Quark__Version__V1__RolloutAction action)
 
 static const struct registry_type_state *type_state(void)
 {
-    const struct cluster *cluster = cluster_find(fixture.service, "default");
+    const struct cluster *cluster = cluster_find(fixture.api, "default");
     return registry_type_state(replica_registry(cluster->replica), qvt_slice_text("Order"));
 }
 
 static void each_step_begins_when_the_one_before_is_over(void)
 {
     static const uint32_t SHARES[] = {100, 500, 2500, 10000};
-    open_service();
+    open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     start_rollout("2.0.0", "");
@@ -102,7 +102,7 @@ static void each_step_begins_when_the_one_before_is_over(void)
 
 static void version_that_nobody_offers_for_10_minutes_is_no_longer_current(void)
 {
-    open_service();
+    open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     (void)fixture_register(&fixture, "", "newest", "Order", "3.0.0");
@@ -123,7 +123,7 @@ static void version_that_nobody_offers_for_10_minutes_is_no_longer_current(void)
 /* Ends a rollout of Order, lets its silos run for an hour, and ends them. */
 static void retire_type(bool is_rolled_back)
 {
-    open_service();
+    open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     start_rollout("2.0.0", "");
@@ -151,8 +151,8 @@ static void states_of_retired_types_make_room_and_a_rollback_stays_for_30_days(v
 {
     for (int is_rolled_back = 0; is_rolled_back < 2; is_rolled_back++) {
         retire_type(is_rolled_back);
-        replica_registry(cluster_find(fixture.service, "default")->replica)->bytes_by_kind[RECORD_KIND_ACTOR_TYPE] +=
-            100u << 20;
+        replica_registry(cluster_find(fixture.api, "default")->replica)->bytes_by_kind[RECORD_KIND_ACTOR_TYPE] += 100u
+                                                                                                                  << 20;
         fixture_advance_ms(&fixture, MINUTE_MS);
         CU_ASSERT_EQUAL(type_state() != NULL, is_rolled_back);
         fixture_advance_ms(&fixture, (int64_t)30 * 24 * 60 * MINUTE_MS);
@@ -169,19 +169,19 @@ static void put_enum(uint32_t kind, uint32_t record_field, const char *key, uint
     CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, record_field, qvt_slice_text(key),
                                     qvt_slice_make(encoded, sizeof encoded), (struct image_origin){1, 0}),
                           QVT_OK);
-    CU_ASSERT_EQUAL(registry_put_record(replica_registry(cluster_find(fixture.service, "default")->replica), image),
+    CU_ASSERT_EQUAL(registry_put_record(replica_registry(cluster_find(fixture.api, "default")->replica), image),
                     QVT_OK);
     image_unref(image);
 }
 
 static void metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_apart(void)
 {
-    struct service_cluster shown;
-    open_service();
+    struct api_cluster shown;
+    open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     for (uint8_t state = 1; state < ROLLOUT_STATE_ARRAY_SIZE + 20; state++) {
         put_enum(RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, "1", ROLLOUT_FIELD_STATE, state);
-        service_cluster_at(fixture.service, 0, &shown);
+        api_cluster_at(fixture.api, 0, &shown);
         CU_ASSERT_EQUAL(shown.rollouts[state < ROLLOUT_STATE_ARRAY_SIZE ? state : 0], 1);
         CU_ASSERT_EQUAL(shown.contested_ids, 0);
     }
@@ -190,14 +190,14 @@ static void metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_ap
 
 static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(void)
 {
-    open_service();
+    open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     start_rollout("2.0.0", "");
     fixture_advance_ms(&fixture, 3 * MINUTE_MS + 100); /* the step waits for silos */
-    CU_ASSERT_TRUE(service_deadline_us(fixture.service) - fixture.clock.monotonic_us > 500000);
+    CU_ASSERT_TRUE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us > 500000);
     CONTROL(ROLL_BACK);
     fixture_advance_ms(&fixture, 5 * MINUTE_MS); /* the recording of its traffic goes on for a while */
-    CU_ASSERT_TRUE(service_deadline_us(fixture.service) - fixture.clock.monotonic_us > INT64_C(1000) * MINUTE_MS);
+    CU_ASSERT_TRUE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us > INT64_C(1000) * MINUTE_MS);
     fixture_close(&fixture);
 }
 
@@ -205,7 +205,7 @@ static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(voi
 
 static const rollout_message *last_rollout(void)
 {
-    const struct cluster *cluster = cluster_find(fixture.service, "default");
+    const struct cluster *cluster = cluster_find(fixture.api, "default");
     return image_message(registry_last_rollout(replica_registry(cluster->replica), qvt_slice_text("Order")));
 }
 
@@ -217,7 +217,7 @@ static bool is(enum proto_rollout_state state, uint32_t step)
 static struct rollout_status status_now(void)
 {
     struct rollout_status status;
-    struct rollouts *rollouts = upgrade_rollouts(cluster_find(fixture.service, "default")->upgrade);
+    struct rollouts *rollouts = controller_rollouts(cluster_find(fixture.api, "default")->controller);
     CU_ASSERT_EQUAL_FATAL(rollouts_status(rollouts, last_rollout(), &status), QVT_OK);
     rollout_view_deinit(&status.view);
     return status;
@@ -254,7 +254,7 @@ static void beat(const char *silo_id, const char *version, struct served served)
     request.silo_id = text(silo_id), request.report = served.report;
     request.calls = counts, request.n_calls = 1;
     fake_call_init(&call);
-    service_handlers()->heartbeat(fixture.service, &call.unary, &request);
+    api_handlers()->heartbeat(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
     CU_ASSERT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
@@ -276,7 +276,7 @@ static const struct served SLOW = {.ok = 100, .is_slow = true};
 
 static void begin_rollout(int baseline_s)
 {
-    open_service();
+    open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     serve(baseline_s, BUSY, IDLE);
@@ -285,7 +285,7 @@ static void begin_rollout(int baseline_s)
 
 static void time_of_a_step_runs_only_with_silos_and_not_in_a_pause(void)
 {
-    open_service();
+    open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     start_rollout("2.0.0", "");
     wait_minutes(14);
@@ -382,7 +382,7 @@ static void last_step_is_judged_by_the_baseline(void)
 
 static void release_without_current_silos(struct served before)
 {
-    open_service();
+    open_api();
     (void)fixture_register_in_service(&fixture, "", "orders", "first", "Order", "0.1.0");
     (void)fixture_register_in_service(&fixture, "", "orders", "old", "Order", "1.0.0");
     (void)fixture_unregister(&fixture, "", "first");
@@ -390,7 +390,7 @@ static void release_without_current_silos(struct served before)
     beat("old", "1.0.0", before);
     (void)fixture_register_in_service(&fixture, "", "orders", "new", "Order", "2.0.0");
     serve(60, BUSY, (struct served){.ok = 50, .failed = 50});
-    const struct registry *registry = replica_registry(cluster_find(fixture.service, "default")->replica);
+    const struct registry *registry = replica_registry(cluster_find(fixture.api, "default")->replica);
     CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(registry, 2)), ROLLOUT_STATE_ROLLED_BACK);
     fixture_close(&fixture);
 }
@@ -409,7 +409,7 @@ static void rollout_with_nothing_to_compare_takes_its_baseline_later(void)
 /* The current build leaves just after the rollout has begun. The build "old" has left before it. */
 static void release_after_a_build_has_left(struct served current, struct served before, struct served target)
 {
-    open_service();
+    open_api();
     (void)fixture_register_in_service(&fixture, "", "orders", "first", "Order", "0.1.0");
     (void)fixture_register_in_service(&fixture, "", "orders", "old", "Order", "1.0.0");
     fixture_advance_ms(&fixture, 5000);
@@ -422,7 +422,7 @@ static void release_after_a_build_has_left(struct served current, struct served 
         fixture_advance_ms(&fixture, 5000);
         beat("new", "2.0.0", target);
     }
-    const struct registry *registry = replica_registry(cluster_find(fixture.service, "default")->replica);
+    const struct registry *registry = replica_registry(cluster_find(fixture.api, "default")->replica);
     CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(registry, 2)), ROLLOUT_STATE_ROLLED_BACK);
     fixture_close(&fixture);
 }
@@ -576,7 +576,7 @@ static void set_silos(const char *prefix, const char *version, int from, int unt
 
 static void share_follows_the_silos_between_two_steps(void)
 {
-    open_service();
+    open_api();
     set_silos("old", "1.0.0", 0, 20);
     start_rollout("2.0.0", "");
     set_silos("new", "2.0.0", 0, 2);
@@ -596,7 +596,7 @@ static void share_follows_the_silos_between_two_steps(void)
 
 static void only_a_later_good_version_takes_the_overflow(void)
 {
-    open_service();
+    open_api();
     set_silos("old", "1.0.0", 0, 8);
     start_rollout("3.0.0", "");
     CONTROL(ROLL_BACK);
@@ -628,7 +628,7 @@ static void begin_with_approvals(void)
         step[i].basis_points = SHARES[i];
         step[i].approval = i < 2;
     }
-    open_service();
+    open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     start_with_steps("2.0.0", "", steps, 3);

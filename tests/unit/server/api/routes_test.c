@@ -14,7 +14,7 @@ static char known_digest[32];
 static void ask(struct fake_call *call)
 {
     fake_call_init(call);
-    service_handlers()->get_routes(fixture.service, &call->unary, &request);
+    api_handlers()->get_routes(fixture.api, &call->unary, &request);
     fixture_settle(&fixture);
 }
 
@@ -67,7 +67,7 @@ static void a_call_gets_the_same_routes_when_its_time_is_over_and_counts_as_a_fi
     ask(&call);
     fixture_advance_ms(&fixture, 29999);
     CU_ASSERT_EQUAL(call.ended, 0);
-    CU_ASSERT_EQUAL(service_found_us(fixture.service), store_monotonic_us(fixture.store));
+    CU_ASSERT_EQUAL(api_found_us(fixture.api), store_monotonic_us(fixture.store));
     fixture_advance_ms(&fixture, 1);
     CU_ASSERT(has_known_digest(&call, NULL));
     fixture_close(&fixture);
@@ -78,11 +78,11 @@ static void waits_have_a_limit_and_end_when_the_tracker_stops(void)
     static struct fake_call calls[3];
     given_known_routes();
     ask(&calls[0]);
-    fixture.service->route_waits.count += ROUTE_WAITS_MAX - 1;
+    fixture.api->route_waits.count += ROUTE_WAITS_MAX - 1;
     ask(&calls[1]);
-    fixture.service->route_waits.count -= ROUTE_WAITS_MAX - 1;
+    fixture.api->route_waits.count -= ROUTE_WAITS_MAX - 1;
     CU_ASSERT(calls[1].ended == 1 && calls[1].error.status == QVT_RESOURCE_EXHAUSTED);
-    service_drain(fixture.service);
+    api_drain(fixture.api);
     ask(&calls[2]);
     CU_ASSERT(calls[0].ended == 1 && calls[0].error.status == QVT_UNAVAILABLE);
     CU_ASSERT(calls[2].ended == 1 && calls[2].error.status == QVT_UNAVAILABLE);
@@ -98,10 +98,10 @@ static void a_change_to_another_type_lets_no_call_look_again(void)
     given_known_routes();
     CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "a", "Cart", "1.0.0"), 0);
     ask(&call);
-    const uint64_t looks = fixture.service->finds_placed;
+    const uint64_t looks = fixture.api->finds_placed;
     CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), 0);
     CU_ASSERT_NOT_EQUAL(fixture_unregister(&fixture, "", "a"), 0);
-    CU_ASSERT_EQUAL(fixture.service->finds_placed, looks);
+    CU_ASSERT_EQUAL(fixture.api->finds_placed, looks);
     CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "b", "Order", "1.0.0"), 0);
     CU_ASSERT_FALSE(has_known_digest(&call, known_digest));
     ask(&call);
@@ -118,12 +118,12 @@ static void calls_that_ask_the_same_share_a_look_and_all_get_the_change(void)
     for (size_t i = 0; i < 50; i++) {
         ask(&calls[i]);
     }
-    const uint64_t looks = fixture.service->finds_placed;
-    route_waits_note(&fixture.service->route_waits, cluster_find(fixture.service, "default"), NULL);
-    service_turn(fixture.service);
+    const uint64_t looks = fixture.api->finds_placed;
+    route_waits_note(&fixture.api->route_waits, cluster_find(fixture.api, "default"), NULL);
+    api_turn(fixture.api);
     fixture_settle(&fixture);
-    CU_ASSERT(fixture.service->finds_placed > looks);
-    CU_ASSERT(fixture.service->finds_placed - looks < 5);
+    CU_ASSERT(fixture.api->finds_placed > looks);
+    CU_ASSERT(fixture.api->finds_placed - looks < 5);
     CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "c", "Order", "1.0.0"), 0);
     for (size_t i = 0; i < 50; i++) {
         CU_ASSERT_FALSE(has_known_digest(&calls[i], NULL));

@@ -41,7 +41,7 @@ static char *pick(const char *const *texts, size_t count)
 static void finish_change(struct fake_call *call)
 {
     for (unsigned turns = 0; call->ended == 0 && turns < 20; turns++) {
-        service_turn(fixture.service);
+        api_turn(fixture.api);
     }
     fake_call_deinit(call);
 }
@@ -64,7 +64,7 @@ static void set_scheduling(const char *silo_id, Quark__Version__V1__Scheduling s
     request.silo_id = (char *)(uintptr_t)silo_id;
     request.silo = &silo;
     request.update_mask = &mask;
-    service_handlers()->update_silo(fixture.service, &call.unary, &request);
+    api_handlers()->update_silo(fixture.api, &call.unary, &request);
     finish_change(&call);
 }
 
@@ -75,7 +75,7 @@ static void unregister(const char *silo_id)
     quark__version__v1__unregister_silo_request__init(&request);
     fake_call_init(&call);
     request.silo_id = (char *)(uintptr_t)silo_id;
-    service_handlers()->unregister_silo(fixture.service, &call.unary, &request);
+    api_handlers()->unregister_silo(fixture.api, &call.unary, &request);
     finish_change(&call);
 }
 
@@ -99,7 +99,7 @@ static void open_many(void)
 static void find(struct fake_call *call, const Quark__Version__V1__FindCompatibleSilosRequest *request)
 {
     fake_call_init(call);
-    service_handlers()->find_compatible_silos(fixture.service, &call->unary, request);
+    api_handlers()->find_compatible_silos(fixture.api, &call->unary, request);
 }
 
 static bool is_equal(const struct fake_call *one, const struct fake_call *other)
@@ -132,9 +132,9 @@ static void a_find_among_many_silos_has_the_answer_of_a_small_one(void)
             (Quark__Version__V1__Selector)roll(request.version[0] == '\0' ? SELECTOR_CLOSEST : SELECTOR_RAMP);
         request.limit = (uint32_t)(roll(2) * roll(SILOS));
         request.explain = roll(3) == 0;
-        fixture.service->silos_a_turn = UINT32_MAX;
+        fixture.api->silos_a_turn = UINT32_MAX;
         find(&whole, &request);
-        fixture.service->silos_a_turn = (uint32_t)(1 + roll(SILOS / 4));
+        fixture.api->silos_a_turn = (uint32_t)(1 + roll(SILOS / 4));
         find(&parted, &request);
         fixture_settle(&fixture);
         expect_same(&whole, &parted);
@@ -163,7 +163,7 @@ static void small_requests_are_answered_before_a_long_find_that_came_first(void)
     struct fake_call small;
     unsigned ended = 0;
     open_many();
-    fixture.service->silos_a_turn = 50;
+    fixture.api->silos_a_turn = 50;
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         ask(&large[i], "Order");
     }
@@ -172,7 +172,7 @@ static void small_requests_are_answered_before_a_long_find_that_came_first(void)
         ask(&small, "None");
         CU_ASSERT_EQUAL(small.ended, 1);
         fake_call_deinit(&small);
-        service_turn(fixture.service);
+        api_turn(fixture.api);
         unsigned before = ended;
         ended = 0;
         for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
@@ -234,7 +234,7 @@ static void ask_for_list(struct fake_call *call)
     fake_call_init(call);
     request.actor_type = (char *)(uintptr_t) "Order";
     request.version_range = (char *)(uintptr_t) "<1.3.0";
-    service_handlers()->list_silos(fixture.service, &call->unary, &request);
+    api_handlers()->list_silos(fixture.api, &call->unary, &request);
 }
 
 static void ask_for_snapshot(struct fake_call *call)
@@ -242,7 +242,7 @@ static void ask_for_snapshot(struct fake_call *call)
     static Quark__Version__V1__GetSnapshotRequest request;
     quark__version__v1__get_snapshot_request__init(&request);
     fake_call_init(call);
-    service_handlers()->get_snapshot(fixture.service, &call->unary, &request);
+    api_handlers()->get_snapshot(fixture.api, &call->unary, &request);
 }
 
 static void change_silos(void)
@@ -259,9 +259,9 @@ static void expect_one_state(question ask_it, comparison is_alike)
     struct fake_call during;
     struct fake_call after;
     open_many();
-    fixture.service->silos_a_turn = UINT32_MAX;
+    fixture.api->silos_a_turn = UINT32_MAX;
     ask_it(&before);
-    fixture.service->silos_a_turn = 2;
+    fixture.api->silos_a_turn = 2;
     ask_it(&during);
     change_silos();
     CU_ASSERT_EQUAL(during.ended, 0);
@@ -284,12 +284,12 @@ static void changes_do_not_show_in_an_answer_that_has_begun(void)
     expect_one_state(ask_for_snapshot, is_equal);
 }
 
-static void long_finds_are_refused_when_the_service_closes(void)
+static void long_finds_are_refused_when_the_api_closes(void)
 {
     enum { FINDS_AT_ONCE = 20 };
     struct fake_call large[FINDS_AT_ONCE];
     open_many();
-    fixture.service->silos_a_turn = 1;
+    fixture.api->silos_a_turn = 1;
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         ask(&large[i], "Order");
         CU_ASSERT_EQUAL(large[i].ended, 0);
@@ -303,7 +303,7 @@ static void long_finds_are_refused_when_the_service_closes(void)
 
 static uint64_t count_finds(void)
 {
-    const struct demand *demand = upgrade_demand(fixture.service->clusters[0]->upgrade);
+    const struct demand *demand = controller_demand(fixture.api->clusters[0]->controller);
     const struct demand_type *type = NULL;
     uint64_t finds = 0;
     size_t cursor = 0;
@@ -322,7 +322,7 @@ static void each_long_find_counts_once(void)
     enum { FINDS_AT_ONCE = 40 };
     struct fake_call large[FINDS_AT_ONCE];
     open_many();
-    fixture.service->silos_a_turn = 50;
+    fixture.api->silos_a_turn = 50;
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         ask(&large[i], "Order");
     }
@@ -352,17 +352,17 @@ static void nothing_is_found_for_clients_that_have_left(void)
     qvt_rpc_server_counters counters = {.connections_open = 1};
     struct raw_client client;
     open_many();
-    fixture.service->silos_a_turn = 1;
+    fixture.api->silos_a_turn = 1;
     CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&runtime, &options), QVT_OK);
     CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&server, runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(service_serve(fixture.service, server), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(api_serve(fixture.api, server), QVT_OK);
     CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(server, "127.0.0.1:0", NULL), QVT_OK);
     raw_client_connect(&client, qvt_rpc_server_address(server));
     raw_client_send_preface(&client);
     for (uint32_t i = 0; i < FINDS_AT_ONCE; i++) {
         ask_over_grpc(&client, 2 * i + 1);
     }
-    while (fixture.service->slow_read_count < FINDS_AT_ONCE) {
+    while (fixture.api->slow_read_count < FINDS_AT_ONCE) {
         uv_run(qvt_rpc_runtime_loop(runtime), UV_RUN_NOWAIT);
     }
     (void)shutdown(client.fd, SHUT_RDWR);
@@ -371,9 +371,9 @@ static void nothing_is_found_for_clients_that_have_left(void)
         qvt_rpc_server_read_counters(server, &counters);
     }
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
-        service_turn(fixture.service);
+        api_turn(fixture.api);
     }
-    CU_ASSERT_EQUAL(fixture.service->slow_read_count, 0);
+    CU_ASSERT_EQUAL(fixture.api->slow_read_count, 0);
     fixture_settle(&fixture);
     raw_client_end(&client, server, runtime);
     fixture_close(&fixture);
@@ -383,4 +383,4 @@ SUITE_MAIN("server/api/slow_read", SUITE_CASE(a_find_among_many_silos_has_the_an
            SUITE_CASE(small_requests_are_answered_before_a_long_find_that_came_first),
            SUITE_CASE(changes_do_not_show_in_an_answer_that_has_begun), SUITE_CASE(each_long_find_counts_once),
            SUITE_CASE(nothing_is_found_for_clients_that_have_left),
-           SUITE_CASE(long_finds_are_refused_when_the_service_closes))
+           SUITE_CASE(long_finds_are_refused_when_the_api_closes))

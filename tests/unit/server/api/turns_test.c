@@ -13,22 +13,22 @@ static struct fixture fixture;
 static void open_clusters(void)
 {
     fixture_open(&fixture, NULL);
-    fixture.service->options.clusters_max = CLUSTERS;
+    fixture.api->options.clusters_max = CLUSTERS;
     for (int i = 0; i < CLUSTERS; i++) {
         char name[16];
         snprintf(name, sizeof(name), "c%d", i);
         CU_ASSERT_NOT_EQUAL_FATAL(fixture_register(&fixture, name, "a", "Order", "1.0.0"), 0);
     }
-    CU_ASSERT_EQUAL_FATAL(fixture.service->cluster_count, CLUSTERS);
+    CU_ASSERT_EQUAL_FATAL(fixture.api->cluster_count, CLUSTERS);
 }
 
 static void a_write_gives_no_turn_to_other_clusters(void)
 {
     open_clusters();
-    uint64_t visits = fixture.service->visits;
+    uint64_t visits = fixture.api->visits;
     CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "c7", "b", "Order", "1.0.0"), 0);
-    CU_ASSERT_TRUE(fixture.service->visits > visits);
-    CU_ASSERT_TRUE(fixture.service->visits <= visits + 6);
+    CU_ASSERT_TRUE(fixture.api->visits > visits);
+    CU_ASSERT_TRUE(fixture.api->visits <= visits + 6);
     fixture_close(&fixture);
 }
 
@@ -37,7 +37,7 @@ static void each_cluster_has_its_turn_when_it_is_due(void)
     open_clusters();
     fixture_advance_ms(&fixture, 60000);
     for (size_t i = 0; i < CLUSTERS; i++) {
-        const struct registry *registry = replica_registry(fixture.service->clusters[i]->replica);
+        const struct registry *registry = replica_registry(fixture.api->clusters[i]->replica);
         CU_ASSERT_EQUAL(registry_counts(registry)->silos_by_status[SILO_STATUS_DEAD], 1);
     }
     fixture_close(&fixture);

@@ -194,9 +194,9 @@ static void a_long_walk_lets_others_have_their_turn(void)
         (void)fixture_register(&fixture, "", id, "", "");
     }
     CU_ASSERT_EQUAL_FATAL(fake_watch_begin(&fixture, &watch, "", NULL, NULL), QVT_OK);
-    service_turn(fixture.service);
+    api_turn(fixture.api);
     CU_ASSERT_EQUAL(watch.event_count, 1000);
-    service_turn(fixture.service);
+    api_turn(fixture.api);
     CU_ASSERT_EQUAL(watch.event_count, 2000);
     fixture_settle(&fixture);
     CU_ASSERT_EQUAL(watch.event_count, 1 + 2500 + 1);
@@ -219,7 +219,7 @@ static void new_watchers_together_let_others_have_their_turn(void)
         CU_ASSERT_EQUAL_FATAL(fake_watch_begin(&fixture, &watches[i], "", NULL, NULL), QVT_OK);
     }
     size_t sent = 0;
-    service_turn(fixture.service);
+    api_turn(fixture.api);
     for (unsigned i = 0; i < WATCHERS; i++) {
         sent += watches[i].event_count;
     }
@@ -279,7 +279,7 @@ static void a_shutdown_ends_watches_and_refuses_new_ones(void)
     struct fake_watch late = {.room = 100};
     fixture_open(&fixture, NULL);
     CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
-    service_drain(fixture.service);
+    api_drain(fixture.api);
     CU_ASSERT_EQUAL(watch.ended, 1);
     CU_ASSERT_EQUAL(watch.error.status, QVT_UNAVAILABLE);
     CU_ASSERT_EQUAL(fake_watch_start(&fixture, &late, "", NULL, NULL), QVT_UNAVAILABLE);
@@ -313,7 +313,7 @@ static void what_is_too_old_is_walked_though_nothing_changed_since(void)
     limits.lease_default_ms = limits.lease_max_ms = 86400000;
     fixture_open(&fixture, &limits);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
-    struct position first = *registry_head(replica_registry(cluster_find(fixture.service, "default")->replica));
+    struct position first = *registry_head(replica_registry(cluster_find(fixture.api, "default")->replica));
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
     fixture_advance_ms(&fixture, limits.history_us / 1000);
@@ -334,7 +334,7 @@ static struct position third_position(void)
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
-    struct position position = *registry_head(replica_registry(cluster_find(fixture.service, "default")->replica));
+    struct position position = *registry_head(replica_registry(cluster_find(fixture.api, "default")->replica));
     fixture_close(&fixture);
     return position;
 }
@@ -349,11 +349,11 @@ static void a_walk_that_is_broken_off_begins_again_whatever_was_seen_before_it(v
     CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, &third), QVT_OK);
     EXPECT_TEXT(watch.events, "Rr");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
-    struct cluster *cluster = cluster_find(fixture.service, "default");
+    struct cluster *cluster = cluster_find(fixture.api, "default");
     watch_stop_cluster(cluster); /* the mirror is loaded anew */
     watch.room = 100;
     cluster->has_news = true;
-    service_wake(fixture.service);
+    api_wake(fixture.api);
     fixture_settle(&fixture);
     EXPECT_TEXT(watch.events, "RrRrrrE");
     watcher_free(watch.watcher);

@@ -53,13 +53,13 @@ static void without_flags_the_defaults_of_the_specification_hold(void)
     CU_ASSERT_STRING_EQUAL(settings.grpc_listen, "127.0.0.1:7070");
     CU_ASSERT_STRING_EQUAL(settings.http_listen, "127.0.0.1:7080");
     CU_ASSERT_PTR_NULL(settings.store);
-    CU_ASSERT_EQUAL(settings.service.cache_ttl_ms, 10000);
-    CU_ASSERT_EQUAL(settings.service.progress_interval_ms, 4000);
-    CU_ASSERT_EQUAL(settings.service.limits.lease_default_ms, 15000);
-    CU_ASSERT_EQUAL(settings.service.limits.silos, 100000);
+    CU_ASSERT_EQUAL(settings.api.cache_ttl_ms, 10000);
+    CU_ASSERT_EQUAL(settings.api.progress_interval_ms, 4000);
+    CU_ASSERT_EQUAL(settings.api.limits.lease_default_ms, 15000);
+    CU_ASSERT_EQUAL(settings.api.limits.silos, 100000);
     CU_ASSERT_EQUAL(settings.grpc.max_message_bytes, 4u << 20);
-    CU_ASSERT_EQUAL(settings.service.limits.history_bytes, 64u << 20);
-    CU_ASSERT_EQUAL(settings.service.limits.dead_us, INT64_C(7) * 24 * 3600 * 1000 * 1000);
+    CU_ASSERT_EQUAL(settings.api.limits.history_bytes, 64u << 20);
+    CU_ASSERT_EQUAL(settings.api.limits.dead_us, INT64_C(7) * 24 * 3600 * 1000 * 1000);
 }
 
 static void a_value_follows_as_next_word_or_after_an_equals_sign(void)
@@ -70,9 +70,9 @@ static void a_value_follows_as_next_word_or_after_an_equals_sign(void)
     CU_ASSERT_EQUAL(parse("--store=sqlite:/x=y", NULL), QVT_OK);
     CU_ASSERT_STRING_EQUAL(settings.store, "sqlite:/x=y");
     CU_ASSERT_EQUAL(parse("--history-age=90m", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(settings.service.limits.history_us, 5400000000);
+    CU_ASSERT_EQUAL(settings.api.limits.history_us, 5400000000);
     CU_ASSERT_EQUAL(parse("--history-bytes=128KiB", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(settings.service.limits.history_bytes, 131072);
+    CU_ASSERT_EQUAL(settings.api.limits.history_bytes, 131072);
     CU_ASSERT_EQUAL(parse("--log-format=json", NULL), QVT_OK);
     CU_ASSERT_EQUAL(settings.log_format, 1);
 }
@@ -81,9 +81,9 @@ static void the_command_line_wins_over_the_environment(void)
 {
     set_environment("QVT_LEASE_TTL", "20s");
     CU_ASSERT_EQUAL(parse(NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(settings.service.limits.lease_default_ms, 20000);
+    CU_ASSERT_EQUAL(settings.api.limits.lease_default_ms, 20000);
     CU_ASSERT_EQUAL(parse("--lease-ttl", "30s"), QVT_OK);
-    CU_ASSERT_EQUAL(settings.service.limits.lease_default_ms, 30000);
+    CU_ASSERT_EQUAL(settings.api.limits.lease_default_ms, 30000);
 }
 
 static void help_and_version_win_over_faults(void)

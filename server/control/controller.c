@@ -1,0 +1,158 @@
+#include "server/control/controller.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/minmax.h"
+#include "server/control/actor_type.h"
+#include "server/control/balancer.h"
+#include "server/control/builds.h"
+
+struct controller {
+    struct controller_options options;
+    struct demand demand;
+    struct calls calls;
+    struct rollouts rollouts;
+    struct recordings recordings;
+    struct builds builds;
+    struct drains drains;
+    struct actor_types types;
+    struct balancer balancer;
+    struct past_moves past_moves;
+    struct proxies proxies;
+    char store_id[STORE_ID_LEN + 1]; /* of the history whose calls are counted */
+};
+
+qvt_status controller_new(struct controller **out, const struct controller_options *options)
+{
+    struct controller *controller = calloc(1, sizeof *controller);
+    if (controller == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    controller->options = *options;
+    demand_init(&controller->demand, options->replica, options->store, options->tracker);
+    calls_init(&controller->calls, options->replica, options->store, options->tracker);
+    rollouts_init(&controller->rollouts, options->replica, options->store, &controller->calls, &controller->demand);
+    recordings_init(&controller->recordings, &controller->calls.traffic);
+    builds_init(&controller->builds, options->replica, options->store, &controller->rollouts.witness);
+    replica_set_witness(options->replica, &controller->rollouts.witness);
+    drains_init(&controller->drains, &options->callers, &options->gate, options->replica, options->store,
+                options->tracker);
+    actor_types_init(&controller->types, options->replica, options->store, &controller->drains.acks);
+    balancer_init(&controller->balancer, options->replica, options->store, options->tracker);
+    past_moves_init(&controller->past_moves);
+    proxies_init(&controller->proxies, options->replica, options->store, options->tracker);
+    *out = controller;
+    return QVT_OK;
+}
+
+void controller_free(struct controller *controller)
+{
+    if (controller != NULL) {
+        demand_deinit(&controller->demand);
+        rollouts_deinit(&controller->rollouts);
+        recordings_clear(&controller->recordings);
+        builds_deinit(&controller->builds);
+        calls_deinit(&controller->calls);
+        actor_types_deinit(&controller->types);
+        drains_deinit(&controller->drains);
+        balancer_deinit(&controller->balancer);
+        past_moves_clear(&controller->past_moves);
+        proxies_deinit(&controller->proxies);
+        free(controller);
+    }
+}
+
+struct demand *controller_demand(struct controller *controller)
+{
+    return &controller->demand;
+}
+
+struct calls *controller_calls(struct controller *controller)
+{
+    return &controller->calls;
+}
+
+struct rollouts *controller_rollouts(struct controller *controller)
+{
+    return &controller->rollouts;
+}
+
+const struct recordings *controller_recordings(const struct controller *controller)
+{
+    return &controller->recordings;
+}
+
+struct drains *controller_drains(struct controller *controller)
+{
+    return &controller->drains;
+}
+
+struct loads *controller_loads(struct controller *controller)
+{
+    return &controller->balancer.loads;
+}
+
+struct proxies *controller_proxies(struct controller *controller)
+{
+    return &controller->proxies;
+}
+
+const struct past_moves *controller_past_moves(const struct controller *controller)
+{
+    return &controller->past_moves;
+}
+
+/* Forgets moves and curves if the cluster is deleted, or if the store begins another history. The calls outlast a loss
+ * of data, because the silos are the same and the next rollout needs its baseline. */
+static void note_history(struct controller *controller, const struct change *change)
+{
+    struct replica *replica = controller->options.replica;
+    const char *store_id = registry_head(replica_registry(replica))->store_id;
+    const bool is_another = controller->store_id[0] != '\0' && strcmp(controller->store_id, store_id) != 0;
+    const bool is_deleted = change != NULL && change->event == CHANGE_EVENT_CLUSTER_DELETED;
+    if (is_another || is_deleted) {
+        past_moves_clear(&controller->past_moves);
+        recordings_clear(&controller->recordings);
+    }
+    if (is_deleted || (is_another && !replica_has_lost_history(replica, controller->store_id))) {
+        traffic_forget(&controller->calls.traffic);
+    }
+    memcpy(controller->store_id, store_id, sizeof controller->store_id);
+}
+
+void controller_note(struct controller *controller, const struct change *change)
+{
+    if (controller != NULL) {
+        note_history(controller, change);
+        rollouts_note(&controller->rollouts, change);
+        recordings_note(&controller->recordings, change);
+        builds_note(&controller->builds, change);
+        actor_types_note(&controller->types, change);
+        drains_note(&controller->drains, change);
+        past_moves_note(&controller->past_moves, replica_registry(controller->options.replica), change);
+    }
+}
+
+void controller_turn(struct controller *controller, int64_t now_us)
+{
+    demand_turn(&controller->demand, now_us);
+    calls_turn(&controller->calls, now_us);
+    rollouts_turn(&controller->rollouts, now_us);
+    recordings_turn(&controller->recordings, now_us);
+    builds_turn(&controller->builds, now_us);
+    actor_types_turn(&controller->types, now_us);
+    drains_turn(&controller->drains, now_us);
+    balancer_turn(&controller->balancer, &controller->drains.acks, now_us);
+}
+
+int64_t controller_deadline_us(const struct controller *controller)
+{
+    int64_t deadline_us = earlier_of(demand_deadline_us(&controller->demand), calls_deadline_us(&controller->calls));
+    deadline_us = earlier_of(deadline_us, rollouts_deadline_us(&controller->rollouts));
+    deadline_us = earlier_of(deadline_us, recordings_deadline_us(&controller->recordings));
+    deadline_us = earlier_of(deadline_us, builds_deadline_us(&controller->builds));
+    deadline_us = earlier_of(deadline_us, actor_types_deadline_us(&controller->types));
+    deadline_us = earlier_of(deadline_us, balancer_deadline_us(&controller->balancer));
+    return earlier_of(deadline_us, drains_deadline_us(&controller->drains));
+}

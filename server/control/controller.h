@@ -1,0 +1,59 @@
+/* The controller runs the control loops of one cluster. It counts who asks for which version and how calls end, and it takes the
+ * next steps of rollouts and drains. Every tracker of a cluster does so, and the log lets only one of them take each
+ * step. */
+#ifndef QVT_SERVER_CONTROL_CONTROLLER_H
+#define QVT_SERVER_CONTROL_CONTROLLER_H
+
+#include "server/control/calls.h"
+#include "server/control/demand.h"
+#include "server/control/drain.h"
+#include "server/control/loads.h"
+#include "server/control/past_moves.h"
+#include "server/control/proxies.h"
+#include "server/control/recordings.h"
+#include "server/control/rollout.h"
+
+struct controller;
+
+struct controller_options {
+    struct replica *replica;
+    struct store *store;
+    const char *tracker; /* the name of this tracker among those that share the store; outlives the controller */
+    struct acks_source callers;
+    struct drains_gate gate;
+};
+
+/* NO_MEMORY. */
+QVT_MUST_CHECK qvt_status controller_new(struct controller **out, const struct controller_options *options);
+
+/* Only after the replica was closed. NULL is fine. */
+void controller_free(struct controller *controller);
+
+/* Who asks for which version. Borrowed. */
+struct demand *controller_demand(struct controller *controller);
+
+/* How calls end. Borrowed. */
+struct calls *controller_calls(struct controller *controller);
+struct drains *controller_drains(struct controller *controller);
+
+/* The mirror shows the change now. NULL: it was loaded anew. controller NULL is fine. */
+void controller_note(struct controller *controller, const struct change *change);
+
+/* Does what is due. */
+void controller_turn(struct controller *controller, int64_t now_us);
+
+/* When controller_turn must be called next, store_monotonic_us; INT64_MAX: never. */
+int64_t controller_deadline_us(const struct controller *controller);
+
+/* What takes the steps of rollouts. Borrowed. */
+struct rollouts *controller_rollouts(struct controller *controller);
+
+/* The traffic of rollouts. Borrowed. */
+const struct recordings *controller_recordings(const struct controller *controller);
+
+/* How busy the silos with homes are, and the last moves of their slots. Borrowed. */
+struct loads *controller_loads(struct controller *controller);
+struct proxies *controller_proxies(struct controller *controller);
+const struct past_moves *controller_past_moves(const struct controller *controller);
+
+#endif
