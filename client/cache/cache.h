@@ -20,7 +20,7 @@
 #include "qvt/watch.h"
 #include "client/cache/found.h"
 #include "client/cache/mirror.h"
-#include "client/cache/question.h"
+#include "client/cache/cached_query.h"
 #include "client/core/loop.h"
 
 #define CACHE_TYPES_MAX 4096u /* as many names as a watch may have */

@@ -2,9 +2,9 @@
 qvt_library(qvtctl_commands
     SOURCES
         ask.c
+        async_call.c
         command.c
         document.c
-        errand.c
         flags.c
         help.c
         library.c

@@ -2,7 +2,7 @@
 #ifndef QVT_CLIENT_PROXY_REPORTER_H
 #define QVT_CLIENT_PROXY_REPORTER_H
 
-#include "client/cli/errand.h"
+#include "client/cli/async_call.h"
 #include "client/proxy/roster.h"
 
 struct reporter {

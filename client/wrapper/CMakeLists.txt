@@ -1,10 +1,10 @@
 # The daemon behind `qvtctl silo run`.
 target_sources(qvtctl_commands PRIVATE
-    chore.c
     handover.c
     homed.c
     lookout.c
     member.c
+    periodic_command.c
     port.c
     process.c
     signals.c

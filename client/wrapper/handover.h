@@ -4,7 +4,7 @@
 
 #include "qvt/homes.h"
 #include "base/buf.h"
-#include "client/wrapper/chore.h"
+#include "client/wrapper/periodic_command.h"
 #include "client/wrapper/lookout.h"
 
 enum { HANDOVER_RUNNERS = 8 }; /* commands at a time */

@@ -4,7 +4,7 @@
 #define QVT_CLIENT_WRAPPER_LOOKOUT_H
 
 #include "qvt/silo.h"
-#include "client/cli/errand.h"
+#include "client/cli/async_call.h"
 #include "rules/home.h"
 
 /* The last answer about the proxies of one actor type. A tracker of an earlier release knows no proxies. */

@@ -26,7 +26,7 @@
 
 #include "base/minmax.h"
 #include "client/cli/output/report.h"
-#include "client/wrapper/chore.h"
+#include "client/wrapper/periodic_command.h"
 #include "client/wrapper/port.h"
 #include "client/wrapper/signals.h"
 #include "client/wrapper/totals.h"

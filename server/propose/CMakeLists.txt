@@ -2,7 +2,6 @@ qvt_library(qvt_propose
     SOURCES
         audit.c
         batch.c
-        build.c
         caller_check.c
         cluster.c
         command.c
@@ -25,6 +24,7 @@ qvt_library(qvt_propose
         service.c
         silo.c
         snapshot.c
+        type_rollout.c
         type_state.c
         request_check.c
     LINK qvt_mirror qvt_credentials)

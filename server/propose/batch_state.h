@@ -260,7 +260,7 @@ QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t eve
 /* INVALID_ARGUMENT, with a field below policy.rollout. */
 QVT_MUST_CHECK qvt_status policy_check_steps(const Quark__Version__V1__Policy *policy, qvt_error *error);
 
-/* ---- build.c ---- */
+/* ---- type_rollout.c ---- */
 
 /* For draft_commit: if the draft's first put is a silo with a new build, starts or extends its rollout. */
 QVT_MUST_CHECK qvt_status draft_follow_build(struct draft *draft, uint32_t event);

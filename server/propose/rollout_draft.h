@@ -142,7 +142,7 @@ QVT_MUST_CHECK qvt_status rollout_check_first_silo(struct rollout_draft *edit, c
 /* FAILED_PRECONDITION STATE_UNREADABLE: a rollback of the type with this index would strand actors. */
 QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t index, qvt_error *error);
 
-/* ---- build.c ---- */
+/* ---- type_rollout.c ---- */
 
 /* Lets the types join that the silo offers in a new version. The errors are those of rollout_start_type. */
 QVT_MUST_CHECK qvt_status build_join(struct rollout_draft *edit, const struct registry_silo *silo);

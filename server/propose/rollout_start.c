@@ -1,7 +1,7 @@
 /* Starts rollouts. docs/reference/releases.md has the rules.
  *
  * StartRollout checks the request, and makes a rollout without types. Each named type then joins it with the version
- * that it comes from. With whole_build, the other new versions of the target's silos join too. build.c uses the same
+ * that it comes from. With whole_build, the other new versions of the target's silos join too. type_rollout.c uses the same
  * two steps for rollouts that start by themselves. Nothing changes if the types have the target already, or are on
  * their way to it, or if they are all new.
  *

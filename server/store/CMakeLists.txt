@@ -20,7 +20,6 @@ qvt_library(qvt_store
         redis/call.c
         redis/command.c
         redis/conn.c
-        redis/copies.c
         redis/credentials.c
         redis/encoding.c
         redis/follow.c
@@ -29,6 +28,7 @@ qvt_library(qvt_store
         redis/load.c
         redis/operations.c
         redis/redis.c
+        redis/replication.c
         redis/sentinels.c
         redis/stream.c
         redis/url.c

@@ -141,7 +141,7 @@ qvt_mutant(stop_stays_lost server/propose/put_back.c
 qvt_mutant(cordon_stays_lost server/propose/put_back.c
     "lost->has_scheduling ? put_dead_silo(draft, edit.known)"
     "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases)
-qvt_mutant(replaced_starts_again server/propose/build.c
+qvt_mutant(replaced_starts_again server/propose/type_rollout.c
     "build != NULL && build_starts(build, &edit.lineup)"
     "build != NULL" --releases)
 qvt_mutant(replaced_stays_open server/propose/rollout_draft.c

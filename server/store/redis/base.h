@@ -45,7 +45,7 @@ struct redis_store {
 
 struct redis_renewals;
 
-/* What copies.c keeps for a log. Times are those of store_monotonic_us. */
+/* What replication.c keeps for a log. Times are those of store_monotonic_us. */
 struct redis_copies {
     struct list waits;
     uv_timer_t pause;          /* until the next ROLE */
@@ -190,7 +190,7 @@ void redis_append_again(struct redis_log *log);
 /* Changes of other replicas have arrived. If the append waits for its next attempt, they may end it with a conflict. */
 void redis_append_news(struct redis_log *log);
 
-/* ---- copies.c ---- */
+/* ---- replication.c ---- */
 
 void redis_await_copies(struct store_log *log, store_on_copied on_copied, void *data);
 

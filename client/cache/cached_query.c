@@ -1,4 +1,4 @@
-#include "client/cache/question.h"
+#include "client/cache/cached_query.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 #define _GNU_SOURCE /* pipe2 */
-#include "client/wrapper/chore.h"
+#include "client/wrapper/periodic_command.h"
 
 #include <errno.h>
 #include <fcntl.h>

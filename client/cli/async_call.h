@@ -1,6 +1,6 @@
 /* Calls of the tracker for a command whose own thread must not wait. One call runs at a time, on a thread of its own. */
-#ifndef QVT_CLIENT_CLI_ERRAND_H
-#define QVT_CLIENT_CLI_ERRAND_H
+#ifndef QVT_CLIENT_CLI_ASYNC_CALL_H
+#define QVT_CLIENT_CLI_ASYNC_CALL_H
 
 #include <pthread.h>
 #include <stdatomic.h>

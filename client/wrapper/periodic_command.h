@@ -1,6 +1,6 @@
 /* A shell command that the wrapper runs again and again, one run at a time, such as --check. */
-#ifndef QVT_CLIENT_WRAPPER_CHORE_H
-#define QVT_CLIENT_WRAPPER_CHORE_H
+#ifndef QVT_CLIENT_WRAPPER_PERIODIC_COMMAND_H
+#define QVT_CLIENT_WRAPPER_PERIODIC_COMMAND_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "client/cli/errand.h"
+#include "client/cli/async_call.h"
 
 #include <string.h>
 

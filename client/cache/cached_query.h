@@ -1,7 +1,7 @@
 /* A question is a copy of a find without its actor id. The cache prepares an answer for it, and counts how often it is
  * asked. */
-#ifndef QVT_CLIENT_CACHE_QUESTION_H
-#define QVT_CLIENT_CACHE_QUESTION_H
+#ifndef QVT_CLIENT_CACHE_CACHED_QUERY_H
+#define QVT_CLIENT_CACHE_CACHED_QUERY_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

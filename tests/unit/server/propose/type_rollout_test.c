@@ -422,7 +422,8 @@ static void a_higher_version_gets_no_actors_while_the_current_one_may_be_lost(vo
     scene_deinit(&scene);
 }
 
-SUITE_MAIN("server/propose/build", SUITE_CASE(types_join_in_the_change_of_the_first_registration_each_with_its_target),
+SUITE_MAIN("server/propose/type_rollout",
+           SUITE_CASE(types_join_in_the_change_of_the_first_registration_each_with_its_target),
            SUITE_CASE(silos_that_came_before_the_start_and_updated_versions_bring_their_types_too),
            SUITE_CASE(an_unchanged_type_stays_out_when_the_old_silos_are_gone),
            SUITE_CASE(a_repeated_start_changes_nothing_until_the_rollout_is_rolled_back),
