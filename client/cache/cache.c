@@ -1,10 +1,10 @@
-/* Publishes the snapshots from which finds are answered, and keeps the questions that finds have asked. Between
+/* Publishes the snapshots from which finds are answered, and keeps the queries that finds have asked. Between
  * cache_init and cache_deinit, only the loop thread calls these functions.
  *
  * When the mirror changes, cache_publish posts a job. The job makes new tables for the types that changed, and prepares
- * the answer to each question about them. Then it swaps in a new snapshot. What the old snapshot showed is freed when
+ * the answer to each query about them. Then it swaps in a new snapshot. What the old snapshot showed is freed when
  * no reader uses it any more. After a slow publication the cache rests for a while. The feed's timer calls
- * cache_report, which tells the tracker how often each question was asked.
+ * cache_report, which tells the tracker how often each query was asked.
  *
  * If memory runs out, the old snapshot stays, and the cache tries again after the rest. A mirror that has lost a record
  * is never published. */
@@ -26,7 +26,7 @@
 #define REST_FACTOR 4
 #define REST_LEAST_US 250
 
-/* A question is forgotten if nobody asked it during this many reports. */
+/* A query is forgotten if nobody asked it during this many reports. */
 #define IDLE_TICKS_MAX 6u
 
 /* The tracker counts demand in buckets of 10 s, so every second tick reports. */
@@ -48,11 +48,11 @@ static void free_found(struct retired *retired)
     found_unref(LIST_ENTRY(retired, struct found, retired));
 }
 
-static void free_retired_question(struct retired *retired)
+static void free_retired_query(struct retired *retired)
 {
-    struct question *question = LIST_ENTRY(retired, struct question, retired);
-    reader_counter_give(question->counter);
-    free(question);
+    struct cached_query *query = LIST_ENTRY(retired, struct cached_query, retired);
+    reader_counter_give(query->counter);
+    free(query);
 }
 
 static void free_choice(struct retired *retired)
@@ -70,19 +70,19 @@ static void retire_found(struct cache *cache, struct found *found)
     retire_push(&cache->replaced, &found->retired, found, free_found);
 }
 
-static void drop_answer(struct cache *cache, struct question *question)
+static void drop_answer(struct cache *cache, struct cached_query *query)
 {
-    struct choice *choice = question->choice;
+    struct choice *choice = query->choice;
     if (choice != NULL) {
         for (uint32_t i = 0; i < choice->count; i++) {
             retire_found(cache, choice->of_group[i]);
         }
         retire_push(&cache->replaced, &choice->retired, NULL, free_choice);
-    } else if (question->found != NULL) {
-        retire_found(cache, question->found);
+    } else if (query->found != NULL) {
+        retire_found(cache, query->found);
     }
-    question->found = NULL;
-    question->choice = NULL;
+    query->found = NULL;
+    query->choice = NULL;
 }
 
 static void drop_mirror(struct cache *cache)
@@ -102,41 +102,41 @@ static void drop_mirror(struct cache *cache)
 }
 
 /* If one of the answers cannot be made, none is kept. */
-static void prepare_choice(struct cache *cache, struct question *question, struct type_table *table)
+static void prepare_choice(struct cache *cache, struct cached_query *query, struct type_table *table)
 {
     const struct placement_groups *groups = table->groups;
     struct choice *choice = calloc(1, sizeof *choice + groups->count * sizeof(struct found *));
     if (choice == NULL) {
         return;
     }
-    question->choice = choice;
+    query->choice = choice;
     for (uint32_t slot = 0; choice->count < groups->count; slot++) {
         if (groups->of_slot[slot] != choice->count) {
             continue;
         }
-        if (found_answer_for(&choice->of_group[choice->count], table, &question->request, slot) != QVT_OK) {
-            drop_answer(cache, question);
+        if (found_answer_for(&choice->of_group[choice->count], table, &query->request, slot) != QVT_OK) {
+            drop_answer(cache, query);
             return;
         }
         choice->count++;
     }
-    question->found = choice->of_group[0];
+    query->found = choice->of_group[0];
 }
 
 /* The answer to an invalid find, such as CLOSEST without version, is not kept. */
-static void prepare(struct cache *cache, struct question *question, struct type_table *table)
+static void prepare(struct cache *cache, struct cached_query *query, struct type_table *table)
 {
-    drop_answer(cache, question);
-    if (question->request.actor_id == NULL || table->groups == NULL) {
-        (void)!found_answer_for(&question->found, table, &question->request, 0);
+    drop_answer(cache, query);
+    if (query->request.actor_id == NULL || table->groups == NULL) {
+        (void)!found_answer_for(&query->found, table, &query->request, 0);
     } else if (table->groups->count <= GROUPS_MAX) {
-        prepare_choice(cache, question, table);
+        prepare_choice(cache, query, table);
     }
 }
 
-static struct type_table *table_of(const struct cache *cache, const struct question *question)
+static struct type_table *table_of(const struct cache *cache, const struct cached_query *query)
 {
-    const struct mirror_type *type = mirror_type(cache->mirror, question->request.actor_type);
+    const struct mirror_type *type = mirror_type(cache->mirror, query->request.actor_type);
     return type == NULL ? NULL : type->table;
 }
 
@@ -154,11 +154,11 @@ static bool refresh(struct cache *cache)
             retire_push(&cache->replaced, &old->retired, NULL, free_table);
         }
     }
-    for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
-        struct question *question = LIST_ENTRY(node, struct question, node);
-        struct type_table *table = table_of(cache, question);
-        if (table != NULL && (question->found == NULL || question->found->table != table)) {
-            prepare(cache, question, table);
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
+        struct type_table *table = table_of(cache, query);
+        if (table != NULL && (query->found == NULL || query->found->table != table)) {
+            prepare(cache, query, table);
         }
     }
     return true;
@@ -190,18 +190,18 @@ static size_t slots_for(size_t count)
     return slots;
 }
 
-static qvt_status new_snapshot(struct snapshot **out, size_t questions, size_t types)
+static qvt_status new_snapshot(struct snapshot **out, size_t queries, size_t types)
 {
-    size_t question_slots = slots_for(questions);
+    size_t query_slots = slots_for(queries);
     size_t type_slots = slots_for(types);
-    struct snapshot *snapshot = calloc(1, sizeof *snapshot + question_slots * sizeof(struct snapshot_question) +
+    struct snapshot *snapshot = calloc(1, sizeof *snapshot + query_slots * sizeof(struct snapshot_query) +
                                               type_slots * sizeof(struct snapshot_type));
     if (snapshot == NULL) {
         return QVT_NO_MEMORY;
     }
-    snapshot->questions = (struct snapshot_question *)(void *)(snapshot + 1);
-    snapshot->types = (struct snapshot_type *)(void *)(snapshot->questions + question_slots);
-    snapshot->question_slots = question_slots;
+    snapshot->queries = (struct snapshot_query *)(void *)(snapshot + 1);
+    snapshot->types = (struct snapshot_type *)(void *)(snapshot->queries + query_slots);
+    snapshot->query_slots = query_slots;
     snapshot->type_slots = type_slots;
     *out = snapshot;
     return QVT_OK;
@@ -217,25 +217,25 @@ static void add_type(struct snapshot *snapshot, struct type_table *table)
     snapshot->types[i] = (struct snapshot_type){hash, table};
 }
 
-static void add_question(struct snapshot *snapshot, struct question *question)
+static void add_query(struct snapshot *snapshot, struct cached_query *query)
 {
-    size_t i = question->hash & (snapshot->question_slots - 1);
-    while (snapshot->questions[i].question != NULL) {
-        i = (i + 1) & (snapshot->question_slots - 1);
+    size_t i = query->hash & (snapshot->query_slots - 1);
+    while (snapshot->queries[i].query != NULL) {
+        i = (i + 1) & (snapshot->query_slots - 1);
     }
-    snapshot->questions[i] = (struct snapshot_question){question->hash, question, question->found, question->choice};
+    snapshot->queries[i] = (struct snapshot_query){query->hash, query, query->found, query->choice};
 }
 
 static qvt_status build(struct cache *cache, struct snapshot **out)
 {
     struct snapshot *snapshot;
     const struct text_map *types = &cache->mirror->types;
-    QVT_TRY(new_snapshot(&snapshot, cache->question_count, types->count));
+    QVT_TRY(new_snapshot(&snapshot, cache->query_count, types->count));
     for (struct text_node *node = NULL; (node = text_map_next(types, node)) != NULL;) {
         add_type(snapshot, LIST_ENTRY(node, struct mirror_type, node)->table);
     }
-    for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
-        add_question(snapshot, LIST_ENTRY(node, struct question, node));
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        add_query(snapshot, LIST_ENTRY(node, struct cached_query, node));
     }
     describe(cache, &snapshot->answer);
     *out = snapshot;
@@ -333,21 +333,21 @@ void cache_show(struct cache *cache, struct mirror *mirror)
     cache_publish(cache);
 }
 
-/* The next snapshot is without the question. */
-static void forget_question(struct cache *cache, struct question *question)
+/* The next snapshot is without the query. */
+static void forget_query(struct cache *cache, struct cached_query *query)
 {
-    list_remove(&question->node);
-    cache->question_count--;
-    drop_answer(cache, question);
-    retire_push(&cache->replaced, &question->retired, NULL, free_retired_question);
+    list_remove(&query->node);
+    cache->query_count--;
+    drop_answer(cache, query);
+    retire_push(&cache->replaced, &query->retired, NULL, free_retired_query);
     cache_publish(cache);
 }
 
 void cache_unpublish(struct cache *cache)
 {
     struct snapshot *snapshot = atomic_exchange(&cache->snapshot, NULL);
-    for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
-        drop_answer(cache, LIST_ENTRY(node, struct question, node));
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        drop_answer(cache, LIST_ENTRY(node, struct cached_query, node));
     }
     if (snapshot != NULL) {
         retire_push(&cache->retired, &snapshot->retired, &snapshot->answer, free_snapshot);
@@ -356,7 +356,7 @@ void cache_unpublish(struct cache *cache)
     retire_replaced(cache);
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 /* A type to watch. */
 struct want {
@@ -387,77 +387,77 @@ qvt_status cache_want(struct cache *cache, const char *actor_type)
     return QVT_OK;
 }
 
-static struct question *find_same(const struct cache *cache, const struct question *question)
+static struct cached_query *find_same(const struct cache *cache, const struct cached_query *query)
 {
-    for (struct list *node = cache->questions.next; node != &cache->questions; node = node->next) {
-        struct question *each = LIST_ENTRY(node, struct question, node);
-        if (each->hash == question->hash && question_is(each, &question->request, question->request.actor_id != NULL)) {
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
+        if (each->hash == query->hash && cached_query_is(each, &query->request, query->request.actor_id != NULL)) {
             return each;
         }
     }
     return NULL;
 }
 
-/* False: the cache does not keep the question, because it has an equal one or no counter is left. Without a counter,
+/* False: the cache does not keep the query, because it has an equal one or no counter is left. Without a counter,
  * each such find is answered from the table. */
-static bool keep(struct cache *cache, struct question *question)
+static bool keep(struct cache *cache, struct cached_query *query)
 {
-    struct question *same = find_same(cache, question);
+    struct cached_query *same = find_same(cache, query);
     if (same != NULL) {
-        same->extra += question->extra;
+        same->extra += query->extra;
     }
-    if (same != NULL || !reader_counter_take(&question->counter)) {
+    if (same != NULL || !reader_counter_take(&query->counter)) {
         return false;
     }
-    question->counted = reader_counter_sum(question->counter);
-    list_push_back(&cache->questions, &question->node);
-    cache->question_count++;
+    query->counted = reader_counter_sum(query->counter);
+    list_push_back(&cache->queries, &query->node);
+    cache->query_count++;
     if (cache->mirror != NULL) {
         cache_publish(cache);
     }
     return true;
 }
 
-void cache_note(struct question *question)
+void cache_note(struct cached_query *query)
 {
-    struct cache *cache = question->cache;
-    const char *actor_type = question->request.actor_type;
+    struct cache *cache = query->cache;
+    const char *actor_type = query->request.actor_type;
     bool is_wanted =
         validate_actor_type(qvt_slice_text(actor_type), "actor_type", NULL) == QVT_OK && !cache->client->is_leaving;
     if (is_wanted && cache_want(cache, actor_type) == QVT_OK) {
         cache_start(cache);
     }
-    if (!is_wanted || !keep(cache, question)) {
-        free(question);
+    if (!is_wanted || !keep(cache, query)) {
+        free(query);
     }
 }
 
-/* How often the question was asked since the last time. */
-static uint32_t take_count(struct question *question)
+/* How often the query was asked since the last time. */
+static uint32_t take_count(struct cached_query *query)
 {
-    uint32_t sum = reader_counter_sum(question->counter);
-    uint32_t finds = sum - question->counted + question->extra;
-    question->counted = sum;
-    question->extra = 0;
+    uint32_t sum = reader_counter_sum(query->counter);
+    uint32_t finds = sum - query->counted + query->extra;
+    query->counted = sum;
+    query->extra = 0;
     return finds;
 }
 
-static bool is_idle(struct question *question)
+static bool is_idle(struct cached_query *query)
 {
-    bool was_asked = atomic_exchange_explicit(&question->is_asked, false, memory_order_relaxed);
-    question->idle_ticks = was_asked ? 0 : question->idle_ticks + 1;
-    return question->idle_ticks > IDLE_TICKS_MAX;
+    bool was_asked = atomic_exchange_explicit(&query->is_asked, false, memory_order_relaxed);
+    query->idle_ticks = was_asked ? 0 : query->idle_ticks + 1;
+    return query->idle_ticks > IDLE_TICKS_MAX;
 }
 
-/* Without memory, the finds of this question are reported the next time. */
-static void add_count(struct buf *counts, struct question *question, const char *silo_id)
+/* Without memory, the finds of this query are reported the next time. */
+static void add_count(struct buf *counts, struct cached_query *query, const char *silo_id)
 {
     const size_t len = counts->len;
-    const uint32_t finds = take_count(question);
+    const uint32_t finds = take_count(query);
     if (finds > 0 &&
-        watch_encode_count(counts, &question->request, find_caller(&question->request, silo_id), finds) != QVT_OK) {
+        watch_encode_count(counts, &query->request, find_caller(&query->request, silo_id), finds) != QVT_OK) {
         counts->len = len;
-        question->extra += finds;
+        query->extra += finds;
     }
 }
 
@@ -468,14 +468,14 @@ void cache_report(struct cache *cache)
     const struct silo_copy *silo = cache->client->registration.silo;
     bool is_open = watch != NULL && stream_is_open(&watch->stream);
     struct list *next;
-    for (struct list *node = cache->questions.next; node != &cache->questions; node = next) {
-        struct question *question = LIST_ENTRY(node, struct question, node);
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = next) {
+        struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
         next = node->next;
         if (is_open) {
-            add_count(&counts, question, silo == NULL ? NULL : silo->options.silo_id);
+            add_count(&counts, query, silo == NULL ? NULL : silo->options.silo_id);
         }
-        if (is_idle(question)) {
-            forget_question(cache, question);
+        if (is_idle(query)) {
+            forget_query(cache, query);
         }
     }
     if (counts.len > 0) {
@@ -492,7 +492,7 @@ void cache_init(struct cache *cache, qvt_client *client, bool is_on)
     *cache = (struct cache){.client = client, .is_on = is_on, .tick_ms = TICK_MS, .report_us = REPORT_US};
     atomic_init(&cache->snapshot, NULL);
     atomic_init(&cache->telling, 0);
-    list_init(&cache->questions);
+    list_init(&cache->queries);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->pace) == 0);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->tick) == 0);
     cache->pace.data = cache;
@@ -509,11 +509,11 @@ void cache_close(struct cache *cache)
 void cache_deinit(struct cache *cache)
 {
     cache_unpublish(cache);
-    while (!list_is_empty(&cache->questions)) {
-        struct question *question = LIST_ENTRY(cache->questions.next, struct question, node);
-        list_remove(&question->node);
-        reader_counter_give(question->counter);
-        free(question);
+    while (!list_is_empty(&cache->queries)) {
+        struct cached_query *query = LIST_ENTRY(cache->queries.next, struct cached_query, node);
+        list_remove(&query->node);
+        reader_counter_give(query->counter);
+        free(query);
     }
     text_map_deinit(&cache->wanted, free_want);
     retire_abandon(&cache->retired);

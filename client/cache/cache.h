@@ -25,11 +25,11 @@
 
 #define CACHE_TYPES_MAX 4096u /* as many names as a watch may have */
 
-struct snapshot_question {
+struct snapshot_query {
     uint64_t hash;
-    struct question *question; /* NULL: the slot is empty */
+    struct cached_query *query; /* NULL: the slot is empty */
     struct found *found;
-    struct choice *choice; /* as in the question */
+    struct choice *choice; /* as in the query */
 };
 
 struct snapshot_type {
@@ -37,15 +37,15 @@ struct snapshot_type {
     struct type_table *table; /* NULL: the slot is empty */
 };
 
-/* What finds are answered from at one moment: the tables of the watched types, and the answers to earlier questions. It
+/* What finds are answered from at one moment: the tables of the watched types, and the answers to earlier queries. It
  * is immutable, and readers load it inside reader_enter. It owns nothing that it points to. Both hash tables have a
  * power of two of slots, and at least one empty slot. */
 struct snapshot {
     qvt_answer answer;
     struct retired retired;
-    struct snapshot_question *questions;
+    struct snapshot_query *queries;
     struct snapshot_type *types;
-    size_t question_slots;
+    size_t query_slots;
     size_t type_slots;
 };
 
@@ -70,8 +70,8 @@ struct cache {
     struct feed *shown;    /* fills the mirror; NULL: none */
     struct feed *next;     /* replaces `shown` when its walk ends; NULL: none */
     struct text_map wanted;
-    struct list questions;
-    size_t question_count;
+    struct list queries;
+    size_t query_count;
     struct retire_list replaced; /* objects that the current snapshot may show, but the next one will not */
     struct retire_list retired;
     struct job publishing;
@@ -138,13 +138,13 @@ void cache_acknowledge(struct cache *cache, const qvt_position *position);
 /* Withdraws the snapshot, so that finds go to the tracker. */
 void cache_unpublish(struct cache *cache);
 
-/* ---- questions, loop thread ---- */
+/* ---- queries, loop thread ---- */
 
-/* Takes over a question, and watches its actor type. If the question is new, the cache prepares its answer. Otherwise
+/* Takes over a query, and watches its actor type. If the query is new, the cache prepares its answer. Otherwise
  * it adds its count to the equal one. */
-void cache_note(struct question *question);
+void cache_note(struct cached_query *query);
 
-/* Tells the tracker how often each question was asked, and forgets those that nobody asks any more. */
+/* Tells the tracker how often each query was asked, and forgets those that nobody asks any more. */
 void cache_report(struct cache *cache);
 
 /* The client is being freed: ends the finds that wait for a moving actor with CANCELLED. Loop thread. */

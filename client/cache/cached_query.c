@@ -14,37 +14,37 @@ static const char *copy(char **to, const char *text)
     return start;
 }
 
-struct question *question_new(const qvt_find_request *request)
+struct cached_query *cached_query_new(const qvt_find_request *request)
 {
     const size_t type_len = strlen(request->actor_type);
-    struct question *question = calloc(1, sizeof *question + type_len + length_of(request->version) +
-                                              length_of(request->range) + length_of(request->caller) + 4);
-    if (question == NULL) {
+    struct cached_query *query = calloc(1, sizeof *query + type_len + length_of(request->version) +
+                                               length_of(request->range) + length_of(request->caller) + 4);
+    if (query == NULL) {
         return NULL;
     }
-    char *texts = (char *)(question + 1);
-    question->hash = question_hash(request);
-    question->has_more = find_has_more(request);
-    question->request = *request;
-    question->request.actor_type = copy(&texts, request->actor_type);
-    question->key = slot_key_make(qvt_slice_make(question->request.actor_type, type_len));
-    question->request.version = copy(&texts, request->version);
-    question->request.range = copy(&texts, request->range);
-    question->request.caller = copy(&texts, request->caller);
-    question->request.actor_id = find_has_text(request->actor_id) ? "any" : NULL;
-    question->request.min_position = NULL;
-    question->request.explain = false; /* an explained find counts as the same find without that */
-    atomic_init(&question->is_asked, true);
-    return question;
+    char *texts = (char *)(query + 1);
+    query->hash = cached_query_hash(request);
+    query->has_more = find_has_more(request);
+    query->request = *request;
+    query->request.actor_type = copy(&texts, request->actor_type);
+    query->key = slot_key_make(qvt_slice_make(query->request.actor_type, type_len));
+    query->request.version = copy(&texts, request->version);
+    query->request.range = copy(&texts, request->range);
+    query->request.caller = copy(&texts, request->caller);
+    query->request.actor_id = find_has_text(request->actor_id) ? "any" : NULL;
+    query->request.min_position = NULL;
+    query->request.explain = false; /* an explained find counts as the same find without that */
+    atomic_init(&query->is_asked, true);
+    return query;
 }
 
-bool question_has_same_more(const struct question *question, const qvt_find_request *asked)
+bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked)
 {
-    const qvt_find_request *kept = &question->request;
+    const qvt_find_request *kept = &query->request;
     return kept->has_contract_fingerprint == asked->has_contract_fingerprint &&
            (!asked->has_contract_fingerprint || kept->contract_fingerprint == asked->contract_fingerprint) &&
            kept->has_no_older == asked->has_no_older && (!asked->has_no_older || kept->no_older == asked->no_older) &&
-           question_text_is(kept->range, asked->range) && question_text_is(kept->caller, asked->caller);
+           cached_query_text_is(kept->range, asked->range) && cached_query_text_is(kept->caller, asked->caller);
 }
 
 static uint64_t mix_text(uint64_t hash, const char *text)
@@ -52,7 +52,7 @@ static uint64_t mix_text(uint64_t hash, const char *text)
     return find_has_text(text) ? text_mix(hash, text_hash(text, strlen(text))) : hash;
 }
 
-uint64_t question_hash_more(uint64_t hash, const qvt_find_request *request)
+uint64_t cached_query_hash_more(uint64_t hash, const qvt_find_request *request)
 {
     hash += request->has_contract_fingerprint ? request->contract_fingerprint : 0;
     return mix_text(mix_text(hash, request->range), request->caller);

@@ -1,4 +1,4 @@
-/* A question is a copy of a find without its actor id. The cache prepares an answer for it, and counts how often it is
+/* A cached query is a copy of a find without its actor id. The cache prepares an answer for it, and counts how often it is
  * asked. */
 #ifndef QVT_CLIENT_CACHE_CACHED_QUERY_H
 #define QVT_CLIENT_CACHE_CACHED_QUERY_H
@@ -17,24 +17,24 @@
 
 struct found;
 
-/* The prepared answers of a question whose actors get different ones. It owns the founds while the question points to it. */
+/* The prepared answers of a query whose actors get different ones. It owns the founds while the query points to it. */
 struct choice {
     struct retired retired;
     uint32_t count;
     struct found *of_group[]; /* one for each group of slots in the type's table */
 };
 
-struct question {
+struct cached_query {
     uint64_t hash;
     struct slot_key key; /* of the actor type */
     bool has_more;       /* as find_has_more */
-    struct list node;    /* in cache.questions */
+    struct list node;    /* in cache.queries */
     struct job noting;
     struct cache *cache;
     struct retired retired;
     qvt_find_request request; /* its texts are in the same block; only actor_id may be NULL */
     _Atomic(bool) is_asked;   /* since the loop thread looked last */
-    uint32_t counter;         /* of reader_counter_take, once the cache keeps the question */
+    uint32_t counter;         /* of reader_counter_take, once the cache keeps the query */
     /* Of the loop thread: */
     uint32_t counted;      /* the counter's sum at the last report */
     uint32_t extra;        /* finds since then that the counter does not have */
@@ -44,7 +44,7 @@ struct question {
 };
 
 /* A copy of the find in one block, which the caller frees. actor_type is not NULL. NULL: out of memory. */
-struct question *question_new(const qvt_find_request *request);
+struct cached_query *cached_query_new(const qvt_find_request *request);
 
 static inline bool find_has_text(const char *text)
 {
@@ -63,7 +63,7 @@ static inline const char *find_caller(const qvt_find_request *request, const cha
     return find_has_text(request->caller) ? request->caller : silo_id;
 }
 
-__attribute__((always_inline)) static inline bool question_text_is(const char *kept, const char *asked)
+__attribute__((always_inline)) static inline bool cached_query_text_is(const char *kept, const char *asked)
 {
     return asked == NULL ? kept[0] == '\0' : strcmp(kept, asked) == 0;
 }
@@ -76,32 +76,32 @@ static inline bool find_has_more(const qvt_find_request *request)
 }
 
 /* Compare and hash those members. */
-bool question_has_same_more(const struct question *question, const qvt_find_request *asked);
-uint64_t question_hash_more(uint64_t hash, const qvt_find_request *request);
+bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked);
+uint64_t cached_query_hash_more(uint64_t hash, const qvt_find_request *request);
 
-/* The same for all finds that are one question; actor_type is not NULL. A version is short, so a loop is faster than strlen.
- * The flags are left out, because few questions differ only in those. */
-static inline uint64_t question_hash(const qvt_find_request *request)
+/* The same for all finds that are one query; actor_type is not NULL. A version is short, so a loop is faster than strlen.
+ * The flags are left out, because few queries differ only in those. */
+static inline uint64_t cached_query_hash(const qvt_find_request *request)
 {
     uint64_t rest = request->limit + (uint32_t)request->mode * 8 + (uint32_t)request->selector;
     for (const char *at = request->version; at != NULL && *at != '\0'; at++) {
         rest = rest * 33 + (unsigned char)*at;
     }
     const uint64_t hash = text_mix(text_hash(request->actor_type, strlen(request->actor_type)), rest);
-    return find_has_more(request) ? question_hash_more(hash, request) : hash;
+    return find_has_more(request) ? cached_query_hash_more(hash, request) : hash;
 }
 
-/* Whether the question is this find, whose actor_type is not NULL. has_actor: whether the find has an actor id. Finds for
- * different actors are one question, because an actor id only chooses among prepared answers. Inlined, because each find in
+/* Whether the query is this find, whose actor_type is not NULL. has_actor: whether the find has an actor id. Finds for
+ * different actors are one query, because an actor id only chooses among prepared answers. Inlined, because each find in
  * the process runs it. */
-__attribute__((always_inline)) static inline bool question_is(const struct question *question,
-                                                              const qvt_find_request *asked, bool has_actor)
+__attribute__((always_inline)) static inline bool cached_query_is(const struct cached_query *query,
+                                                                  const qvt_find_request *asked, bool has_actor)
 {
-    const qvt_find_request *kept = &question->request;
+    const qvt_find_request *kept = &query->request;
     return kept->mode == asked->mode && kept->selector == asked->selector && kept->limit == asked->limit &&
            (kept->actor_id != NULL) == has_actor && strcmp(kept->actor_type, asked->actor_type) == 0 &&
-           question_text_is(kept->version, asked->version) &&
-           ((!question->has_more && !find_has_more(asked)) || question_has_same_more(question, asked));
+           cached_query_text_is(kept->version, asked->version) &&
+           ((!query->has_more && !find_has_more(asked)) || cached_query_has_same_more(query, asked));
 }
 
 #endif

@@ -1,6 +1,6 @@
 /* qvt_client_find and qvt_client_find_async.
  *
- * A find first tries the answer that the snapshot has prepared for an equal question (lookup.h). It then tries the
+ * A find first tries the answer that the snapshot has prepared for an equal query (lookup.h). It then tries the
  * snapshot's table of the actor type. If the cache has neither, the find asks the tracker. Silos that the application
  * has noted as silent go to the end of the result. If the actor is moving, the find asks again with growing pauses,
  * until the move has ended or the deadline has passed.

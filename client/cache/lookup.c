@@ -1,6 +1,6 @@
 /* Reads the snapshot, on any thread and without a lock. lookup.h has the usual case inline.
  *
- * A find that was not asked before is answered from the table of its actor type. It also posts its question to the loop
+ * A find that was not asked before is answered from the table of its actor type. It also posts its query to the loop
  * thread, which prepares the answer for the next time. If the snapshot lacks the type or is too old for the request,
  * the caller asks the tracker. */
 #include "client/cache/lookup.h"
@@ -17,14 +17,14 @@ enum { TELLING_MAX = 256 };
 
 /* ---- prepared answers: the less usual cases ---- */
 
-const struct snapshot_question *prepared_search(struct reader *reader, const struct snapshot *snapshot,
-                                                const qvt_find_request *request)
+const struct snapshot_query *prepared_search(struct reader *reader, const struct snapshot *snapshot,
+                                             const qvt_find_request *request)
 {
-    const size_t last = snapshot->question_slots - 1;
-    const uint64_t hash = question_hash(request);
-    for (size_t i = hash & last; snapshot->questions[i].question != NULL; i = (i + 1) & last) {
-        const struct snapshot_question *slot = &snapshot->questions[i];
-        if (slot->hash == hash && question_is(slot->question, request, find_has_text(request->actor_id))) {
+    const size_t last = snapshot->query_slots - 1;
+    const uint64_t hash = cached_query_hash(request);
+    for (size_t i = hash & last; snapshot->queries[i].query != NULL; i = (i + 1) & last) {
+        const struct snapshot_query *slot = &snapshot->queries[i];
+        if (slot->hash == hash && cached_query_is(slot->query, request, find_has_text(request->actor_id))) {
             struct reader_guess *guess = reader_guess_for(reader, request->actor_type, request->version);
             *guess = (struct reader_guess){(uint16_t)i, guess->slot == i};
             return slot;
@@ -33,9 +33,9 @@ const struct snapshot_question *prepared_search(struct reader *reader, const str
     return NULL;
 }
 
-struct found *prepared_choose(const struct snapshot_question *slot, qvt_slice actor_id)
+struct found *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id)
 {
-    const uint32_t index = slot_hash(&slot->question->key, actor_id) % ROLLOUT_SLOTS;
+    const uint32_t index = slot_hash(&slot->query->key, actor_id) % ROLLOUT_SLOTS;
     return slot->choice->of_group[slot->found->table->groups->of_slot[index]];
 }
 
@@ -82,22 +82,22 @@ struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_reques
 
 static void on_noting(struct job *job)
 {
-    struct question *question = LIST_ENTRY(job, struct question, noting);
-    atomic_fetch_sub_explicit(&question->cache->telling, 1, memory_order_relaxed);
-    cache_note(question);
+    struct cached_query *query = LIST_ENTRY(job, struct cached_query, noting);
+    atomic_fetch_sub_explicit(&query->cache->telling, 1, memory_order_relaxed);
+    cache_note(query);
 }
 
 void cache_tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered)
 {
     bool may_tell = atomic_fetch_add_explicit(&cache->telling, 1, memory_order_relaxed) < TELLING_MAX;
-    struct question *question = may_tell ? question_new(request) : NULL;
-    if (question == NULL) {
+    struct cached_query *query = may_tell ? cached_query_new(request) : NULL;
+    if (query == NULL) {
         atomic_fetch_sub_explicit(&cache->telling, 1, memory_order_relaxed);
     } else {
-        question->noting.run = on_noting;
-        question->cache = cache;
-        question->extra = is_answered ? 1 : 0;
-        loop_post(&cache->client->loop, &question->noting);
+        query->noting.run = on_noting;
+        query->cache = cache;
+        query->extra = is_answered ? 1 : 0;
+        loop_post(&cache->client->loop, &query->noting);
     }
 }
 

@@ -23,28 +23,28 @@ static inline bool snapshot_reaches(const struct snapshot *snapshot, const qvt_p
 
 /* ---- the less usual cases, in lookup.c ---- */
 
-/* Finds the question by its hash, and notes its slot as the reader's guess. NULL: it was not asked before. */
-const struct snapshot_question *prepared_search(struct reader *reader, const struct snapshot *snapshot,
-                                                const qvt_find_request *request);
+/* Finds the query by its hash, and notes its slot as the reader's guess. NULL: it was not asked before. */
+const struct snapshot_query *prepared_search(struct reader *reader, const struct snapshot *snapshot,
+                                             const qvt_find_request *request);
 
-/* The answer for this actor of a type without homes, if the question has a choice. */
-struct found *prepared_choose(const struct snapshot_question *slot, qvt_slice actor_id);
+/* The answer for this actor of a type without homes, if the query has a choice. */
+struct found *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id);
 
 /* A result with memory of its own, for a thread that has no free hold. NULL: out of memory. */
 __attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found *found);
 
 /* ---- the usual case ---- */
 
-/* NULL: the question was not asked before.
+/* NULL: the query was not asked before.
  *
  * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for these
  * addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
-static inline const struct snapshot_question *prepared_question(struct reader *reader, const struct snapshot *snapshot,
-                                                                const qvt_find_request *request, bool has_actor)
+static inline const struct snapshot_query *prepared_query(struct reader *reader, const struct snapshot *snapshot,
+                                                          const qvt_find_request *request, bool has_actor)
 {
     const struct reader_guess *guess = reader_guess_for(reader, request->actor_type, request->version);
-    const struct snapshot_question *guessed = &snapshot->questions[guess->slot & (snapshot->question_slots - 1)];
-    if (guess->is_steady && guessed->question != NULL && question_is(guessed->question, request, has_actor)) {
+    const struct snapshot_query *guessed = &snapshot->queries[guess->slot & (snapshot->query_slots - 1)];
+    if (guess->is_steady && guessed->query != NULL && cached_query_is(guessed->query, request, has_actor)) {
         return guessed;
     }
     return prepared_search(reader, snapshot, request);
@@ -63,7 +63,7 @@ static inline qvt_find_result *prepared_hold(struct reader *reader, const struct
 
 /* NULL: the actor id is invalid, or there is no memory. */
 static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct reader *reader,
-                                                  const struct snapshot *snapshot, const struct snapshot_question *slot,
+                                                  const struct snapshot *snapshot, const struct snapshot_query *slot,
                                                   const char *id)
 {
     const qvt_slice actor_id = qvt_slice_make(id, strlen(id));
@@ -74,7 +74,7 @@ static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct re
     if (found->verdicts == NULL) {
         return prepared_hold(reader, snapshot, slot->choice == NULL ? found : prepared_choose(slot, actor_id));
     }
-    const uint32_t index = slot_hash(&slot->question->key, actor_id) % ROLLOUT_SLOTS;
+    const uint32_t index = slot_hash(&slot->query->key, actor_id) % ROLLOUT_SLOTS;
     qvt_find_result *result = prepared_hold(reader, snapshot, found);
     if (result != NULL) {
         found_locate(found, index, atomic_load(&cache->incarnation), result);
@@ -82,11 +82,11 @@ static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct re
     return result;
 }
 
-static inline void prepared_count(struct reader *reader, struct question *question)
+static inline void prepared_count(struct reader *reader, struct cached_query *query)
 {
-    reader_count(reader, question->counter);
-    if (!atomic_load_explicit(&question->is_asked, memory_order_relaxed)) {
-        atomic_store_explicit(&question->is_asked, true, memory_order_relaxed);
+    reader_count(reader, query->counter);
+    if (!atomic_load_explicit(&query->is_asked, memory_order_relaxed)) {
+        atomic_store_explicit(&query->is_asked, true, memory_order_relaxed);
     }
 }
 
@@ -103,14 +103,13 @@ static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find
     qvt_find_result *result = NULL;
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
-    const struct snapshot_question *slot =
-        snapshot == NULL ? NULL : prepared_question(reader, snapshot, request, has_actor);
+    const struct snapshot_query *slot = snapshot == NULL ? NULL : prepared_query(reader, snapshot, request, has_actor);
     if (slot != NULL && slot->found != NULL && snapshot_reaches(snapshot, request->min_position)) {
         result = has_actor ? prepared_for_actor(cache, reader, snapshot, slot, request->actor_id)
                            : prepared_hold(reader, snapshot, slot->found);
     }
     if (result != NULL) {
-        prepared_count(reader, slot->question);
+        prepared_count(reader, slot->query);
     }
     reader_leave(reader);
     return result;

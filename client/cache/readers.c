@@ -208,7 +208,7 @@ static struct retired *take_unused(struct retire_list *list)
     return unused;
 }
 
-/* Call this without the lock, because freeing a question gives back its counter, and that takes the lock. */
+/* Call this without the lock, because freeing a query gives back its counter, and that takes the lock. */
 static void free_unused(struct retired *unused)
 {
     while (unused != NULL) {

@@ -25,8 +25,8 @@ struct reader {
     qvt_find_result holds[READER_HOLDS];
     _Atomic(uint32_t) counters[READER_COUNTERS]; /* of reader_counter_take */
     struct reader_guess {
-        uint16_t slot;  /* where the thread last found a question in a snapshot; any value is harmless */
-        bool is_steady; /* it found the question before that one there too */
+        uint16_t slot;  /* where the thread last found a query in a snapshot; any value is harmless */
+        bool is_steady; /* it found the query before that one there too */
     } guesses[1u << READER_GUESS_BITS];
     struct reader *next;
     _Atomic(bool) is_taken;

@@ -27,18 +27,18 @@ static const Quark__Version__V1__Position *position_of(const ProtobufCMessage *a
     return field != NULL ? *(const void *const *)((const char *)answer + field->offset) : NULL;
 }
 
-/* Returns the answer to a question without parameters, or NULL. The session's error stays as it is. */
-static const void *ask_aside(struct session *session, const struct question *question)
+/* Returns the answer to an RPC without parameters, or NULL. The session's error stays as it is. */
+static const void *ask_aside(struct session *session, const struct rpc *rpc)
 {
-    ProtobufCMessage *request = ask_new_request(session, question), *answer;
+    ProtobufCMessage *request = ask_new_request(session, rpc), *answer;
     qvt_error error;
-    qvt_status status = session_call(session, question->method, request, question->answer->descriptor, &answer, &error);
+    qvt_status status = session_call(session, rpc->method, request, rpc->answer->descriptor, &answer, &error);
     return status == QVT_OK ? answer : NULL;
 }
 
 static bool has_only_other_clusters(struct session *session)
 {
-    const Quark__Version__V1__ListClustersResponse *list = ask_aside(session, &command_cluster_list.question);
+    const Quark__Version__V1__ListClustersResponse *list = ask_aside(session, &command_cluster_list.rpc);
     for (size_t i = 0; list != NULL && i < list->n_clusters; i++) {
         if (strcmp(list->clusters[i]->cluster, "default") == 0) {
             return false;
@@ -55,14 +55,14 @@ void ask_warn_of_cluster(const struct settings *settings)
 
 /* Warns if the position in the answer shows that the cluster does not exist. An error has no position, so NOT_FOUND takes another
  * call. A user who names no cluster gets no warning from a tracker that has none at all, because that tracker is only new. */
-static void check_cluster(struct session *session, const struct question *question, const ProtobufCMessage *answer)
+static void check_cluster(struct session *session, const struct rpc *rpc, const ProtobufCMessage *answer)
 {
     if (session->error.status == QVT_NOT_FOUND && !session->has_checked_cluster) {
-        question = &command_policy_get.question;
-        answer = ask_aside(session, question);
+        rpc = &command_policy_get.rpc;
+        answer = ask_aside(session, rpc);
     }
     const Quark__Version__V1__Position *position = answer != NULL ? position_of(answer) : NULL;
-    if (position == NULL || question->method->idempotency != QVT_RPC_NO_SIDE_EFFECTS) {
+    if (position == NULL || rpc->method->idempotency != QVT_RPC_NO_SIDE_EFFECTS) {
         return;
     }
     if (position->revision > 0) {
@@ -104,24 +104,24 @@ static bool has_field(const ProtobufCMessageDescriptor *type, const char *name)
     return protobuf_c_message_descriptor_get_field_by_name(type, name) != NULL;
 }
 
-static void *ask_once(struct session *session, const struct question *question, const ProtobufCMessage *request)
+static void *ask_once(struct session *session, const struct rpc *rpc, const ProtobufCMessage *request)
 {
     ProtobufCMessage *answer = NULL;
     session->error.status =
-        session_call(session, question->method, request, question->answer->descriptor, &answer, &session->error);
+        session_call(session, rpc->method, request, rpc->answer->descriptor, &answer, &session->error);
     return session->error.status == QVT_OK ? answer : NULL;
 }
 
 /* Returns the last page, because its position is the newest. It gets the items and warnings of all pages. */
-static void *ask_pages(struct session *session, const struct question *question, ProtobufCMessage *request)
+static void *ask_pages(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
-    const ProtobufCMessageDescriptor *type = question->answer->descriptor;
-    struct gathered list = {.field = protobuf_c_message_descriptor_get_field_by_name(type, question->list)};
+    const ProtobufCMessageDescriptor *type = rpc->answer->descriptor;
+    struct gathered list = {.field = protobuf_c_message_descriptor_get_field_by_name(type, rpc->list)};
     struct gathered warnings = {.field = protobuf_c_message_descriptor_get_field_by_name(type, "warnings")};
     char **page_token = request_field(&session->memory, request, "page_token").member;
     ProtobufCMessage *page;
     do {
-        page = ask_once(session, question, request);
+        page = ask_once(session, rpc, request);
         if (page == NULL) {
             break;
         }
@@ -141,19 +141,19 @@ static void fill_cluster(struct session *session, ProtobufCMessage *request)
     }
 }
 
-void *ask_new_request(struct session *session, const struct question *question)
+void *ask_new_request(struct session *session, const struct rpc *rpc)
 {
-    ProtobufCMessage *request = request_new_message(&session->memory, question->request);
+    ProtobufCMessage *request = request_new_message(&session->memory, rpc->request);
     fill_cluster(session, request);
     return request;
 }
 
-void *ask_tracker(struct session *session, const struct question *question, ProtobufCMessage *request)
+void *ask_tracker(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
     fill_cluster(session, request);
-    void *answer = has_field(question->request, "page_token") ? ask_pages(session, question, request)
-                                                              : ask_once(session, question, request);
-    check_cluster(session, question, answer);
+    void *answer =
+        has_field(rpc->request, "page_token") ? ask_pages(session, rpc, request) : ask_once(session, rpc, request);
+    check_cluster(session, rpc, answer);
     return answer;
 }
 
@@ -165,48 +165,48 @@ enum exit_code ask_report(const struct session *session)
 /* ---- answers ---- */
 
 /* How many things the answer to a list has. */
-static size_t count_items(const struct question *question, const ProtobufCMessage *answer)
+static size_t count_items(const struct rpc *rpc, const ProtobufCMessage *answer)
 {
     const ProtobufCFieldDescriptor *list =
-        protobuf_c_message_descriptor_get_field_by_name(question->answer->descriptor, question->list);
+        protobuf_c_message_descriptor_get_field_by_name(rpc->answer->descriptor, rpc->list);
     return *(const size_t *)((const char *)answer + list->quantifier_offset);
 }
 
-enum exit_code ask_show(const struct session *session, const struct question *question, const void *answer)
+enum exit_code ask_show(const struct session *session, const struct rpc *rpc, const void *answer)
 {
     if (session->settings->json) {
-        return json_output(question->answer, answer);
+        return json_output(rpc->answer, answer);
     }
     if (!session->lacks_cluster || !output_is_terminal()) {
-        return question->show(answer);
+        return rpc->show(answer);
     }
     /* For a person, the warning replaces a table of zeros. The exit code stays. */
     struct output_view unseen = {0};
     output_view_begin(&unseen);
-    enum exit_code code = question->show(answer);
+    enum exit_code code = rpc->show(answer);
     (void)output_view_end(&unseen);
     output_view_free(&unseen);
     return code;
 }
 
-enum exit_code ask_on(struct session *session, const struct question *question, ProtobufCMessage *request)
+enum exit_code ask_on(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
-    const ProtobufCMessage *answer = ask_tracker(session, question, request);
+    const ProtobufCMessage *answer = ask_tracker(session, rpc, request);
     if (answer == NULL) {
         return ask_report(session);
     }
-    enum exit_code code = ask_show(session, question, answer);
-    bool is_missed = session->settings->fail_empty && question->list != NULL && count_items(question, answer) == 0;
+    enum exit_code code = ask_show(session, rpc, answer);
+    bool is_missed = session->settings->fail_empty && rpc->list != NULL && count_items(rpc, answer) == 0;
     return code == EXIT_DONE && is_missed ? EXIT_NOT_FOUND : code;
 }
 
 /* Whether the list differs from the last view. Both are printed without ages, which change all the time. */
-static bool has_changed(const struct question *question, const ProtobufCMessage *answer, struct output_view *view)
+static bool has_changed(const struct rpc *rpc, const ProtobufCMessage *answer, struct output_view *view)
 {
     const Quark__Version__V1__Position *position = position_of(answer);
     struct table_view before = table_set_view((struct table_view){.is_wide = false});
     output_view_begin(view);
-    (void)question->show(answer);
+    (void)rpc->show(answer);
     fprintf(output(), "%" PRIu64, position != NULL ? position->revision : 0);
     (void)table_set_view(before);
     return output_view_end(view);
@@ -214,8 +214,8 @@ static bool has_changed(const struct question *question, const ProtobufCMessage 
 
 /* On a terminal, each view of the list replaces the one before. Elsewhere, a list is printed again when it has
  * changed. */
-static enum exit_code show_change(const struct session *session, const struct question *question,
-                                  const ProtobufCMessage *answer, struct output_view *view)
+static enum exit_code show_change(const struct session *session, const struct rpc *rpc, const ProtobufCMessage *answer,
+                                  struct output_view *view)
 {
     bool is_for_people = !session->settings->json;
     bool is_first = view->last == NULL;
@@ -224,22 +224,22 @@ static enum exit_code show_change(const struct session *session, const struct qu
         if (session->lacks_cluster && fflush(stdout) == 0) {
             ask_warn_of_cluster(session->settings);
         }
-    } else if (!has_changed(question, answer, view)) {
+    } else if (!has_changed(rpc, answer, view)) {
         return EXIT_DONE;
     } else if (is_for_people && !is_first) {
         fputc('\n', stdout);
     }
-    return ask_show(session, question, answer);
+    return ask_show(session, rpc, answer);
 }
 
-static enum exit_code watch(struct session *session, const struct question *question, ProtobufCMessage *request)
+static enum exit_code watch(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
     const struct timespec pause = {.tv_sec = 1};
     struct output_view view = {0};
     enum exit_code code = EXIT_DONE;
     while (code == EXIT_DONE && !output_is_unread()) {
-        const ProtobufCMessage *answer = ask_tracker(session, question, request);
-        code = answer != NULL ? show_change(session, question, answer, &view) : ask_report(session);
+        const ProtobufCMessage *answer = ask_tracker(session, rpc, request);
+        code = answer != NULL ? show_change(session, rpc, answer, &view) : ask_report(session);
         code = fflush(stdout) == 0 ? code : EXIT_REFUSED;
         arena_reset(&session->memory);
         session->is_patient = true;
@@ -249,12 +249,12 @@ static enum exit_code watch(struct session *session, const struct question *ques
     return code;
 }
 
-enum exit_code ask(const struct settings *settings, const struct question *question, ProtobufCMessage *request)
+enum exit_code ask(const struct settings *settings, const struct rpc *rpc, ProtobufCMessage *request)
 {
     struct session session;
     enum exit_code code = session_open(&session, settings);
     if (code == EXIT_DONE) {
-        code = (settings->watch ? watch : ask_on)(&session, question, request);
+        code = (settings->watch ? watch : ask_on)(&session, rpc, request);
         session_close(&session);
     }
     return code;

@@ -11,88 +11,88 @@ static char *copy_text(struct arena *memory, const char *text)
     return memcpy(command_alloc(memory, strlen(text) + 1), text, strlen(text));
 }
 
-void errand_init(struct errand *errand, const struct invocation *invocation)
+void async_call_init(struct async_call *call, const struct invocation *invocation)
 {
-    *errand = (struct errand){.settings = *invocation->settings};
-    errand->endpoints = copy_text(invocation->memory, invocation->settings->endpoints);
-    errand->settings.endpoints = copy_text(invocation->memory, errand->endpoints);
-    if (command_milliseconds(errand->settings.timeout, 0) > TIMEOUT_S * 1000) {
-        errand->settings.timeout = command_alloc(invocation->memory, sizeof *errand->settings.timeout);
-        errand->settings.timeout->seconds = TIMEOUT_S;
+    *call = (struct async_call){.settings = *invocation->settings};
+    call->endpoints = copy_text(invocation->memory, invocation->settings->endpoints);
+    call->settings.endpoints = copy_text(invocation->memory, call->endpoints);
+    if (command_milliseconds(call->settings.timeout, 0) > TIMEOUT_S * 1000) {
+        call->settings.timeout = command_alloc(invocation->memory, sizeof *call->settings.timeout);
+        call->settings.timeout->seconds = TIMEOUT_S;
     }
-    arena_init(&errand->memory, SIZE_MAX);
+    arena_init(&call->memory, SIZE_MAX);
 }
 
-static void close_session(struct errand *errand)
+static void close_session(struct async_call *call)
 {
-    if (errand->has_session) {
-        session_close(&errand->session);
-        errand->has_session = false;
+    if (call->has_session) {
+        session_close(&call->session);
+        call->has_session = false;
     }
 }
 
-void errand_deinit(struct errand *errand)
+void async_call_deinit(struct async_call *call)
 {
-    (void)errand_take(errand, true);
-    close_session(errand);
-    arena_deinit(&errand->memory);
+    (void)async_call_take(call, true);
+    close_session(call);
+    arena_deinit(&call->memory);
 }
 
 /* A session reads the token only once, and waits longer and longer before it connects again. So each failure ends it. The next
  * one begins with another tracker, because this one may hang. session_open cuts the list of endpoints, so it gets a copy. */
-static void renew_session(struct errand *errand)
+static void renew_session(struct async_call *call)
 {
-    char *list = errand->settings.endpoints;
-    const size_t len = strlen(errand->endpoints);
-    const char *comma = strchr(errand->endpoints + errand->first, ',');
-    errand->first = errand->has_session && comma != NULL ? (size_t)(comma + 1 - errand->endpoints) : 0;
-    snprintf(list, len + 1, "%s,%s", errand->endpoints + errand->first, errand->endpoints);
-    close_session(errand);
-    errand->has_session = session_open(&errand->session, &errand->settings) == EXIT_DONE;
+    char *list = call->settings.endpoints;
+    const size_t len = strlen(call->endpoints);
+    const char *comma = strchr(call->endpoints + call->first, ',');
+    call->first = call->has_session && comma != NULL ? (size_t)(comma + 1 - call->endpoints) : 0;
+    snprintf(list, len + 1, "%s,%s", call->endpoints + call->first, call->endpoints);
+    close_session(call);
+    call->has_session = session_open(&call->session, &call->settings) == EXIT_DONE;
 }
 
 static void *run_call(void *data)
 {
-    struct errand *errand = data;
-    if (!errand->has_session || errand->answer == NULL) {
-        renew_session(errand);
+    struct async_call *call = data;
+    if (!call->has_session || call->answer == NULL) {
+        renew_session(call);
     }
-    if (!errand->has_session) {
-        errand->answer = NULL;
-        (void)qvt_error_set(&errand->error, QVT_UNAVAILABLE, NULL, "no connection to a tracker");
+    if (!call->has_session) {
+        call->answer = NULL;
+        (void)qvt_error_set(&call->error, QVT_UNAVAILABLE, NULL, "no connection to a tracker");
     } else {
-        arena_reset(&errand->session.memory);
-        if (session_call(&errand->session, errand->method, errand->request, errand->type, &errand->answer,
-                         &errand->error) != QVT_OK) {
-            errand->answer = NULL;
+        arena_reset(&call->session.memory);
+        if (session_call(&call->session, call->method, call->request, call->type, &call->answer, &call->error) !=
+            QVT_OK) {
+            call->answer = NULL;
         }
     }
-    atomic_store(&errand->is_done, true);
-    errand->on_done(errand->data);
+    atomic_store(&call->is_done, true);
+    call->on_done(call->data);
     return NULL;
 }
 
-void errand_send(struct errand *errand, const qvt_rpc_method *method, const ProtobufCMessage *request,
-                 const ProtobufCMessageDescriptor *type)
+void async_call_send(struct async_call *call, const qvt_rpc_method *method, const ProtobufCMessage *request,
+                     const ProtobufCMessageDescriptor *type)
 {
-    QVT_ASSERT(!errand->is_running);
-    errand->method = method;
-    errand->request = request;
-    errand->type = type;
-    atomic_store(&errand->is_done, false);
-    errand->is_running = pthread_create(&errand->thread, NULL, run_call, errand) == 0;
-    if (!errand->is_running) {
-        arena_reset(&errand->memory);
+    QVT_ASSERT(!call->is_running);
+    call->method = method;
+    call->request = request;
+    call->type = type;
+    atomic_store(&call->is_done, false);
+    call->is_running = pthread_create(&call->thread, NULL, run_call, call) == 0;
+    if (!call->is_running) {
+        arena_reset(&call->memory);
     }
 }
 
-bool errand_take(struct errand *errand, bool waits)
+bool async_call_take(struct async_call *call, bool waits)
 {
-    if (!errand->is_running || (!waits && !atomic_load(&errand->is_done))) {
+    if (!call->is_running || (!waits && !atomic_load(&call->is_done))) {
         return false;
     }
-    (void)pthread_join(errand->thread, NULL);
-    errand->is_running = false;
-    arena_reset(&errand->memory);
+    (void)pthread_join(call->thread, NULL);
+    call->is_running = false;
+    arena_reset(&call->memory);
     return true;
 }

@@ -7,14 +7,14 @@
 
 #include "client/cli/session.h"
 
-struct errand {
+struct async_call {
     struct settings settings;
     const char *endpoints;
     size_t first;                /* where the endpoint begins that the session asks first */
-    void (*on_done)(void *data); /* set it before errand_send; it runs on the thread of the call */
+    void (*on_done)(void *data); /* set it before async_call_send; it runs on the thread of the call */
     void *data;
-    struct arena memory; /* for the request; errand_take empties it */
-    bool is_running;     /* from errand_send until errand_take has returned true */
+    struct arena memory; /* for the request; async_call_take empties it */
+    bool is_running;     /* from async_call_send until async_call_take has returned true */
     atomic_bool is_done;
     pthread_t thread;
     struct session session;
@@ -26,19 +26,19 @@ struct errand {
     qvt_error error;
 };
 
-/* Call this before any session of the invocation is opened. The errand borrows from the invocation, and must not move. */
-void errand_init(struct errand *errand, const struct invocation *invocation);
+/* Call this before any session of the invocation is opened. The call borrows from the invocation, and must not move. */
+void async_call_init(struct async_call *call, const struct invocation *invocation);
 
 /* Waits for the call that runs, which takes 2 s at most. */
-void errand_deinit(struct errand *errand);
+void async_call_deinit(struct async_call *call);
 
 /* Begins a call whose answer has this type, unless no thread can start. No call may be running. The request must stay as it is
  * until the call is taken. */
-void errand_send(struct errand *errand, const qvt_rpc_method *method, const ProtobufCMessage *request,
-                 const ProtobufCMessageDescriptor *type);
+void async_call_send(struct async_call *call, const qvt_rpc_method *method, const ProtobufCMessage *request,
+                     const ProtobufCMessageDescriptor *type);
 
-/* True: a call has ended. Then errand->answer is its answer, or NULL, and errand->error says why. Both are valid until the next
- * errand_send. waits: for a call that is running. */
-bool errand_take(struct errand *errand, bool waits);
+/* True: a call has ended. Then call->answer is its answer, or NULL, and call->error says why. Both are valid until the next
+ * async_call_send. waits: for a call that is running. */
+bool async_call_take(struct async_call *call, bool waits);
 
 #endif

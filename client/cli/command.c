@@ -129,7 +129,7 @@ const struct flag command_audit_flags[] = {AUDIT_FLAGS, {.name = NULL}};
 
 bool command_is_list(const struct command *command)
 {
-    return command->question.list != NULL && command->question.show != NULL;
+    return command->rpc.list != NULL && command->rpc.show != NULL;
 }
 
 bool command_uses_tls(const struct settings *settings)

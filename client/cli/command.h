@@ -49,7 +49,7 @@ struct settings {
 };
 
 /* A call of the tracker, and how its answer is shown. */
-struct question {
+struct rpc {
     const qvt_rpc_method *method;
     const ProtobufCMessageDescriptor *request;
     const struct json_message_type *answer;
@@ -57,9 +57,9 @@ struct question {
     enum exit_code (*show)(const void *answer); /* for people; not called for JSON */
 };
 
-/* The first members of a question: QUESTION(GET_SILO, get_silo). */
+/* The first members of an rpc: RPC(GET_SILO, get_silo). */
 #define METHOD(name) (&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_##name])
-#define QUESTION(method, name)                                                                                         \
+#define RPC(method, name)                                                                                              \
     METHOD(method), &quark__version__v1__##name##_request__descriptor, &quark_version_v1_##name##_response_json_type
 
 /* What a command works on. */
@@ -71,7 +71,7 @@ struct invocation {
     char **arguments; /* all of them, the first one too */
     size_t argument_count;
     char **program;            /* the words behind --, and NULL, if the command takes a program */
-    ProtobufCMessage *request; /* of the command's question, with cluster, argument and flags; NULL: no question */
+    ProtobufCMessage *request; /* of the command's RPC, with cluster, argument and flags; NULL: no RPC */
     void *options;
 };
 
@@ -86,10 +86,10 @@ struct command {
     const char *details; /* more lines, each ending in \n, for the command's own help */
     const struct flag *flags;
     size_t options_size; /* of the struct that has the flags' options; starts zeroed */
-    struct question question;
+    struct rpc rpc;
     const char *argument_field; /* what the argument sets in the request; NULL: nothing */
     int preset;                 /* for a `run` that several commands share */
-    enum exit_code (*run)(const struct invocation *invocation); /* NULL: ask the question */
+    enum exit_code (*run)(const struct invocation *invocation); /* NULL: make the RPC, and show its answer */
 };
 
 extern const struct command command_actor_locate, command_actor_move, command_apply, command_homes, command_audit_list,

@@ -191,7 +191,7 @@ static enum exit_code usage_error(const char *words, const char *error)
 static enum exit_code run_command(const struct command *command, struct settings *settings, struct arena *memory,
                                   int argc, char **argv)
 {
-    const ProtobufCMessageDescriptor *type = command->question.request;
+    const ProtobufCMessageDescriptor *type = command->rpc.request;
     struct invocation invocation = {
         .command = command,
         .settings = settings,
@@ -235,7 +235,7 @@ static enum exit_code run_command(const struct command *command, struct settings
     if (command->argument_field != NULL && invocation.argument != NULL) {
         *(char **)request_field(memory, invocation.request, command->argument_field).member = invocation.argument;
     }
-    return command->run != NULL ? command->run(&invocation) : ask(settings, &command->question, invocation.request);
+    return command->run != NULL ? command->run(&invocation) : ask(settings, &command->rpc, invocation.request);
 }
 
 enum { WORDS_MAX = 3 }; /* help silo list */

@@ -75,7 +75,7 @@ void registration_publish(struct registration *registration);
 /* For the lease: an attempt to register a lost silo is due. */
 void registration_retry(struct registration *registration);
 
-/* Registers a registered silo again, because its hooks have news for the tracker. Does nothing in other states. */
+/* Registers a registered silo again, because its hooks have something new for the tracker. Does nothing in other states. */
 void registration_repeat(struct registration *registration);
 
 /* For the lease: a heartbeat or write was refused with this error, which may mean LOST or SUPERSEDED. */

@@ -13,7 +13,7 @@
 /* In worker: a worker is in the mailbox, or will be, or has seen it closed. */
 #define SCHEDULED 1u
 /* In worker: since a worker last looked, a message was posted or the mailbox closed. */
-#define NEWS 2u
+#define POSTED 2u
 
 /* turn is the ticket of the sender that may fill the slot, and one more when the receiver may empty it. */
 struct slot {
@@ -25,7 +25,7 @@ struct slot {
 struct qvt_mailbox {
     _Alignas(LINE_BYTES) _Atomic(uint32_t) count; /* messages put or being put, and CLOSED */
     _Alignas(LINE_BYTES) _Atomic(uint32_t) ticket;
-    _Alignas(LINE_BYTES) _Atomic(uint32_t) worker; /* SCHEDULED and NEWS */
+    _Alignas(LINE_BYTES) _Atomic(uint32_t) worker; /* SCHEDULED and POSTED */
     _Alignas(LINE_BYTES) uint32_t next;            /* the receiver's */
     _Atomic(int64_t) began_us;                     /* when the last message was taken; 0: that is not measured */
     uint32_t mask;
@@ -133,7 +133,7 @@ uint32_t qvt_mailbox_depth(const qvt_mailbox *mailbox)
 /* Tells the worker that there is something to see. Returns true if no worker is scheduled: then the caller schedules one. */
 static bool announce(qvt_mailbox *mailbox)
 {
-    return (atomic_fetch_or_explicit(&mailbox->worker, SCHEDULED | NEWS, memory_order_acq_rel) & SCHEDULED) == 0;
+    return (atomic_fetch_or_explicit(&mailbox->worker, SCHEDULED | POSTED, memory_order_acq_rel) & SCHEDULED) == 0;
 }
 
 qvt_status qvt_mailbox_post(qvt_mailbox *mailbox, void *message, bool *must_schedule)
@@ -154,7 +154,7 @@ static qvt_mailbox_next look(const qvt_mailbox *mailbox)
     return is_over ? QVT_MAILBOX_CLOSED : QVT_MAILBOX_IDLE;
 }
 
-/* If a sender sets NEWS after the look, the worker looks again, so no message is missed. After the worker has cleared
+/* If a sender sets POSTED after the look, the worker looks again, so no message is missed. After the worker has cleared
  * SCHEDULED, it must not read the mailbox: another worker may take it, close it and free it. */
 qvt_mailbox_next qvt_mailbox_leave(qvt_mailbox *mailbox)
 {

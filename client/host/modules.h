@@ -6,7 +6,7 @@
 #include "base/list.h"
 
 /* Embedded in what listens. on_change runs on the thread that loads or unloads, under the modules' lock: it must only
- * pass the news on. */
+ * pass that on. */
 struct module_listener {
     struct list node;
     void (*on_change)(struct module_listener *listener);

@@ -16,7 +16,7 @@ enum { REPORT_EVERY_MS = 900, DENIED_PAUSE_MS = 10000 };
 void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type)
 {
     *reporter = (struct reporter){.actor_type = actor_type};
-    errand_init(&reporter->errand, invocation);
+    async_call_init(&reporter->call, invocation);
     entropy_fill(entropy_system(), &reporter->proxy_id, sizeof reporter->proxy_id);
     reporter->proxy_id |= 1;
 }
@@ -62,10 +62,10 @@ static void add_quiet_moves(report_request *request, struct arena *memory, const
 static void send_report(struct reporter *reporter, const struct roster *roster, const struct backend_plan *plan,
                         int64_t now_ms)
 {
-    struct arena *memory = &reporter->errand.memory;
+    struct arena *memory = &reporter->call.memory;
     report_request *request = command_alloc(memory, sizeof *request);
     quark__version__v1__report_proxy_request__init(request);
-    request->cluster = reporter->errand.settings.cluster;
+    request->cluster = reporter->call.settings.cluster;
     request->actor_type = reporter->actor_type;
     request->proxy_id = reporter->proxy_id;
     request->report = ++reporter->number;
@@ -79,24 +79,24 @@ static void send_report(struct reporter *reporter, const struct roster *roster, 
     if (plan != NULL) {
         add_quiet_moves(request, memory, roster, plan);
     }
-    errand_send(&reporter->errand, METHOD(REPORT_PROXY), &request->base,
-                &quark__version__v1__report_proxy_response__descriptor);
+    async_call_send(&reporter->call, METHOD(REPORT_PROXY), &request->base,
+                    &quark__version__v1__report_proxy_response__descriptor);
 }
 
 /* A proxy that may not report still needs to know which slots to hold, and which streams to close. */
 static void send_question(struct reporter *reporter, const struct roster *roster)
 {
-    struct arena *memory = &reporter->errand.memory;
+    struct arena *memory = &reporter->call.memory;
     Quark__Version__V1__GetProxiesRequest *request = command_alloc(memory, sizeof *request);
     quark__version__v1__get_proxies_request__init(request);
-    request->cluster = reporter->errand.settings.cluster;
+    request->cluster = reporter->call.settings.cluster;
     request->actor_type = reporter->actor_type;
     request->incarnations = command_alloc(memory, (roster->count + 1) * sizeof *request->incarnations);
     for (size_t i = 0; i < roster->count; i++) {
         request->incarnations[request->n_incarnations++] = roster->entries[i]->incarnation;
     }
-    errand_send(&reporter->errand, METHOD(GET_PROXIES), &request->base,
-                &quark__version__v1__get_proxies_response__descriptor);
+    async_call_send(&reporter->call, METHOD(GET_PROXIES), &request->base,
+                    &quark__version__v1__get_proxies_response__descriptor);
 }
 
 static uint64_t mix(uint64_t digest, uint64_t value)
@@ -123,7 +123,7 @@ void reporter_tell(struct reporter *reporter, const struct roster *roster, const
                    int64_t now_ms)
 {
     const uint64_t digest = digest_of(roster, plan);
-    if (reporter->errand.is_running || (digest == reporter->digest && now_ms - reporter->sent_ms < REPORT_EVERY_MS)) {
+    if (reporter->call.is_running || (digest == reporter->digest && now_ms - reporter->sent_ms < REPORT_EVERY_MS)) {
         return;
     }
     reporter->digest = digest;
@@ -137,11 +137,11 @@ void reporter_tell(struct reporter *reporter, const struct roster *roster, const
 
 void reporter_deinit(struct reporter *reporter, struct roster *roster)
 {
-    (void)errand_take(&reporter->errand, true);
-    if (reporter->errand.answer != NULL && reporter->denied_ms == 0) {
+    (void)async_call_take(&reporter->call, true);
+    if (reporter->call.answer != NULL && reporter->denied_ms == 0) {
         send_report(reporter, roster, NULL, session_now_ms());
     }
-    errand_deinit(&reporter->errand);
+    async_call_deinit(&reporter->call);
 }
 
 /* ---- hearing ---- */
@@ -187,19 +187,19 @@ static bool take_silos(struct roster *roster, proxied_silo *const *silos, size_t
 
 bool reporter_hear(struct reporter *reporter, struct roster *roster)
 {
-    struct errand *errand = &reporter->errand;
-    if (!errand_take(errand, false)) {
+    struct async_call *call = &reporter->call;
+    if (!async_call_take(call, false)) {
         return false;
     }
-    if (errand->answer == NULL) {
-        note_failure(reporter, &errand->error);
+    if (call->answer == NULL) {
+        note_failure(reporter, &call->error);
         return false;
     }
-    if (errand->method == METHOD(GET_PROXIES)) {
-        const Quark__Version__V1__GetProxiesResponse *answer = (const void *)errand->answer;
+    if (call->method == METHOD(GET_PROXIES)) {
+        const Quark__Version__V1__GetProxiesResponse *answer = (const void *)call->answer;
         return take_silos(roster, answer->silos, answer->n_silos);
     }
-    const Quark__Version__V1__ReportProxyResponse *answer = (const void *)errand->answer;
+    const Quark__Version__V1__ReportProxyResponse *answer = (const void *)call->answer;
     reporter->denied_ms = 0;
     reporter->warned = QVT_OK;
     return take_silos(roster, answer->silos, answer->n_silos);

@@ -6,7 +6,7 @@
 #include "client/proxy/roster.h"
 
 struct reporter {
-    struct errand errand;
+    struct async_call call;
     char *actor_type;
     uint64_t proxy_id;
     uint64_t number;   /* of the last report */
@@ -16,7 +16,7 @@ struct reporter {
     qvt_status warned; /* the failure that the log has last told of */
 };
 
-/* As errand_init. The actor type is borrowed. */
+/* As async_call_init. The actor type is borrowed. */
 void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type);
 
 /* Sends a last report, so that no silo waits for this proxy any more. Takes 4 s at most. */
@@ -25,7 +25,7 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster);
 /* Takes the answer to the last report, if it has come. True: it has changed the roster. */
 bool reporter_hear(struct reporter *reporter, struct roster *roster);
 
-/* HAProxy has the plan. Begins a report if a second has passed, or if a silo may wait for the news. */
+/* HAProxy has the plan. Begins a report if a second has passed, or if a silo may wait for what has changed. */
 void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct backend_plan *plan,
                    int64_t now_ms);
 

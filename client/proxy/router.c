@@ -103,9 +103,9 @@ static enum exit_code check_haproxy(struct router *router)
  * time. A tracker that is away is no error. */
 static enum exit_code check_tracker(struct session *session, const struct invocation *invocation)
 {
-    const struct question *question = &command_policy_get.question;
+    const struct rpc *rpc = &command_policy_get.rpc;
     (void)invocation;
-    if (ask_tracker(session, question, ask_new_request(session, question)) != NULL) {
+    if (ask_tracker(session, rpc, ask_new_request(session, rpc)) != NULL) {
         return EXIT_DONE;
     }
     return session_is_away(session->error.status)
@@ -244,7 +244,7 @@ static void on_timer(uv_timer_t *timer)
 }
 
 /* The routes or the address of a silo may have changed. */
-static void on_news(void *data)
+static void on_routes_changed(void *data)
 {
     struct router *router = data;
     router->is_plan_due = true;
@@ -255,7 +255,7 @@ static void on_news(void *data)
 
 static void on_woken(uv_async_t *snapshot)
 {
-    on_news(snapshot->data);
+    on_routes_changed(snapshot->data);
 }
 
 /* On libqvt's thread. */
@@ -272,8 +272,8 @@ static void on_answer(uv_async_t *answer)
     }
 }
 
-/* On the errand's thread. */
-static void on_errand_done(void *data)
+/* On the call's thread. */
+static void on_call_done(void *data)
 {
     (void)uv_async_send(&((struct router *)data)->answer);
 }
@@ -300,15 +300,15 @@ static void open_loop(struct router *router)
     (void)uv_timer_init(&router->loop, &router->count_timer);
     QVT_ASSERT(uv_async_init(&router->loop, &router->answer, on_answer) == 0);
     router->snapshot.data = router->answer.data = router->timer.data = router->count_timer.data = router;
-    router->reporter.errand.on_done = on_errand_done;
-    router->reporter.errand.data = router;
+    router->reporter.call.on_done = on_call_done;
+    router->reporter.call.data = router;
     (void)uv_timer_start(&router->timer, on_timer, COMPARE_EVERY_MS, COMPARE_EVERY_MS);
     for (size_t i = 0; i < 2; i++) {
         (void)uv_signal_init(&router->loop, &router->signals[i]);
         router->signals[i].data = router;
         (void)uv_signal_start(&router->signals[i], on_signal, numbers[i]);
     }
-    router->hosts = (struct hosts){.loop = &router->loop, .on_looked_up = on_news, .data = router};
+    router->hosts = (struct hosts){.loop = &router->loop, .on_looked_up = on_routes_changed, .data = router};
     list_init(&router->hosts.names);
 }
 

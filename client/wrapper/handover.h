@@ -9,16 +9,16 @@
 
 enum { HANDOVER_RUNNERS = 8 }; /* commands at a time */
 
-/* The last move of one slot. */
-struct parcel {
+/* One slot's state on its way to or from the program, in the slot's last move. */
+struct slot_state {
     uint64_t term; /* names the move */
-    enum { PARCEL_NONE, PARCEL_WAITING, PARCEL_QUEUED, PARCEL_RUNNING, PARCEL_DONE } stage;
+    enum { STAGE_NONE, STAGE_WAITING, STAGE_QUEUED, STAGE_RUNNING, STAGE_DONE } stage;
     bool is_leaving;
     bool has_state;    /* it has come from --give, or goes to --take; it may be empty */
     bool was_here;     /* the program may have a state of this slot */
     qvt_status result; /* when it is DONE */
     int64_t since_ms;
-    struct buf state;
+    struct buf bytes;
 };
 
 struct handover {
@@ -26,18 +26,18 @@ struct handover {
     char *give, *take; /* NULL: no state moves */
     void (*wake)(void *data);
     void *data;
-    pthread_mutex_t lock;   /* guards the parcels */
-    struct parcel *parcels; /* HOME_SLOTS for each of the silo's types */
+    pthread_mutex_t lock;           /* guards the slot_states */
+    struct slot_state *slot_states; /* HOME_SLOTS for each of the silo's types */
     struct runner {
-        struct chore chore;
-        enum chore_result result;
-        struct parcel *parcel; /* NULL: it is free */
+        struct periodic_command command;
+        enum periodic_result result;
+        struct slot_state *slot_state; /* NULL: it is free */
         uint64_t term;
         int file; /* in memory: the input of --take, or the output of --give */
         char slot[8];
     } runners[HANDOVER_RUNNERS];
     int64_t complained_ms;
-    bool has_waiting; /* a parcel is WAITING */
+    bool has_waiting; /* a slot_state is WAITING */
     bool is_busy;     /* handover_advance must be called again soon */
 };
 

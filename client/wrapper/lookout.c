@@ -10,7 +10,7 @@ void lookout_init(struct lookout *lookout, const struct invocation *invocation, 
 {
     *lookout = (struct lookout){.silo = silo};
     lookout->views = command_alloc(invocation->memory, silo->version_count * sizeof *lookout->views);
-    errand_init(&lookout->errand, invocation);
+    async_call_init(&lookout->call, invocation);
 }
 
 static void hear_proxies(struct proxies_view *view, const Quark__Version__V1__GetProxiesResponse *answer)
@@ -44,17 +44,17 @@ static enum others judge_others(const Quark__Version__V1__ListSilosResponse *ans
 
 void lookout_hear(struct lookout *lookout)
 {
-    struct errand *errand = &lookout->errand;
-    if (!errand_take(errand, false)) {
+    struct async_call *call = &lookout->call;
+    if (!async_call_take(call, false)) {
         return;
     }
-    const void *answer = errand->answer;
-    if (errand->method == METHOD(LIST_SILOS)) {
+    const void *answer = call->answer;
+    if (call->method == METHOD(LIST_SILOS)) {
         lookout->others = answer == NULL ? OTHERS_UNKNOWN : judge_others(answer, lookout->silo->silo_id);
         return;
     }
     struct proxies_view *view = &lookout->views[lookout->type];
-    lookout->has_failed = answer == NULL && errand->error.status != QVT_UNIMPLEMENTED;
+    lookout->has_failed = answer == NULL && call->error.status != QVT_UNIMPLEMENTED;
     *view = (struct proxies_view){.asked_ms = lookout->has_failed ? 0 : lookout->asked_ms, .is_complete = true};
     if (answer != NULL) {
         hear_proxies(view, answer);
@@ -63,7 +63,7 @@ void lookout_hear(struct lookout *lookout)
 
 static bool may_ask(struct lookout *lookout, int64_t pause_ms, int64_t now_ms)
 {
-    const bool may = !lookout->errand.is_running && now_ms - lookout->asked_ms >= pause_ms;
+    const bool may = !lookout->call.is_running && now_ms - lookout->asked_ms >= pause_ms;
     lookout->asked_ms = may ? now_ms : lookout->asked_ms;
     return may;
 }
@@ -71,44 +71,44 @@ static bool may_ask(struct lookout *lookout, int64_t pause_ms, int64_t now_ms)
 static char *copy_type(struct lookout *lookout, size_t type)
 {
     const char *name = lookout->silo->versions[type].actor_type;
-    return memcpy(command_alloc(&lookout->errand.memory, strlen(name) + 1), name, strlen(name));
+    return memcpy(command_alloc(&lookout->call.memory, strlen(name) + 1), name, strlen(name));
 }
 
 /* Linearizable, because the answer must show the drain that has caused a move. */
 void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, int64_t now_ms)
 {
-    struct errand *errand = &lookout->errand;
+    struct async_call *call = &lookout->call;
     if (!may_ask(lookout, lookout->has_failed ? FAILURE_PAUSE_MS : PAUSE_MS, now_ms)) {
         return;
     }
-    Quark__Version__V1__GetProxiesRequest *request = command_alloc(&errand->memory, sizeof *request);
+    Quark__Version__V1__GetProxiesRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__get_proxies_request__init(request);
     lookout->type = (lookout->type + 1) % lookout->silo->version_count;
-    request->cluster = errand->settings.cluster;
+    request->cluster = call->settings.cluster;
     request->actor_type = copy_type(lookout, lookout->type);
-    request->incarnations = command_alloc(&errand->memory, sizeof incarnation);
+    request->incarnations = command_alloc(&call->memory, sizeof incarnation);
     request->incarnations[request->n_incarnations++] = incarnation;
     request->linearizable = true;
-    errand_send(errand, METHOD(GET_PROXIES), &request->base, &quark__version__v1__get_proxies_response__descriptor);
+    async_call_send(call, METHOD(GET_PROXIES), &request->base, &quark__version__v1__get_proxies_response__descriptor);
 }
 
 void lookout_ask_others(struct lookout *lookout, int64_t now_ms)
 {
     static Quark__Version__V1__SiloStatus living[] = {QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING,
                                                       QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE};
-    struct errand *errand = &lookout->errand;
+    struct async_call *call = &lookout->call;
     if (!may_ask(lookout, PAUSE_MS, now_ms)) {
         return;
     }
-    Quark__Version__V1__ListSilosRequest *request = command_alloc(&errand->memory, sizeof *request);
+    Quark__Version__V1__ListSilosRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__list_silos_request__init(request);
-    request->cluster = errand->settings.cluster;
+    request->cluster = call->settings.cluster;
     request->actor_type = copy_type(lookout, 0);
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
     request->page_size = SILOS_MAX;
     request->linearizable = true;
-    errand_send(errand, METHOD(LIST_SILOS), &request->base, &quark__version__v1__list_silos_response__descriptor);
+    async_call_send(call, METHOD(LIST_SILOS), &request->base, &quark__version__v1__list_silos_response__descriptor);
 }
 
 struct proxies_summary lookout_summary(const struct lookout *lookout, int64_t since_ms)

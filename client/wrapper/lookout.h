@@ -20,7 +20,7 @@ struct proxies_view {
 enum others { OTHERS_UNKNOWN, OTHERS_NONE, OTHERS_UNWELL, OTHERS_WELL };
 
 struct lookout {
-    struct errand errand;
+    struct async_call call;
     const qvt_silo_options *silo;
     struct proxies_view *views; /* for each of the silo's types */
     bool has_failed;            /* the last question about proxies got no answer */
@@ -29,7 +29,7 @@ struct lookout {
     int64_t asked_ms;
 };
 
-/* As errand_init. The silo is borrowed. */
+/* As async_call_init. The silo is borrowed. */
 void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo);
 
 /* Takes the answer that has come. */

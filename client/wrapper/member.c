@@ -11,23 +11,23 @@ enum { HANDOVER_DEADLINE_MS = 30000 };
 
 /* --- on the threads of libqvt --- */
 
-enum news_kind { NEWS_GATE, NEWS_DRAIN, NEWS_LEASE, NEWS_ANNOUNCED, NEWS_SUPERSEDED, NEWS_LEFT };
+enum event_kind { EVENT_GATE, EVENT_DRAIN, EVENT_LEASE, EVENT_ANNOUNCED, EVENT_SUPERSEDED, EVENT_LEFT };
 
-struct news {
-    enum news_kind kind;
+struct event {
+    enum event_kind kind;
     int value;
 };
 
-static void send_news(void *data, enum news_kind kind, int value)
+static void send_event(void *data, enum event_kind kind, int value)
 {
     const struct member *member = data;
-    const struct news news = {kind, value};
-    (void)!write(member->news[1], &news, sizeof news);
+    const struct event event = {kind, value};
+    (void)!write(member->events[1], &event, sizeof event);
 }
 
 static void wait_at(struct member *member, enum member_gate gate)
 {
-    send_news(member, NEWS_GATE, (int)gate);
+    send_event(member, EVENT_GATE, (int)gate);
     while (sem_wait(&member->may_pass) != 0) {}
 }
 
@@ -46,38 +46,38 @@ static void on_progress(void *data, const qvt_silo_report *report)
 static void on_end(void *data, const qvt_silo_report *report)
 {
     (void)report;
-    send_news(data, NEWS_LEFT, true);
+    send_event(data, EVENT_LEFT, true);
 }
 
 static void on_drain(void *data, qvt_drain_phase phase, uint32_t left_ms)
 {
     (void)left_ms;
-    send_news(data, NEWS_DRAIN, (int)phase);
+    send_event(data, EVENT_DRAIN, (int)phase);
 }
 
 static void on_lease_held(void *data)
 {
-    send_news(data, NEWS_LEASE, true);
+    send_event(data, EVENT_LEASE, true);
 }
 
 static void on_lease_lost(void *data)
 {
     const struct member *member = data;
     slots_file_clear(member->slots_file);
-    send_news(data, NEWS_LEASE, false);
+    send_event(data, EVENT_LEASE, false);
 }
 
 static void on_silo_state(void *data, qvt_silo_state state, const qvt_error *why)
 {
     (void)why;
     if (state == QVT_SILO_SUPERSEDED) {
-        send_news(data, NEWS_SUPERSEDED, true);
+        send_event(data, EVENT_SUPERSEDED, true);
     }
 }
 
 static void on_announced(void *data, const qvt_error *error)
 {
-    send_news(data, NEWS_ANNOUNCED, error->status == QVT_OK);
+    send_event(data, EVENT_ANNOUNCED, error->status == QVT_OK);
 }
 
 /* --- on the wrapper's thread --- */
@@ -102,23 +102,23 @@ bool member_init(struct member *member, const struct member_options *options)
     member->life.on_progress = on_progress;
     member->life.on_end = on_end;
     member->life.data = member;
-    return sem_init(&member->may_pass, 0, 0) == 0 && pipe2(member->news, O_CLOEXEC | O_NONBLOCK) == 0;
+    return sem_init(&member->may_pass, 0, 0) == 0 && pipe2(member->events, O_CLOEXEC | O_NONBLOCK) == 0;
 }
 
-/* Its last news must not count for the next silo. */
+/* Its last events must not count for the next silo. */
 static void free_silo(struct member *member)
 {
-    struct news news;
+    struct event event;
     qvt_silo_free(member->silo);
     member->silo = NULL;
-    while (read(member->news[0], &news, sizeof news) > 0) {}
+    while (read(member->events[0], &event, sizeof event) > 0) {}
 }
 
 void member_deinit(struct member *member)
 {
     free_silo(member);
-    (void)close(member->news[0]);
-    (void)close(member->news[1]);
+    (void)close(member->events[0]);
+    (void)close(member->events[1]);
     (void)sem_destroy(&member->may_pass);
 }
 
@@ -155,22 +155,22 @@ static bool is_no_drain(qvt_drain_phase phase)
     return phase == QVT_DRAIN_NONE || phase == QVT_DRAIN_CANCELLED;
 }
 
-static void take_news(struct member *member, struct news news)
+static void take_event(struct member *member, struct event event)
 {
     struct member_state *state = &member->state;
-    switch (news.kind) {
-    case NEWS_GATE: state->gate = (enum member_gate)news.value; break;
-    case NEWS_LEASE: state->has_lease = news.value; break;
-    case NEWS_SUPERSEDED: state->is_superseded = true; break;
-    case NEWS_LEFT: state->has_left = true; break;
-    case NEWS_DRAIN:
-        state->drain = is_no_drain((qvt_drain_phase)news.value) ? QVT_DRAIN_NONE : (qvt_drain_phase)news.value;
+    switch (event.kind) {
+    case EVENT_GATE: state->gate = (enum member_gate)event.value; break;
+    case EVENT_LEASE: state->has_lease = event.value; break;
+    case EVENT_SUPERSEDED: state->is_superseded = true; break;
+    case EVENT_LEFT: state->has_left = true; break;
+    case EVENT_DRAIN:
+        state->drain = is_no_drain((qvt_drain_phase)event.value) ? QVT_DRAIN_NONE : (qvt_drain_phase)event.value;
         if (state->drain == QVT_DRAIN_NONE && state->wants_drain && !state->is_leaving) {
             announce_drain(member);
         }
         break;
-    case NEWS_ANNOUNCED:
-        state->is_unheard = !news.value;
+    case EVENT_ANNOUNCED:
+        state->is_unheard = !event.value;
         qvt_client_heartbeat(qvt_silo_client(member->silo)); /* only its answer has the phase of the drain */
         break;
     }
@@ -185,11 +185,11 @@ static void open_needless_gate(struct member *member)
     }
 }
 
-void member_read_news(struct member *member)
+void member_read_events(struct member *member)
 {
-    struct news news;
-    while (read(member->news[0], &news, sizeof news) > 0) {
-        take_news(member, news);
+    struct event event;
+    while (read(member->events[0], &event, sizeof event) > 0) {
+        take_event(member, event);
     }
     open_needless_gate(member);
 }

@@ -1,4 +1,4 @@
-/* The wrapper's silo, as a member of the cluster. libqvt runs it on threads of its own. They only send news through a pipe, so
+/* The wrapper's silo, as a member of the cluster. libqvt runs it on threads of its own. They only send events through a pipe, so
  * everything here belongs to the wrapper's thread. */
 #ifndef QVT_CLIENT_WRAPPER_MEMBER_H
 #define QVT_CLIENT_WRAPPER_MEMBER_H
@@ -43,7 +43,7 @@ struct member {
     struct slots_file *slots_file;
     qvt_silo *silo; /* NULL: it has not joined */
     struct member_state state;
-    int news[2]; /* a pipe */
+    int events[2]; /* a pipe */
     sem_t may_pass;
 };
 
@@ -57,8 +57,8 @@ void member_deinit(struct member *member);
  * has_left. */
 void member_join(struct member *member);
 
-/* Updates the state. Call it when news[0] is readable. */
-void member_read_news(struct member *member);
+/* Updates the state. Call it when events[0] is readable. */
+void member_read_events(struct member *member);
 
 void member_let_pass(struct member *member);
 

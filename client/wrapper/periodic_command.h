@@ -7,12 +7,12 @@
 
 #include "client/wrapper/process.h"
 
-enum { CHORE_OUTPUT_MAX = 200 };
+enum { PERIODIC_OUTPUT_MAX = 200 };
 
 /* Set the members before `process`, and leave the others zero. */
-struct chore {
+struct periodic_command {
     const char *flag;         /* for the log */
-    char *command;            /* NULL: there is nothing to run */
+    char *text;               /* NULL: there is nothing to run */
     uint32_t pause_ms;        /* from the end of a run to the next one */
     uint32_t timeout_ms;      /* a run that takes longer is killed, and has failed */
     bool shows_errors;        /* its stderr is that of the wrapper, and not a part of the output */
@@ -25,25 +25,25 @@ struct chore {
     bool is_wanted;
     bool has_exited;
     int exit_code;
-    char output[CHORE_OUTPUT_MAX + 1]; /* the beginning of it */
+    char output[PERIODIC_OUTPUT_MAX + 1]; /* the beginning of it */
     size_t output_len;
     char fault[100];     /* why the last run failed */
     bool has_complained; /* since the last good run */
 };
 
-enum chore_result { CHORE_NO_NEWS, CHORE_PASSED, CHORE_FAILED };
+enum periodic_result { PERIODIC_NO_RESULT, PERIODIC_PASSED, PERIODIC_FAILED };
 
 /* Starts a run if one is wanted and due, reads its output, and says how it has ended. Kills a run that is no longer wanted. */
-enum chore_result chore_advance(struct chore *chore, bool is_wanted, int64_t now_ms);
+enum periodic_result periodic_command_advance(struct periodic_command *command, bool is_wanted, int64_t now_ms);
 
-/* A child of the wrapper has ended, which may be the chore's. */
-void chore_note_exit(struct chore *chore, pid_t pid, int exit_code);
+/* A child of the wrapper has ended, which may be the command's. */
+void periodic_command_note_exit(struct periodic_command *command, pid_t pid, int exit_code);
 
-/* chore_advance has work when this descriptor is readable, or at this moment. -1 and INT64_MAX: never. */
-int chore_descriptor(const struct chore *chore);
-int64_t chore_due_ms(const struct chore *chore);
+/* periodic_command_advance has work when this descriptor is readable, or at this moment. -1 and INT64_MAX: never. */
+int periodic_command_descriptor(const struct periodic_command *command);
+int64_t periodic_command_due_ms(const struct periodic_command *command);
 
 /* Logs the fault and the output, unless it has done so since has_complained was last cleared. */
-void chore_complain(struct chore *chore, const char *fault);
+void periodic_command_complain(struct periodic_command *command, const char *fault);
 
 #endif

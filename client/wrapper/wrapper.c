@@ -1,4 +1,4 @@
-/* The wrapper's loop. It waits for signals, for news of the silo and for its commands, and then takes the steps that are due.
+/* The wrapper's loop. It waits for signals, for events of the silo and for its commands, and then takes the steps that are due.
  *
  *   SERVING --SIGTERM, SIGINT, SIGQUIT--> DRAINING
  *   DRAINING --no caller, open request or slot is left, and --on-drain has passed--> STOPPING
@@ -45,13 +45,13 @@ enum {
 
 enum stage { SERVING, DRAINING, STOPPING, EVICTING, LINGERING, LEAVING };
 
-enum { CHECK, CALLS, SAVE, CHORE_COUNT };
+enum { CHECK, CALLS, SAVE, PERIODIC_COUNT };
 
 struct wrapper {
     const struct wrapper_options *options;
     struct process program;
     struct member member;
-    struct chore chores[CHORE_COUNT];
+    struct periodic_command commands[PERIODIC_COUNT];
     struct totals totals;
     int signals;
     int wake;        /* an eventfd for the lookout and the handover */
@@ -116,17 +116,17 @@ static void try_port(struct wrapper *wrapper)
 
 static void run_check(struct wrapper *wrapper)
 {
-    struct chore *check = &wrapper->chores[CHECK];
-    const enum chore_result result = chore_advance(check, wrapper->stage == SERVING, wrapper->now_ms);
-    if (result == CHORE_PASSED) {
+    struct periodic_command *check = &wrapper->commands[CHECK];
+    const enum periodic_result result = periodic_command_advance(check, wrapper->stage == SERVING, wrapper->now_ms);
+    if (result == PERIODIC_PASSED) {
         if (check->has_complained) {
             (void)report(EXIT_DONE, "--check passes");
         }
         check->has_complained = false;
         note_check(wrapper, true);
-    } else if (result == CHORE_FAILED) {
+    } else if (result == PERIODIC_FAILED) {
         if (wrapper->was_ready || is_slow_to_start(wrapper)) {
-            chore_complain(check, check->fault);
+            periodic_command_complain(check, check->fault);
         }
         note_check(wrapper, false);
     }
@@ -198,16 +198,16 @@ static void report_calls(struct wrapper *wrapper, struct new_calls calls)
 
 static void count_calls(struct wrapper *wrapper)
 {
-    struct chore *chore = &wrapper->chores[CALLS];
+    struct periodic_command *command = &wrapper->commands[CALLS];
     struct new_calls calls;
-    const enum chore_result result =
-        chore_advance(chore, wrapper->was_ready && wrapper->stage <= DRAINING, wrapper->now_ms);
-    if (result == CHORE_FAILED) {
-        chore_complain(chore, chore->fault);
-    } else if (result == CHORE_PASSED && !totals_read(&wrapper->totals, chore->output, &calls)) {
-        chore_complain(chore, "must print two numbers: all calls, and the failed ones among them");
-    } else if (result == CHORE_PASSED) {
-        chore->has_complained = false;
+    const enum periodic_result result =
+        periodic_command_advance(command, wrapper->was_ready && wrapper->stage <= DRAINING, wrapper->now_ms);
+    if (result == PERIODIC_FAILED) {
+        periodic_command_complain(command, command->fault);
+    } else if (result == PERIODIC_PASSED && !totals_read(&wrapper->totals, command->output, &calls)) {
+        periodic_command_complain(command, "must print two numbers: all calls, and the failed ones among them");
+    } else if (result == PERIODIC_PASSED) {
+        command->has_complained = false;
         report_calls(wrapper, calls);
         if (wrapper->totals.calls == 0 && ++wrapper->zeros == ZEROS_TO_WARN) {
             (void)report(EXIT_DONE, "warning: --calls still prints 0 calls, so the guard cannot judge this version; "
@@ -262,7 +262,7 @@ static struct drain_view view_leaving_slots(const struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
     const struct proxies_summary proxies = lookout_summary(wrapper->options->lookout, wrapper->drain_since_ms);
-    const bool has_begun = wrapper->chores[SAVE].process.pid != 0;
+    const bool has_begun = wrapper->commands[SAVE].process.pid != 0;
     const bool is_held = proxies.is_known && !proxies.is_routed && !proxies.is_busy;
     return (struct drain_view){
         .may_save = !proxies.is_routed && (has_begun || (is_held && handover != NULL && handover->has_waiting)),
@@ -281,8 +281,8 @@ static struct drain_view view_callers(const struct wrapper *wrapper, bool has_sl
                          (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
     const bool is_late = wrapper->now_ms - wrapper->drain_since_ms >= wrapper->options->drain_timeout_ms / 2;
     const bool is_over = is_alone && (is_idle || wrapper->is_drained);
-    return (struct drain_view){.may_save = is_over || (is_alone && (is_late || wrapper->chores[SAVE].process.pid != 0)),
-                               .is_over = is_over};
+    return (struct drain_view){
+        .may_save = is_over || (is_alone && (is_late || wrapper->commands[SAVE].process.pid != 0)), .is_over = is_over};
 }
 
 /* A move may tell of a drain before a heartbeat does. */
@@ -307,16 +307,16 @@ static struct drain_view view_drain(struct wrapper *wrapper)
 
 static enum handover_save follow_save(struct wrapper *wrapper, const struct drain_view *view)
 {
-    struct chore *save = &wrapper->chores[SAVE];
+    struct periodic_command *save = &wrapper->commands[SAVE];
     wrapper->is_saved &= !view->is_stale;
-    const bool is_due = !wrapper->is_saved && wrapper->was_ready && save->command != NULL;
-    const enum chore_result result = chore_advance(save, is_due && view->may_save, wrapper->now_ms);
+    const bool is_due = !wrapper->is_saved && wrapper->was_ready && save->text != NULL;
+    const enum periodic_result result = periodic_command_advance(save, is_due && view->may_save, wrapper->now_ms);
     save->has_complained &= wrapper->drain_since_ms != 0;
-    if (result == CHORE_FAILED) {
-        chore_complain(save, save->fault);
+    if (result == PERIODIC_FAILED) {
+        periodic_command_complain(save, save->fault);
         return SAVE_FAILED;
     }
-    wrapper->is_saved |= result == CHORE_PASSED;
+    wrapper->is_saved |= result == PERIODIC_PASSED;
     return !is_due || wrapper->is_saved ? SAVE_NEEDLESS : save->process.pid != 0 ? SAVE_RUNNING : SAVE_DUE;
 }
 
@@ -423,11 +423,11 @@ static void reap_children(struct wrapper *wrapper)
     struct handover *handover = wrapper->options->handover;
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
-        for (size_t i = 0; i < CHORE_COUNT; i++) {
-            chore_note_exit(&wrapper->chores[i], pid, process_exit_code(status));
+        for (size_t i = 0; i < PERIODIC_COUNT; i++) {
+            periodic_command_note_exit(&wrapper->commands[i], pid, process_exit_code(status));
         }
         for (size_t i = 0; handover != NULL && i < HANDOVER_RUNNERS; i++) {
-            chore_note_exit(&handover->runners[i].chore, pid, process_exit_code(status));
+            periodic_command_note_exit(&handover->runners[i].command, pid, process_exit_code(status));
         }
         if (pid == wrapper->program.pid) {
             on_program_end(wrapper, process_exit_code(status));
@@ -461,19 +461,19 @@ static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
 static void await_work(const struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
-    struct pollfd sources[3 + CHORE_COUNT + HANDOVER_RUNNERS] = {
-        {wrapper->signals, POLLIN, 0}, {wrapper->member.news[0], POLLIN, 0}, {wrapper->wake, POLLIN, 0}};
+    struct pollfd sources[3 + PERIODIC_COUNT + HANDOVER_RUNNERS] = {
+        {wrapper->signals, POLLIN, 0}, {wrapper->member.events[0], POLLIN, 0}, {wrapper->wake, POLLIN, 0}};
     nfds_t count = 3;
     eventfd_t wakes;
     int64_t due_ms =
         earlier_of(wrapper->deadline_ms, wrapper->now_ms + (wrapper->is_waiting ? LOOK_EVERY_MS : INT32_MAX));
     due_ms = probes_port(wrapper) ? earlier_of(due_ms, wrapper->port_due_ms) : due_ms;
-    for (size_t i = 0; i < CHORE_COUNT; i++) {
-        sources[count++] = (struct pollfd){chore_descriptor(&wrapper->chores[i]), POLLIN, 0};
-        due_ms = earlier_of(due_ms, chore_due_ms(&wrapper->chores[i]));
+    for (size_t i = 0; i < PERIODIC_COUNT; i++) {
+        sources[count++] = (struct pollfd){periodic_command_descriptor(&wrapper->commands[i]), POLLIN, 0};
+        due_ms = earlier_of(due_ms, periodic_command_due_ms(&wrapper->commands[i]));
     }
     for (size_t i = 0; handover != NULL && i < HANDOVER_RUNNERS; i++) {
-        sources[count++] = (struct pollfd){chore_descriptor(&handover->runners[i].chore), POLLIN, 0};
+        sources[count++] = (struct pollfd){periodic_command_descriptor(&handover->runners[i].command), POLLIN, 0};
     }
     const int64_t left_ms = due_ms - session_now_ms();
     (void)poll(sources, count, left_ms > 0 ? (int)left_ms : 0);
@@ -490,7 +490,7 @@ static void take_steps(struct wrapper *wrapper)
 {
     struct caught_signal caught;
     wrapper->now_ms = session_now_ms();
-    member_read_news(&wrapper->member);
+    member_read_events(&wrapper->member);
     lookout_hear(wrapper->options->lookout);
     while (signals_next(wrapper->signals, &caught)) {
         on_signal(wrapper, caught);
@@ -510,8 +510,8 @@ static void supervise(struct wrapper *wrapper)
     (void)setvbuf(stderr, NULL, _IOLBF, 0); /* the program must not write into the middle of a line */
     (void)setenv("QVT_PROGRAM_PID", pid, 1);
     wrapper->started_ms = session_now_ms();
-    wrapper->options->lookout->errand.on_done = wake_loop;
-    wrapper->options->lookout->errand.data = wrapper;
+    wrapper->options->lookout->call.on_done = wake_loop;
+    wrapper->options->lookout->call.data = wrapper;
     if (wrapper->options->handover != NULL) {
         wrapper->options->handover->wake = wake_loop;
         wrapper->options->handover->data = wrapper;
@@ -528,9 +528,9 @@ int wrapper_run(const struct wrapper_options *options)
     const uint32_t pause_ms = options->interval_ms;
     struct wrapper wrapper = {
         .options = options,
-        .chores[CHECK] = {.flag = "--check", options->check, pause_ms, options->check_timeout_ms},
-        .chores[CALLS] = {.flag = "--calls", options->calls, pause_ms, options->check_timeout_ms, true},
-        .chores[SAVE] = {.flag = "--on-drain", options->on_drain, pause_ms, options->drain_timeout_ms},
+        .commands[CHECK] = {.flag = "--check", options->check, pause_ms, options->check_timeout_ms},
+        .commands[CALLS] = {.flag = "--calls", options->calls, pause_ms, options->check_timeout_ms, true},
+        .commands[SAVE] = {.flag = "--on-drain", options->on_drain, pause_ms, options->drain_timeout_ms},
         .signals = signals_catch(),
         .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
         .deadline_ms = INT64_MAX,
@@ -546,7 +546,7 @@ int wrapper_run(const struct wrapper_options *options)
         wrapper.exit_code = failure == ENOENT ? EXIT_NO_PROGRAM : EXIT_CANNOT_RUN;
     }
     member_deinit(&wrapper.member);
-    (void)errand_take(&options->lookout->errand, true);
+    (void)async_call_take(&options->lookout->call, true);
     (void)close(wrapper.wake);
     (void)close(wrapper.signals);
     return wrapper.exit_code;

@@ -40,7 +40,7 @@ void api_wake(struct api *api)
 /* ---- what the log says of a store that fails ---- */
 
 /* Whether it is time to log the outage. A short one is not logged. */
-static bool outage_is_news(struct outage *outage, bool fails, int64_t now_us)
+static bool is_time_to_log(struct outage *outage, bool fails, int64_t now_us)
 {
     if (!fails) {
         *outage = (struct outage){.since_us = 0};
@@ -60,7 +60,7 @@ static void note_load(struct cluster *cluster, int64_t now_us)
     bool failed = replica_load_failed(cluster->replica) && replica_ready(cluster->replica, &error) != QVT_OK;
     /* The store has the cluster, and loading it may take long. Until then, nobody may read it as empty. */
     cluster->known_empty = cluster->known_empty && !(failed && cluster->listed);
-    if (outage_is_news(&cluster->load_outage, failed, now_us)) {
+    if (is_time_to_log(&cluster->load_outage, failed, now_us)) {
         log_write(cluster->api->options.log, LOG_WARN, "records not loaded", log_text("cluster", cluster->name),
                   log_text("why", error.message));
     }
@@ -75,7 +75,7 @@ static void note_degraded(struct cluster *cluster)
     }
     cluster->degraded = age_ms > 0;
     cluster->generation++;
-    cluster->has_news = true;
+    cluster->has_changed = true;
     if (cluster->degraded) {
         log_write(log, LOG_WARN, "store out of reach", log_text("cluster", cluster->name), log_uint("age_ms", age_ms));
     } else {
@@ -171,7 +171,7 @@ static void on_list(void *data, qvt_status status, const char *const *names, siz
         return;
     }
     api->list_us = !shared ? INT64_MAX : now_us + (status == QVT_OK ? LIST_EVERY_US : LIST_AGAIN_US);
-    if (outage_is_news(&api->list_outage, status != QVT_OK, now_us)) {
+    if (is_time_to_log(&api->list_outage, status != QVT_OK, now_us)) {
         log_write(api->options.log, LOG_WARN, "clusters not listed", log_text("why", why));
     }
     if (status == QVT_OK) {

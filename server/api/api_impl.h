@@ -60,7 +60,7 @@ struct cluster {
 
     struct list watchers; /* struct watcher.in_cluster */
     int64_t left_us;      /* when a watcher that answers finds last left, monotonic; INT64_MIN: never */
-    bool has_news;        /* there are changes that the watchers were not offered yet */
+    bool has_changed;     /* there are changes that the watchers were not offered yet */
     uint64_t round;       /* how often changes were offered to all watchers */
 };
 

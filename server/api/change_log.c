@@ -375,8 +375,8 @@ static bool is_kept(const struct image *image)
 }
 
 /* A freeze or a step also ends a suspicion, but these changes have their own lines. */
-static void write_news(const struct cluster *cluster, uint32_t event, const struct image *before,
-                       const struct image *now)
+static void log_differences(const struct cluster *cluster, uint32_t event, const struct image *before,
+                            const struct image *now)
 {
     if (image_kind(now) == RECORD_KIND_ROLLOUT) {
         if (before != NULL && event == CHANGE_EVENT_ROLLOUT_NOTED) {
@@ -421,7 +421,7 @@ static void keep_all(struct cluster *cluster, uint32_t kind)
 static void note_put(struct cluster *cluster, uint32_t event, struct image *image)
 {
     struct image *before = table_find(&cluster->logged, hash_record(image), is_same_record, image);
-    write_news(cluster, event, before, image);
+    log_differences(cluster, event, before, image);
     if (before != NULL) {
         table_remove(&cluster->logged, hash_record(before), before);
         image_unref(before);

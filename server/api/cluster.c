@@ -74,17 +74,17 @@ static void on_wake(void *data)
 
 /* Watchers wait while lost decisions are put back. Otherwise they would see a rolled-back rollout run for a moment.
  * change NULL: anything may have changed. */
-static void note_news(struct cluster *cluster, const struct change *change)
+static void note_changes(struct cluster *cluster, const struct change *change)
 {
     cluster->generation++;
-    cluster->has_news = !replica_is_putting_back(cluster->replica);
+    cluster->has_changed = !replica_is_putting_back(cluster->replica);
     route_waits_note(&cluster->api->route_waits, cluster, change);
     cluster_wake(cluster);
 }
 
 static void on_view(void *data)
 {
-    note_news(data, NULL);
+    note_changes(data, NULL);
 }
 
 static void on_change(void *data, struct change *change)
@@ -98,7 +98,7 @@ static void on_change(void *data, struct change *change)
     rollout_log_note(cluster, change);
     cluster->known_empty = false;
     memcpy(cluster->store_id, change->position.store_id, sizeof(cluster->store_id));
-    note_news(cluster, change);
+    note_changes(cluster, change);
 }
 
 static void on_unload(void *data)
@@ -145,7 +145,7 @@ static void on_ready(void *data)
     }
     controller_note(cluster->controller, NULL);
     rollout_log_note(cluster, NULL);
-    note_news(cluster, NULL);
+    note_changes(cluster, NULL);
     write_release_waiting(cluster);
 }
 

@@ -60,10 +60,10 @@ static bool contest(struct cluster *cluster, qvt_slice silo_id)
     if (entry == NULL) {
         return false;
     }
-    bool is_news = entry->until_us <= now_us;
+    bool is_new = entry->until_us <= now_us;
     entry->until_us = now_us + CONTESTED_US;
     (void)snprintf(entry->silo_id, sizeof entry->silo_id, "%.*s", (int)silo_id.len, (const char *)silo_id.data);
-    return is_news;
+    return is_new;
 }
 
 const struct registry_silo *conflicts_next_contested(const struct cluster *cluster, size_t *cursor)
@@ -129,7 +129,7 @@ static void note_silo(struct cluster *cluster, const struct registry_silo *silo)
     if (conflict.kind == REGISTRY_CONFLICT_ID) {
         (void)contest(cluster, silo->id);
     }
-    if (conflict.is_news) {
+    if (conflict.should_log) {
         warn(cluster, &conflict);
     }
 }

@@ -84,7 +84,7 @@ static bool is_decision(const struct command *command)
     }
 }
 
-static void on_copied(void *data, const qvt_error *error)
+static void on_replicated(void *data, const qvt_error *error)
 {
     const struct write *write = data;
     write->cluster->submitted--;
@@ -96,7 +96,7 @@ static void on_copied(void *data, const qvt_error *error)
 }
 
 /* Keeps the encoded answer, because the cluster may change while the store makes its copy. */
-static void reply_when_copied(struct write *write, const struct encoder *encoder)
+static void reply_when_replicated(struct write *write, const struct encoder *encoder)
 {
     void *kept = encoder->status == QVT_OK ? qvt_rpc_unary_alloc(write->unary, encoder->out->len) : NULL;
     if (kept == NULL) {
@@ -105,7 +105,7 @@ static void reply_when_copied(struct write *write, const struct encoder *encoder
     }
     write->answer = qvt_slice_make(memcpy(kept, encoder->out->data, encoder->out->len), encoder->out->len);
     write->cluster->submitted++;
-    replica_await_copies(write->cluster->replica, on_copied, write);
+    replica_wait_for_replication(write->cluster->replica, on_replicated, write);
 }
 
 static void reply(struct write *write, const struct replica_outcome *outcome)
@@ -119,7 +119,7 @@ static void reply(struct write *write, const struct replica_outcome *outcome)
     }
     encode_unchanged(&encoder, &write->plan, !outcome->changed);
     if (store_is_shared(cluster->api->options.store) && is_decision(&write->plan.command)) {
-        reply_when_copied(write, &encoder);
+        reply_when_replicated(write, &encoder);
     } else {
         answer_end(&encoder, write->unary);
     }

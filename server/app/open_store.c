@@ -202,7 +202,7 @@ static qvt_status open_redis(struct store **out, uv_loop_t *loop, const struct s
         .timeout_ms = settings->redis_timeout_ms,
         .format = settings->redis_format,
         .replicas = settings->redis_wait,
-        .awaits_copies = settings->redis_wait_decisions,
+        .waits_for_replica = settings->redis_wait_decisions,
     };
     QVT_TRY(redis_url_parse(&options.url, settings->store, error));
     QVT_TRY(check_password_file("redis-password-file", settings->redis_password_file, error));

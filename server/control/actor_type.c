@@ -132,7 +132,7 @@ static void look_at_shares(struct actor_types *types, const struct registry_type
         wake_at(types, now_us + RETRY_US); /* an older tracker that joins makes no change */
     }
     const int64_t expires_us = type_state_expires_us(registry, state), wall_us = store_wall_us(types->store);
-    if (expires_us <= wall_us || type_shares_are_news(&shares, image_message(state->image))) {
+    if (expires_us <= wall_us || type_shares_have_changed(&shares, image_message(state->image))) {
         submit_unless_busy(types, state->image,
                            &(struct command){.kind = COMMAND_CHANGE_SHARES, .may_overflow = may_overflow});
     } else if (expires_us != INT64_MAX) {
@@ -144,7 +144,7 @@ static void look_at_shares(struct actor_types *types, const struct registry_type
 
 void actor_types_note(struct actor_types *types, const struct change *change)
 {
-    types->has_news = types->has_news || change == NULL || change_moves_offers(change);
+    types->has_changed = types->has_changed || change == NULL || change_moves_offers(change);
 }
 
 int64_t actor_types_deadline_us(const struct actor_types *types)
@@ -152,7 +152,7 @@ int64_t actor_types_deadline_us(const struct actor_types *types)
     if (types->is_busy || replica_ready(types->replica, NULL) != QVT_OK) {
         return INT64_MAX;
     }
-    return types->has_news && types->may_look_us < types->next_us ? types->may_look_us : types->next_us;
+    return types->has_changed && types->may_look_us < types->next_us ? types->may_look_us : types->next_us;
 }
 
 void actor_types_turn(struct actor_types *types, int64_t now_us)
@@ -161,7 +161,7 @@ void actor_types_turn(struct actor_types *types, int64_t now_us)
     if (actor_types_deadline_us(types) > now_us) {
         return;
     }
-    types->has_news = false;
+    types->has_changed = false;
     /* After the store was emptied, silos are missing only because they have not registered again yet. */
     if (!replica_may_step(types->replica) || replica_may_lack_silos(types->replica)) {
         types->next_us = now_us + RETRY_US;
@@ -180,8 +180,8 @@ void actor_types_turn(struct actor_types *types, int64_t now_us)
 
 void actor_types_init(struct actor_types *types, struct replica *replica, struct store *store, struct acks *acks)
 {
-    *types =
-        (struct actor_types){.replica = replica, .store = store, .acks = acks, .has_news = true, .next_us = INT64_MAX};
+    *types = (struct actor_types){
+        .replica = replica, .store = store, .acks = acks, .has_changed = true, .next_us = INT64_MAX};
 }
 
 void actor_types_deinit(struct actor_types *types)

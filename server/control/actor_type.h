@@ -15,9 +15,9 @@ struct actor_types {
     struct store *store;
     struct acks *acks;
     struct table orphans; /* struct orphan, by the name of its type */
-    bool has_news;        /* silos or states have changed since the last look */
+    bool has_changed;     /* silos or states have changed since the last look */
     int64_t may_look_us;
-    int64_t next_us;     /* when to look even without news */
+    int64_t next_us;     /* when to look even without a change */
     bool is_busy;        /* a command is under way */
     struct image *image; /* what it borrows; may be NULL */
 };

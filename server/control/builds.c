@@ -133,9 +133,10 @@ static void tick_all(struct builds *builds, int64_t now_us)
     }
     if (hears) {
         lineups = tick_kind(&tick, RECORD_KIND_SERVICE) + tick_kind(&tick, RECORD_KIND_ACTOR_TYPE);
-        tick.is_due = tick.is_due || (builds->has_news && (registry_has_services(tick.registry) ||
-                                                           registry_next_unrecorded(tick.registry, &cursor) != NULL));
-        builds->has_news = false;
+        tick.is_due =
+            tick.is_due || (builds->has_changed && (registry_has_services(tick.registry) ||
+                                                    registry_next_unrecorded(tick.registry, &cursor) != NULL));
+        builds->has_changed = false;
     }
     drop_unticked(builds);
     builds->ticked_us = now_us;
@@ -187,7 +188,7 @@ void builds_note(struct builds *builds, const struct change *change)
     if ((change == NULL || change_moves_offers(change)) &&
         (registry_has_type_states(registry) || registry_has_services(registry) ||
          registry_next_unrecorded(registry, &cursor) != NULL)) {
-        builds->has_news = true;
+        builds->has_changed = true;
         builds->tick_us = 0;
     }
     if ((change == NULL || changes_rules(change) || may_bring_build(builds, change) ||

@@ -14,7 +14,7 @@ struct builds {
     int64_t tick_us;     /* when to look at the lineups; INT64_MAX: after the next change */
     int64_t may_tick_us; /* not before this time, so that other work has its turn */
     int64_t due_us;      /* of the command; INT64_MAX: there is nothing to catch up on */
-    bool has_news;       /* silos have changed since the last look */
+    bool has_changed;    /* silos have changed since the last look */
     bool is_busy;        /* a command is under way */
 };
 

@@ -342,7 +342,7 @@ static void hear_calls(void *data, const struct store_value *values, size_t coun
             }
         }
     }
-    calls->has_news = calls->has_news || count > 0;
+    calls->has_changed = calls->has_changed || count > 0;
 }
 
 static const struct exchange_subject SUBJECT = {
@@ -390,7 +390,7 @@ static void count_for_rollout(struct calls *calls, const struct registry_silo *s
     report->is_target = place.side == ROLLOUT_SIDE_TARGET;
     if (type != NULL) {
         verdict_count(&type->own, report, type->step->cold, type->suspected_us);
-        calls->has_news = true;
+        calls->has_changed = true;
     }
 }
 

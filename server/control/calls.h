@@ -42,7 +42,7 @@ struct calls {
     struct reports reports;
     struct traffic traffic;
     struct exchange exchange;
-    bool has_news; /* calls of an open rollout were counted; the one who judges them clears it */
+    bool has_changed; /* calls of an open rollout were counted; the one who judges them clears it */
 };
 
 /* Everything is borrowed. The calls must stay until the replica is closed. */

@@ -303,16 +303,16 @@ void demand_deinit(struct demand *demand)
 }
 
 /* A tracker always tells all its callers. So the pause before it tells of a new one grows with their number and size. */
-#define NEWS_PAUSE_US INT64_C(20000)
-#define NEWS_PAUSE_PER_CALLER_US INT64_C(30)
-#define NEWS_BYTES_PER_US 8
+#define TELL_PAUSE_US INT64_C(20000)
+#define TELL_PAUSE_PER_CALLER_US INT64_C(30)
+#define TELL_BYTES_PER_US 8
 
 void demand_turn(struct demand *demand, int64_t now_us)
 {
-    if (demand->has_news && demand_deadline_us(demand) <= now_us) {
+    if (demand->has_new_question && demand_deadline_us(demand) <= now_us) {
         int64_t bytes = (int64_t)(demand->room.question_bytes + demand->room.name_bytes);
-        demand->news_us = now_us + NEWS_PAUSE_US + NEWS_PAUSE_PER_CALLER_US * (int64_t)demand->callers.count +
-                          bytes / NEWS_BYTES_PER_US;
+        demand->may_tell_us = now_us + TELL_PAUSE_US + TELL_PAUSE_PER_CALLER_US * (int64_t)demand->callers.count +
+                              bytes / TELL_BYTES_PER_US;
         demand->exchange.next_us = now_us;
     }
     exchange_turn(&demand->exchange, now_us, demand->types.count > 0 ? EXCHANGE_EVERY_US : DEMAND_WINDOW_US);
@@ -321,7 +321,8 @@ void demand_turn(struct demand *demand, int64_t now_us)
 int64_t demand_deadline_us(const struct demand *demand)
 {
     int64_t due_us = exchange_deadline_us(&demand->exchange);
-    return demand->has_news && due_us != INT64_MAX && demand->news_us < due_us ? demand->news_us : due_us;
+    return demand->has_new_question && due_us != INT64_MAX && demand->may_tell_us < due_us ? demand->may_tell_us
+                                                                                           : due_us;
 }
 
 /* ---- counting ---- */
@@ -370,7 +371,7 @@ void demand_note(struct demand *demand, const struct registry *registry, const s
         demand->lost_us = wall_us;
         return;
     }
-    demand->has_news = demand->has_news || caller->window == 0;
+    demand->has_new_question = demand->has_new_question || caller->window == 0;
     caller->last_us = wall_us;
     advance_window(caller, window);
     uint32_t *count = &caller->finds[window % DEMAND_WINDOWS];
@@ -522,13 +523,13 @@ static qvt_status tell_demand(void *data, struct buf *out)
 {
     struct demand *demand = data;
     int64_t wall_us = demand_now_us(demand);
-    if (!demand->has_news && demand->told_window == demand_window(wall_us)) {
+    if (!demand->has_new_question && demand->told_window == demand_window(wall_us)) {
         return QVT_OK;
     }
     demand_begin_window(demand, demand_window(wall_us));
     QVT_TRY(wire_put_varint(out, DEMAND_FIELD_SINCE_US, (uint64_t)demand->since_us));
     QVT_TRY(tell_types(demand, wall_us, out));
-    demand->has_news = false;
+    demand->has_new_question = false;
     demand->told_window = demand_window(wall_us);
     return QVT_OK;
 }

@@ -69,12 +69,12 @@ struct demand {
     int64_t others_since_us; /* the same for the tracker that counts longest; INT64_MAX: there is no other */
     int64_t lost_us;         /* when a find could last not even be counted in a rest; 0: never */
     int64_t others_lost_us;
-    int64_t swept_window; /* the window in which idle callers were last forgotten */
-    int64_t told_window;  /* the window in which this tracker last told the others */
-    bool has_news;        /* somebody has asked a new question since then */
-    int64_t news_us;      /* a new question is not told before then; store_monotonic_us */
-    uint64_t heard_hash;  /* of all that the others told */
-    int64_t clock_gap_us; /* between the store's two clocks, when they were last read */
+    int64_t swept_window;  /* the window in which idle callers were last forgotten */
+    int64_t told_window;   /* the window in which this tracker last told the others */
+    bool has_new_question; /* somebody has asked a new question since then */
+    int64_t may_tell_us;   /* a new question is not told before then; store_monotonic_us */
+    uint64_t heard_hash;   /* of all that the others told */
+    int64_t clock_gap_us;  /* between the store's two clocks, when they were last read */
     struct exchange exchange;
 };
 

@@ -1,7 +1,7 @@
 /* Measures the open rollouts, and takes their steps.
  *
  * Each open rollout has a measure: the time of its step, and a verdict on the calls of each type. The tracker makes
- * the rollout's plan from that each second, and after news. If the plan has something to do, it submits a command.
+ * the rollout's plan from that each second, and after a change. If the plan has something to do, it submits a command.
  * If the command fails or has no effect, it is submitted again after a second.
  *
  * No command is submitted while the store may have lost a decision. If there is no memory for a measure, all
@@ -558,7 +558,7 @@ static void read_all(struct rollouts *rollouts)
 
 void rollouts_note(struct rollouts *rollouts, const struct change *change)
 {
-    rollouts->has_news = true;
+    rollouts->has_changed = true;
     if (change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         read_all(rollouts);
         return;
@@ -628,7 +628,7 @@ static void look_at(struct rollouts *rollouts, struct open_rollout *open, int64_
 {
     struct rollout_view view;
     if (measure_view(open->measure, &view) == QVT_OK) {
-        bool is_due = view.plan.next != ROLLOUT_STAYS || view.has_news;
+        bool is_due = view.plan.next != ROLLOUT_STAYS || view.needs_update;
         if (is_due && open->retry_us <= now_us && replica_may_step(rollouts->replica)) {
             submit_move(rollouts, open, now_us);
         }
@@ -645,8 +645,8 @@ int64_t rollouts_deadline_us(const struct rollouts *rollouts)
     if (rollouts->open.count == 0 && !rollouts->is_stale) {
         return INT64_MAX;
     }
-    bool has_news = rollouts->has_news || rollouts->calls->has_news;
-    return has_news && rollouts->may_look_us < rollouts->next_us ? rollouts->may_look_us : rollouts->next_us;
+    bool has_changed = rollouts->has_changed || rollouts->calls->has_changed;
+    return has_changed && rollouts->may_look_us < rollouts->next_us ? rollouts->may_look_us : rollouts->next_us;
 }
 
 void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
@@ -659,7 +659,7 @@ void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
     if (rollouts->is_stale) {
         read_all(rollouts);
     }
-    rollouts->has_news = rollouts->calls->has_news = false;
+    rollouts->has_changed = rollouts->calls->has_changed = false;
     rollouts->may_look_us = now_us + PAUSE_US + PAUSE_PER_TYPE_US * (int64_t)rollouts->calls->types.count;
     rollouts->next_us = now_us + MEASURE_EVERY_US;
     while ((open = table_next(&rollouts->open, &cursor)) != NULL) {

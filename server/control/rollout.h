@@ -15,9 +15,9 @@ struct rollouts {
     struct rollout_witness witness; /* for commands */
     struct table open;              /* struct open_rollout, by number */
     bool is_stale;                  /* they must be read anew from the registry */
-    bool has_news;                  /* the mirror has changed since the last look */
+    bool has_changed;               /* the mirror has changed since the last look */
     int64_t may_look_us;
-    int64_t next_us; /* when to look even without news */
+    int64_t next_us; /* when to look even without a change */
 };
 
 /* Everything is borrowed. The rollouts must stay where they are until the replica is closed. */

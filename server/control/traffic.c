@@ -29,7 +29,7 @@
 #define CROWDED_US INT64_C(1000000)
 #define LISTEN_EVERY_US INT64_C(10000000) /* while nobody has reported calls */
 #define BASELINES_EVERY_US INT64_C(5000000)
-#define BASELINES_NEWS_US INT64_C(500000)
+#define BASELINES_SOON_US INT64_C(500000)
 
 /* Charts wait at most so long for late reports. */
 #define DELAY_MAX_US INT64_C(20000000)
@@ -295,7 +295,7 @@ void traffic_note(struct traffic *traffic, const struct traffic_names *names, ui
     struct traffic_count *own = &entry->own;
     if (own->until_us < report->ended_us - RECENT_US) {
         entry->first_us = entry->round_us = report->began_us;
-        traffic->has_news = true;
+        traffic->has_changed = true;
     }
     if (comparison_count(&own->calls) == 0) {
         own->since_us = report->began_us;
@@ -361,7 +361,7 @@ static qvt_status tell_baselines(void *data, struct buf *out)
     struct traffic *traffic = data;
     const struct traffic_entry *entry;
     size_t offset = 0;
-    traffic->has_news = false;
+    traffic->has_changed = false;
     QVT_TRY(wire_put_text(out, BASELINE_FIELD_STORE_ID, store_id_of(traffic)));
     QVT_TRY(wire_put_uint(out, BASELINE_FIELD_MADE_US, (uint64_t)store_wall_us(traffic->exchange.store)));
     for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
@@ -562,7 +562,7 @@ void traffic_turn(struct traffic *traffic, int64_t now_us)
         forget_before(traffic, now_us - KEPT_US, false);
     }
     if (traffic->entries.count > 0) {
-        exchange_turn(&traffic->baselines, now_us, traffic->has_news ? BASELINES_NEWS_US : BASELINES_EVERY_US);
+        exchange_turn(&traffic->baselines, now_us, traffic->has_changed ? BASELINES_SOON_US : BASELINES_EVERY_US);
     }
     exchange_turn(&traffic->exchange, now_us, traffic->entries.count > 0 ? EXCHANGE_EVERY_US : LISTEN_EVERY_US);
 }

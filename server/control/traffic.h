@@ -78,7 +78,7 @@ struct traffic {
     uint32_t entries_by_team[SILO_TEAMS];
     struct exchange exchange;  /* of the totals, for charts */
     struct exchange baselines; /* of the sums of 10 minutes */
-    bool has_news;             /* an entry has had its first calls since the baselines were last told */
+    bool has_changed;          /* an entry has had its first calls since the baselines were last told */
     int64_t forgot_us;         /* when traffic_forget was last called; wall clock */
     int64_t crowded_us;        /* until then, nobody looks for entries to drop, because the last look found none */
     int64_t since_us;          /* counting began; all points begin a multiple of SERIES_INTERVAL_US later */

@@ -42,9 +42,9 @@ static void takeover_note(struct takeover *takeover, const struct takeover_side 
     takeover->from = *before;
     takeover->at_us = now_us;
     takeover->is_contested = is_soon && (comes_back || takeover->count >= MANY_TAKEOVERS);
-    takeover->is_news =
+    takeover->should_log =
         takeover->is_contested && (takeover->told_us == 0 || now_us - takeover->told_us >= SHORT_TIME_US);
-    takeover->told_us = takeover->is_news ? now_us : takeover->told_us;
+    takeover->told_us = takeover->should_log ? now_us : takeover->told_us;
 }
 
 static struct takeover_side side_of(const struct registry_silo *silo)
@@ -64,7 +64,7 @@ void conflict_note(struct silo *silo, const struct silo *old)
     const struct takeover_side before = side_of(&old->view);
     const struct takeover_side now = side_of(&silo->view);
     silo->takeover = old->takeover;
-    silo->takeover.is_contested = silo->takeover.is_news = false;
+    silo->takeover.is_contested = silo->takeover.should_log = false;
     if (old->view.status != SILO_STATUS_DEAD && old->view.incarnation != silo->view.incarnation) {
         takeover_note(&silo->takeover, &before, &now, image_origin(silo->view.image).time_us);
     }
@@ -168,7 +168,7 @@ bool registry_conflict(const struct registry_silo *silo, struct registry_conflic
     out->silo = silo;
     if (inner->rival != NULL) {
         out->kind = REGISTRY_CONFLICT_ID;
-        out->is_news = inner->takeover.is_news;
+        out->should_log = inner->takeover.should_log;
         out->other = *image_silo(inner->rival);
         return true;
     }
@@ -177,7 +177,7 @@ bool registry_conflict(const struct registry_silo *silo, struct registry_conflic
         return false;
     }
     out->kind = REGISTRY_CONFLICT_ADDRESS;
-    out->is_news = true;
+    out->should_log = true;
     out->other = *other;
     return true;
 }

@@ -145,7 +145,7 @@ struct registry_conflict {
     enum registry_conflict_kind kind;
     const struct registry_silo *silo;
     struct registry_silo other; /* the other silo, or the silo as the other process had registered it */
-    bool is_news;               /* false: the conflict was logged a short time ago */
+    bool should_log;            /* false: the conflict was logged a short time ago */
 };
 
 /* Whether the last change of the silo's record shows a conflict. Borrowed until the next apply. */

@@ -438,13 +438,13 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     }
     unsigned crashes = crashes_too_often(rollout, evidence) ? ROLLOUT_CRASHES : 0u;
     bool is_uncompared = evidence != NULL && lacks_comparison(rollout, evidence);
-    view->has_news = evidence != NULL && is_time_to_note(rollout, evidence);
+    view->needs_update = evidence != NULL && is_time_to_note(rollout, evidence);
     rollout_read_types(registry, rollout, view->types);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         view->types[i].flags |= crashes | (rollout->actor_types[i]->suspicion != NULL ? ROLLOUT_SUSPECTED : 0u);
         if (evidence != NULL) {
             view->types[i].flags |= mark_evidence(rollout->actor_types[i], &evidence->types[i], is_uncompared);
-            view->has_news |= evidence->types[i].verdict.move != VERDICT_STAYS;
+            view->needs_update |= evidence->types[i].verdict.move != VERDICT_STAYS;
         }
     }
     if (view->question.has_passed || view->question.left_us <= 0) {
@@ -454,9 +454,9 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     view->plan = rollout_plan_make(&view->question);
     if (evidence != NULL) {
         view->control_basis_points = stays_suspected(rollout, evidence) ? rollout_control_share(&view->question) : 0;
-        view->has_news |= view->control_basis_points != rollout_control_basis_points(rollout);
+        view->needs_update |= view->control_basis_points != rollout_control_basis_points(rollout);
     }
-    view->has_news &= view->question.state != ROLLOUT_STATE_FROZEN;
+    view->needs_update &= view->question.state != ROLLOUT_STATE_FROZEN;
     return QVT_OK;
 }
 

@@ -201,7 +201,7 @@ struct rollout_view {
     const struct rollout_evidence *evidence;
     struct silo_note hold;
     uint32_t control_basis_points; /* what the record should have as the share of the control */
-    bool has_news;                 /* the evidence has something that the record should keep */
+    bool needs_update;             /* the evidence has something that the record should keep */
 };
 
 /* Makes the plan of an open rollout. If `evidence` is NULL, nothing was measured, and the rollout does not go on. Call

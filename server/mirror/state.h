@@ -49,10 +49,10 @@ struct takeover {
     int64_t at_us;                  /* when: wall clock */
     struct takeover_side restarted; /* the last process whose successor came to the same address */
     int64_t restarted_us;           /* when: wall clock */
-    int64_t told_us;                /* when is_news was last true */
+    int64_t told_us;                /* when should_log was last true */
     uint32_t count;                 /* takeovers, each a short time after the one before */
     bool is_contested;              /* the last takeover shows that two processes use the id */
-    bool is_news;                   /* and the conflict was not logged a short time ago */
+    bool should_log;                /* and the conflict was not logged a short time ago */
 };
 
 /* A silo's entry in the indexes. */

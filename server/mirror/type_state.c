@@ -245,7 +245,7 @@ struct type_shares registry_type_shares(const struct registry *registry, const s
     return type_shares_make(registry, record, &lineup, record->rollout, reach);
 }
 
-bool type_shares_are_news(const struct type_shares *shares, const type_state_message *state)
+bool type_shares_have_changed(const struct type_shares *shares, const type_state_message *state)
 {
     return shares->size != state->size || shares->rollout != state->rollout ||
            shares->basis_points != state->basis_points ||

@@ -33,7 +33,7 @@ struct type_shares registry_type_shares(const struct registry *registry, const s
                                         enum type_reach reach);
 
 /* Whether the shares differ from those in the state's record. */
-bool type_shares_are_news(const struct type_shares *shares, const type_state_message *state);
+bool type_shares_have_changed(const struct type_shares *shares, const type_state_message *state);
 
 /* Whether the version may take the overflow of a type that is not guarded. The lineup has a current version. */
 bool type_may_help(struct lineup *lineup, qvt_slice actor_type, const struct semver *version);

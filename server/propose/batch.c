@@ -46,7 +46,7 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
 void batch_limit_format(struct batch *batch, enum record_format format)
 {
     batch->lacks_upgrades = format < RECORD_FORMAT_UPGRADES;
-    batch->lacks_builds = format < RECORD_FORMAT_BUILDS;
+    batch->lacks_builds = format < RECORD_FORMAT_AUTO_ROLLOUTS;
     batch->lacks_services = format < RECORD_FORMAT_SERVICES;
 }
 
@@ -55,14 +55,14 @@ void batch_note_holders(struct batch *batch)
     batch->had_holders = true;
 }
 
-void batch_hold_builds(struct batch *batch)
+void batch_set_recovering(struct batch *batch)
 {
-    batch->holds_builds = true;
+    batch->is_recovering = true;
 }
 
 void batch_await_silos(struct batch *batch)
 {
-    batch->lacks_silos = true;
+    batch->awaits_silos = true;
 }
 
 void overlays_free(struct overlay *overlays)

@@ -47,10 +47,10 @@ struct batch {
     uint64_t last_audit; /* the highest number of an audit entry that it puts; 0: it puts none */
     bool sets_policy;
     bool has_rollouts;                           /* it has put a rollout */
-    bool lacks_builds;                           /* it may put no record of RECORD_FORMAT_BUILDS */
+    bool lacks_builds;                           /* it may put no record of RECORD_FORMAT_AUTO_ROLLOUTS */
     bool lacks_services;                         /* the same for RECORD_FORMAT_SERVICES */
-    bool holds_builds;                           /* as batch_hold_builds */
-    bool lacks_silos;                            /* as batch_await_silos */
+    bool is_recovering;                          /* as batch_set_recovering */
+    bool awaits_silos;                           /* as batch_await_silos */
     bool had_holders;                            /* as batch_note_holders */
     bool lacks_upgrades;                         /* the same for RECORD_FORMAT_UPGRADES */
     Quark__Version__V1__ActorTypeState no_state; /* stands for the state of a type that has none */
@@ -309,10 +309,10 @@ bool draft_finds_hold_wrong(const struct draft *draft, const Quark__Version__V1_
 QVT_MUST_CHECK qvt_status draft_hold_again(struct draft *draft, const struct registry_silo *before,
                                            const Quark__Version__V1__RegisterSiloRequest *registration);
 
-/* Checks the claims of a registration with these versions. *has_news: they know a later state of a slot than the
+/* Checks the claims of a registration with these versions. *has_newer_claims: they know a later state of a slot than the
  * records. */
 QVT_MUST_CHECK qvt_status home_claims_check(struct draft *draft, const Quark__Version__V1__RegisterSiloRequest *request,
-                                            const struct map *versions, bool *has_news);
+                                            const struct map *versions, bool *has_newer_claims);
 
 /* ---- predecessors.c ---- */
 

@@ -181,14 +181,14 @@ bool draft_may_put(const struct draft *draft, const struct image *image)
     switch (image_format(image)) {
     case RECORD_FORMAT_SILOS: return true;
     case RECORD_FORMAT_UPGRADES: return !draft->batch->lacks_upgrades;
-    case RECORD_FORMAT_BUILDS: return !draft->batch->lacks_builds;
+    case RECORD_FORMAT_AUTO_ROLLOUTS: return !draft->batch->lacks_builds;
     default: return !draft->batch->lacks_services;
     }
 }
 
 static qvt_status refuse_format(const struct draft *draft, enum record_format format)
 {
-    const char *what = format == RECORD_FORMAT_BUILDS
+    const char *what = format == RECORD_FORMAT_AUTO_ROLLOUTS
                            ? "steps in a policy, approvals, whole builds, new types in a rollout and replacements"
                            : "services, keepCurrent, maxLoad, tolerate and a policy's rollout without steps";
     return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "STORE_FORMAT",

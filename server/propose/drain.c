@@ -375,9 +375,9 @@ static qvt_status take_step(struct draft *draft, const struct drain_step *step, 
         return QVT_OK;
     }
     if (step->to == DRAIN_PHASE_QUEUED) {
-        bool is_news = !drain.needed;
+        bool has_changed = !drain.needed;
         drain.needed = true;
-        return is_news ? draft_put_drain(draft, &drain) : QVT_OK;
+        return has_changed ? draft_put_drain(draft, &drain) : QVT_OK;
     }
     if (step->to != DRAIN_PHASE_ANNOUNCED) {
         draft_enter_phase(draft, &drain, step->to);

@@ -205,27 +205,27 @@ static bool merge_group(struct home_slot slots[HOME_BLOCK_SLOTS], const group_me
         .is_cancelled = group->cancelled && group->target != 0,
         .is_pinned = group->pinned,
     };
-    bool has_news = false;
+    bool has_newer_claims = false;
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
         if ((group->slots >> i & 1u) != 0 && home_slot_is_newer(&claimed, &slots[i])) {
             slots[i] = claimed;
-            has_news = true;
+            has_newer_claims = true;
         }
     }
-    return has_news;
+    return has_newer_claims;
 }
 
 /* Takes the later states from the request's claim for the edit's type. Returns whether there were any. */
 static bool home_claims_merge(struct home_edit *edit, const register_request *request)
 {
     const claim_message *claim = find_claim(request, edit->actor_type);
-    bool has_news = false;
+    bool has_newer_claims = false;
     for (size_t block = 0; claim != NULL && block < HOME_BLOCKS; block++) {
         for (size_t i = 0; i < claim->blocks[block]->n_groups; i++) {
-            has_news |= merge_group(&edit->slots[block * HOME_BLOCK_SLOTS], claim->blocks[block]->groups[i]);
+            has_newer_claims |= merge_group(&edit->slots[block * HOME_BLOCK_SLOTS], claim->blocks[block]->groups[i]);
         }
     }
-    return has_news;
+    return has_newer_claims;
 }
 
 /* What is wrong with the group, or NULL. taken: the slots of the groups before it. */
@@ -279,9 +279,9 @@ static bool asks_for_homes(const struct map *versions, qvt_slice actor_type)
 }
 
 qvt_status home_claims_check(struct draft *draft, const register_request *request, const struct map *versions,
-                             bool *has_news)
+                             bool *has_newer_claims)
 {
-    *has_news = false;
+    *has_newer_claims = false;
     for (size_t i = 0; i < request->n_homes; i++) {
         const claim_message *claim = request->homes[i];
         qvt_slice actor_type = qvt_slice_text(claim->actor_type);
@@ -294,7 +294,7 @@ qvt_status home_claims_check(struct draft *draft, const register_request *reques
         }
         QVT_TRY(home_edit_begin(&edit, draft, actor_type));
         QVT_TRY(check_blocks(edit, claim, field));
-        *has_news |= home_claims_merge(edit, request);
+        *has_newer_claims |= home_claims_merge(edit, request);
     }
     return QVT_OK;
 }

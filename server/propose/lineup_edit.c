@@ -59,7 +59,7 @@ void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const se
     edit->service = *service;
     service_read_lineup(&edit->lineup, draft->batch->registry, &edit->service, edit->open, draft->moves);
     lineup_set_clocks(&edit->lineup, draft->witness == NULL ? NULL : draft->witness->clocks);
-    if (draft->batch->lacks_silos) {
+    if (draft->batch->awaits_silos) {
         recall_silos(edit);
     }
 }
@@ -143,7 +143,7 @@ static build_message *list_build(struct listed_builds *listed, const struct line
 
 /* ---- services ---- */
 
-static bool is_news(const service_message *now, const service_message *before, bool counts_silos)
+static bool has_changed(const service_message *now, const service_message *before, bool counts_silos)
 {
     bool differs = now->n_builds != before->n_builds || (counts_silos && now->size != before->size);
     for (size_t i = 0; !differs && i < now->n_builds; i++) {
@@ -187,7 +187,7 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
     service.target = lineup->rollout.target;
     service.size = shares_lasting_size(lineup, edit->service.size);
     service.settling = lineup->is_settling;
-    return when == LINEUP_PUT_ALWAYS || is_news(&service, &edit->service, when == LINEUP_PUT_NEWS)
+    return when == LINEUP_PUT_ALWAYS || has_changed(&service, &edit->service, when == LINEUP_PUT_CHANGES)
                ? draft_put_anew(edit->draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service.name),
                                 &service.base)
                : QVT_OK;
@@ -239,7 +239,7 @@ qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, 
     struct draft *draft = edit->draft;
     const struct type_shares shares = type_shares_make(draft->batch->registry, &edit->state, &edit->lineup,
                                                        edit->open == NULL ? 0 : edit->open->number, reach);
-    if (when != LINEUP_PUT_ALWAYS && !type_shares_are_news(&shares, &edit->state)) {
+    if (when != LINEUP_PUT_ALWAYS && !type_shares_have_changed(&shares, &edit->state)) {
         return QVT_OK;
     }
     type_state_message state = edit->state;

@@ -35,8 +35,8 @@ void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout
 /* When a record is put. Every caller of the service or the type hears of it. */
 enum lineup_put {
     LINEUP_PUT_ALWAYS,
-    LINEUP_PUT_NEWS, /* if it would say something else */
-    LINEUP_PUT_MOVES /* the same, but a service's size and its numbers of silos can wait */
+    LINEUP_PUT_CHANGES, /* if it would say something else */
+    LINEUP_PUT_MOVES    /* the same, but a service's size and its numbers of silos can wait */
 };
 
 /* Gives out the shares and puts the record, in place of one that the draft has put before. NO_MEMORY. */

@@ -21,7 +21,7 @@ static bool has_room(const struct draft *draft, size_t bytes)
 }
 
 /* Whether the condition changes the record. It does not if its incarnation was superseded or is DEAD. */
-static bool is_news(const struct registry_silo *silo, const struct silo_condition *condition, unsigned field)
+static bool changes_record(const struct registry_silo *silo, const struct silo_condition *condition, unsigned field)
 {
     if (silo == NULL || silo->incarnation != condition->incarnation || silo->status == SILO_STATUS_DEAD) {
         return false;
@@ -42,7 +42,7 @@ static qvt_status set_conditions(struct draft *draft, const struct silo_conditio
             .suspect = condition->value,
             .unhealthy = condition->value,
         };
-        if (!is_news(silo, condition, field)) {
+        if (!changes_record(silo, condition, field)) {
             continue;
         }
         if (!has_room(draft, image_size_bytes(silo->image) + PATCH_GROWTH)) {

@@ -20,7 +20,7 @@ void batch_limit_format(struct batch *batch, enum record_format format);
 
 /* Call it while the store may have lost a decision. Registrations then start no rollout, because a start would overrule a
  * lost rollback. */
-void batch_hold_builds(struct batch *batch);
+void batch_set_recovering(struct batch *batch);
 
 /* The store has lost silos that may register again. The shares of services do not follow the silos meanwhile. */
 void batch_await_silos(struct batch *batch);

@@ -21,9 +21,9 @@ struct registration {
     qvt_slice silo_id;
     qvt_slice instance_id;
     struct new_silo silo;
-    bool is_homed;    /* it asks for homes for a type */
-    bool has_news;    /* its claims of slots say more than the records do */
-    bool holds_again; /* it begins the hold of homes again */
+    bool is_homed;         /* it asks for homes for a type */
+    bool has_newer_claims; /* its claims of slots say more than the records do */
+    bool holds_again;      /* it begins the hold of homes again */
 };
 
 static qvt_status validate_instance(const struct registration *registration, qvt_error *error)
@@ -55,7 +55,7 @@ static qvt_status validate_homes(struct registration *registration, struct draft
             draft->error, "instance_id",
             "missing: a silo with homed types needs one, so that its next process does not inherit its slots");
     }
-    return home_claims_check(draft, registration->request, versions, &registration->has_news);
+    return home_claims_check(draft, registration->request, versions, &registration->has_newer_claims);
 }
 
 qvt_status draft_fill_in_versions(struct draft *draft, struct map *versions)
@@ -132,7 +132,7 @@ static qvt_status decide_incarnation(const struct registration *registration, co
     /* After a loss of data, silos may claim their slots only while homes are on hold. Later, another silo may have got them. */
     bool is_in_time =
         registration->holds_again ? !registry_has_holders(batch->registry) : batch_homes_are_on_hold(batch);
-    bool is_too_late = registration->is_homed && (is_foreign || registration->has_news) && !is_in_time;
+    bool is_too_late = registration->is_homed && (is_foreign || registration->has_newer_claims) && !is_in_time;
     const struct incarnation_claim claim = {
         .silo_id = registration->silo_id,
         .instance_id = registration->instance_id,

@@ -390,7 +390,7 @@ static qvt_status move_rollout_on(struct rollout_draft *edit, struct proposal *o
     qvt_status status = rollout_view_init(&view, edit->draft->batch->registry, edit->rollout, evidence);
     rollout_view_deinit(&view);
     QVT_TRY(status);
-    if (evidence == NULL || (view.plan.next == ROLLOUT_STAYS && !view.has_news)) {
+    if (evidence == NULL || (view.plan.next == ROLLOUT_STAYS && !view.needs_update)) {
         draft_keep(edit->draft, edit->before, out);
         return QVT_OK;
     }

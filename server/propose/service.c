@@ -22,7 +22,7 @@ enum { WHY_MAX = 1024 };
 
 static bool may_follow(const struct batch *batch)
 {
-    return !batch->lacks_services && !batch->holds_builds && !batch->lacks_silos;
+    return !batch->lacks_services && !batch->is_recovering && !batch->awaits_silos;
 }
 
 static qvt_status put_with_entry(struct lineup_edit *edit, uint32_t event, const char *why)
@@ -408,7 +408,7 @@ static qvt_status follow_service(struct draft *draft, qvt_slice name, const stru
         *event = CHANGE_EVENT_ROLLOUT_STARTED;
         return start_by_itself(&edit, next);
     }
-    return lineup_edit_put(&edit, silo != NULL ? LINEUP_PUT_MOVES : LINEUP_PUT_NEWS);
+    return lineup_edit_put(&edit, silo != NULL ? LINEUP_PUT_MOVES : LINEUP_PUT_CHANGES);
 }
 
 /* Notes the record of a silo in draft->moves, if the silo counts for a service. silo: NULL is fine. */

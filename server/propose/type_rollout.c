@@ -382,7 +382,7 @@ static qvt_status give_current(struct draft *draft, const struct silo_view_versi
     current = current.len > 0 ? current : offer->text;
     const int order = version_compare_texts(offer->text, current);
     if (type_state_has_rolled_back(&state, current) || (!is_guarded && order != 0) ||
-        (draft->batch->holds_builds && order <= 0)) {
+        (draft->batch->is_recovering && order <= 0)) {
         return QVT_OK;
     }
     state.actor_type = draft_text(draft, offer->actor_type);
@@ -420,7 +420,7 @@ static qvt_status give_currents(struct draft *draft, const struct registry_silo 
 
 static bool may_follow(const struct draft *draft)
 {
-    return !draft->batch->holds_builds && !draft->batch->lacks_builds;
+    return !draft->batch->is_recovering && !draft->batch->lacks_builds;
 }
 
 /* Whether the change brings the silo's versions, or lets a silo take actors that could not before. */
@@ -466,10 +466,10 @@ bool build_is_pending(struct draft *draft, const struct registry_silo *silo)
 {
     struct release release = {.draft = draft, .silo = silo};
     if (!follows_types(draft, silo)) {
-        return (draft->batch->holds_builds || draft->batch->lacks_silos) &&
+        return (draft->batch->is_recovering || draft->batch->awaits_silos) &&
                draft_service(draft, silo_view_build(silo).service) == NULL;
     }
-    if (draft->batch->holds_builds) {
+    if (draft->batch->is_recovering) {
         read_release(&release);
     }
     return release.policy.n_steps > 0;

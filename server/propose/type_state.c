@@ -27,7 +27,7 @@ qvt_status propose_shares(struct draft *draft, const struct command *command, st
                                   : draft->batch->lacks_services ? TYPE_REACH_OVERFLOW
                                                                  : TYPE_REACH_ALL;
     /* An earlier change of the batch may bring a silo of a retired type, and so may silos that return after a loss. */
-    const bool may_delete = draft->batch->change_count == 0 && !draft->batch->lacks_silos;
+    const bool may_delete = draft->batch->change_count == 0 && !draft->batch->awaits_silos;
     struct lineup_edit edit;
     for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes &&
            draft->change.delete_count < registry->limits.bulk_silos;
@@ -39,9 +39,9 @@ qvt_status propose_shares(struct draft *draft, const struct command *command, st
         const struct type_shares shares = registry_type_shares(registry, state, reach);
         if (may_delete && type_state_expires_us(registry, state) <= draft->now_us) {
             QVT_TRY(draft_delete(draft, RECORD_KIND_ACTOR_TYPE, state->actor_type));
-        } else if (type_shares_are_news(&shares, image_message(state->image))) {
+        } else if (type_shares_have_changed(&shares, image_message(state->image))) {
             lineup_edit_type(&edit, draft, image_message(state->image));
-            QVT_TRY(lineup_edit_put_type(&edit, LINEUP_PUT_NEWS, reach));
+            QVT_TRY(lineup_edit_put_type(&edit, LINEUP_PUT_CHANGES, reach));
         }
     }
     draft->change.who = qvt_slice_text("qvtd");

@@ -197,7 +197,7 @@ static enum record_format rollout_format(const Quark__Version__V1__Rollout *roll
         const Quark__Version__V1__RolloutType *type = rollout->actor_types[i];
         is_for_builds = type->target_version[0] != '\0' || type->from_version[0] == '\0';
     }
-    return is_for_builds ? RECORD_FORMAT_BUILDS : RECORD_FORMAT_UPGRADES;
+    return is_for_builds ? RECORD_FORMAT_AUTO_ROLLOUTS : RECORD_FORMAT_UPGRADES;
 }
 
 static enum record_format policy_format(const Quark__Version__V1__Policy *policy)
@@ -207,7 +207,7 @@ static enum record_format policy_format(const Quark__Version__V1__Policy *policy
                                                            rollout->max_load > 0 || rollout->tolerate != NULL))) {
         return RECORD_FORMAT_SERVICES;
     }
-    return rollout != NULL ? RECORD_FORMAT_BUILDS : RECORD_FORMAT_SILOS;
+    return rollout != NULL ? RECORD_FORMAT_AUTO_ROLLOUTS : RECORD_FORMAT_SILOS;
 }
 
 /* An older tracker ignores `versions` and `current_since`, which does no harm. */

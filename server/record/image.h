@@ -93,7 +93,7 @@ size_t image_memory_bytes(const struct image *image);
 enum record_format {
     RECORD_FORMAT_SILOS = 1,
     RECORD_FORMAT_UPGRADES = 2,
-    RECORD_FORMAT_BUILDS = 3,
+    RECORD_FORMAT_AUTO_ROLLOUTS = 3,
     RECORD_FORMAT_SERVICES = 4,
     RECORD_FORMAT_NEWEST = RECORD_FORMAT_SERVICES
 };

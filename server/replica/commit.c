@@ -559,7 +559,7 @@ void replica_flush(struct replica *replica)
     replica->lacked_services |= replica->batch_format < RECORD_FORMAT_SERVICES;
     batch_limit_format(replica->batch, replica->batch_format);
     if (!replica_may_step(replica)) {
-        batch_hold_builds(replica->batch);
+        batch_set_recovering(replica->batch);
     }
     if (replica_may_lack_silos(replica)) {
         batch_await_silos(replica->batch);

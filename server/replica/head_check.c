@@ -13,35 +13,35 @@
 #include "server/mirror/service.h"
 #include "server/replica/replica_state.h"
 
-/* ---- waiting until the store has copies ---- */
+/* ---- waiting until the store has replicated its data ---- */
 
-struct copies_call {
+struct replication_call {
     struct replica *replica;
-    store_on_copied on_copied;
+    store_on_replicated on_replicated;
     void *data;
 };
 
-static void on_copies_known(void *data, const qvt_error *error)
+static void on_replication_known(void *data, const qvt_error *error)
 {
-    struct copies_call *call = data;
+    struct replication_call *call = data;
     struct replica *replica = call->replica;
     replica_enter(replica);
     replica->asked--;
-    call->on_copied(call->data, error);
+    call->on_replicated(call->data, error);
     free(call);
     replica_leave(replica);
 }
 
-void replica_await_copies(struct replica *replica, store_on_copied on_copied, void *data)
+void replica_wait_for_replication(struct replica *replica, store_on_replicated on_replicated, void *data)
 {
-    struct copies_call *call = malloc(sizeof *call);
+    struct replication_call *call = malloc(sizeof *call);
     if (call == NULL) {
-        on_copied(data, &replica_no_memory);
+        on_replicated(data, &replica_no_memory);
         return;
     }
-    *call = (struct copies_call){replica, on_copied, data};
+    *call = (struct replication_call){replica, on_replicated, data};
     replica->asked++;
-    store_await_copies(replica->log, on_copies_known, call);
+    store_wait_for_replication(replica->log, on_replication_known, call);
 }
 
 /* ---- waiting until the mirror is up to date ---- */

@@ -170,12 +170,12 @@ void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int6
 {
     if (heard_us > live->heard_us) {
         /* For a heartbeat that came here, the store's time may differ a little from the replica's. */
-        bool is_news = heard_us - live->heard_us > quarter_intervals_us(live, 1);
+        bool is_newer = heard_us - live->heard_us > quarter_intervals_us(live, 1);
         live->heard_wall_us += live->heard_wall_us == 0 ? 0 : heard_us - live->heard_us;
         live->heard_us = heard_us;
-        live->heard_here = live->heard_here && !is_news;
+        live->heard_here = live->heard_here && !is_newer;
         live->assumed = false;
-        live->given_up = live->given_up && !is_news;
+        live->given_up = live->given_up && !is_newer;
         arm_deadline(live_silos, live);
     }
 }

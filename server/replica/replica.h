@@ -166,8 +166,8 @@ void replica_set_witness(struct replica *replica, const struct rollout_witness *
  * once. It comes before this returns if the replica is warming up or out of memory. */
 void replica_submit(struct replica *replica, const struct command *command, replica_on_outcome on_outcome, void *data);
 
-/* As store_await_copies. The callback comes exactly once, also if the replica is being closed. */
-void replica_await_copies(struct replica *replica, store_on_copied on_copied, void *data);
+/* As store_wait_for_replication. The callback comes exactly once, also if the replica is being closed. */
+void replica_wait_for_replication(struct replica *replica, store_on_replicated on_replicated, void *data);
 
 /* ---- heartbeats ---- */
 

@@ -113,12 +113,12 @@ void store_began(struct store_log *log, store_on_began on_began, void *data)
     }
 }
 
-void store_await_copies(struct store_log *log, store_on_copied on_copied, void *data)
+void store_wait_for_replication(struct store_log *log, store_on_replicated on_replicated, void *data)
 {
-    if (log->store->ops->await_copies != NULL) {
-        log->store->ops->await_copies(log, on_copied, data);
+    if (log->store->ops->wait_for_replication != NULL) {
+        log->store->ops->wait_for_replication(log, on_replicated, data);
     } else {
-        on_copied(data, NULL);
+        on_replicated(data, NULL);
     }
 }
 

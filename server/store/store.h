@@ -120,10 +120,10 @@ bool store_free_some(struct store_log *log, size_t count);
 typedef void (*store_on_began)(void *data, int64_t began_us);
 void store_began(struct store_log *log, store_on_began on_began, void *data);
 
-/* Waits until a fail-over cannot lose what the store has now. A store without copies answers at once. error NULL: that is
+/* Waits until a fail-over cannot lose what the store has now. A store without replication answers at once. error NULL: that is
  * so. Else it is UNAVAILABLE with reason UNCERTAIN, or NO_MEMORY. */
-typedef void (*store_on_copied)(void *data, const qvt_error *error);
-void store_await_copies(struct store_log *log, store_on_copied on_copied, void *data);
+typedef void (*store_on_replicated)(void *data, const qvt_error *error);
+void store_wait_for_replication(struct store_log *log, store_on_replicated on_replicated, void *data);
 
 /* The newest format of records that may be written. It is not RECORD_FORMAT_NEWEST if older trackers may share the store. Can change
  * with every answer of the store. */

@@ -32,8 +32,9 @@ struct store_ops {
     void (*collect)(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
 
     /* Of shared stores. */
-    void (*began)(struct store_log *log, store_on_began on_began, void *data);          /* may be NULL */
-    void (*await_copies)(struct store_log *log, store_on_copied on_copied, void *data); /* may be NULL */
+    void (*began)(struct store_log *log, store_on_began on_began, void *data); /* may be NULL */
+    void (*wait_for_replication)(struct store_log *log, store_on_replicated on_replicated,
+                                 void *data); /* may be NULL */
     void (*head)(struct store_log *log, store_on_head on_head, void *data);
     void (*reset)(struct store_log *log, const struct position *seen, const char *store_id, store_on_head on_head,
                   void *data);
@@ -65,7 +66,7 @@ struct store_log {
     uint32_t format_limit;      /* as store_format; 0: none */
 };
 
-/* The store said for how long it is another replica's turn. 0, also after news: it is not. */
+/* The store said for how long it is another replica's turn. 0, also after a change has arrived: it is not. */
 void store_log_note_turn(struct store_log *log, int64_t left_us);
 
 #endif

@@ -159,9 +159,9 @@ static void run_connect(struct event *event)
 /* What it has applied is on its way to the tracker. */
 static void tell(struct follower *follower)
 {
-    bool has_news =
+    bool has_changed =
         follower->has_position && !follower->walking && !position_equal(&follower->position, &follower->told);
-    if (follower->answers_finds && follower->watcher != NULL && has_news && follower->tell.index == EVENT_NONE) {
+    if (follower->answers_finds && follower->watcher != NULL && has_changed && follower->tell.index == EVENT_NONE) {
         follower->told = follower->position;
         timeline_set(&follower->world->timeline, &follower->tell,
                      now(follower) + world_delay_us(follower->world, follower->tracker->index));

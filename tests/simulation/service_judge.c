@@ -132,14 +132,15 @@ static void check_rollout(struct service_judge *judge, const struct change *chan
     const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(rollout->service))];
     const unsigned build = ask_build_number(rollout->target_build->build_id);
     const rollout_message *before = stored == NULL ? NULL : image_message(stored);
-    const bool is_news = !change_restores(change) &&
-                         (before == NULL || before->state != rollout->state || before->undone != rollout->undone);
+    const bool has_changed = !change_restores(change) &&
+                             (before == NULL || before->state != rollout->state || before->undone != rollout->undone);
     uint32_t *allowed = &case_of(judge, team)->allowed[build];
-    if (is_news && stored == NULL) {
+    if (has_changed && stored == NULL) {
         check_start(judge, team, rollout, build);
-    } else if (is_news && state == ROLLOUT_STATE_COMPLETED) {
+    } else if (has_changed && state == ROLLOUT_STATE_COMPLETED) {
         check_completion(judge, team, rollout, build);
-    } else if (is_news && (state == ROLLOUT_STATE_FROZEN || (state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone))) {
+    } else if (has_changed &&
+               (state == ROLLOUT_STATE_FROZEN || (state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone))) {
         check_stop(judge, team, change, rollout, build);
     }
     *allowed = allowed_share(rollout) > *allowed ? allowed_share(rollout) : *allowed;

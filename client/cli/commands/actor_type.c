@@ -84,7 +84,7 @@ const struct command command_versions = {
                "  UNKNOWN    the tracker has not counted for 10 minutes yet, or the type has a row (rest)\n"
                "Callers that named no version have a row with their range, or with (any).\n",
     .flags = versions_flags,
-    .question = {QUESTION(LIST_VERSIONS, list_versions), "versions", show_versions_of_types},
+    .rpc = {RPC(LIST_VERSIONS, list_versions), "versions", show_versions_of_types},
     .argument_field = "actor_type",
 };
 
@@ -99,7 +99,7 @@ static enum exit_code set_floor(const struct invocation *invocation)
     }
     struct request_field field = request_field(invocation->memory, invocation->request, "state_floor");
     return value_read(&parse, &floor, field, invocation->arguments[1])
-               ? ask(invocation->settings, &invocation->command->question, invocation->request)
+               ? ask(invocation->settings, &invocation->command->rpc, invocation->request)
                : report(EXIT_USAGE, "%s", parse.error);
 }
 
@@ -142,7 +142,7 @@ const struct command command_floor_get = {
     .argument = "TYPE",
     .summary = "Show which state schema every silo of an actor type must be able to read",
     .details = "Also shows the type's current version, and the versions that were rolled back.\n",
-    .question = {QUESTION(GET_ACTOR_TYPE_STATE, get_actor_type_state), NULL, show_state},
+    .rpc = {RPC(GET_ACTOR_TYPE_STATE, get_actor_type_state), NULL, show_state},
     .argument_field = "actor_type",
 };
 
@@ -155,7 +155,7 @@ const struct command command_floor_set = {
         "A rollout raises this number when it completes. Silos that cannot read the schema get no callers. 0: every "
         "silo is offered.\n",
     .flags = command_audit_flags,
-    .question = {QUESTION(SET_STATE_FLOOR, set_state_floor), NULL, show_floor},
+    .rpc = {RPC(SET_STATE_FLOOR, set_state_floor), NULL, show_floor},
     .argument_field = "actor_type",
     .run = set_floor,
 };

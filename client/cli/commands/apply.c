@@ -46,14 +46,14 @@ static void show_policy(struct arena *memory, const Quark__Version__V1__AppliedP
 static enum exit_code send_file(struct session *session, const struct invocation *invocation)
 {
     const struct apply_options *options = invocation->options;
-    const struct question *question = &invocation->command->question;
+    const struct rpc *rpc = &invocation->command->rpc;
     const Quark__Version__V1__ApplyPoliciesRequest *request = (const void *)invocation->request;
-    const Quark__Version__V1__ApplyPoliciesResponse *answer = ask_tracker(session, question, invocation->request);
+    const Quark__Version__V1__ApplyPoliciesResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         return policy_file_report(&options->file, &session->error);
     }
     if (invocation->settings->json) {
-        return ask_show(session, question, answer);
+        return ask_show(session, rpc, answer);
     }
     const Quark__Version__V1__ApplyReport *applied = answer->report;
     for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
@@ -101,6 +101,6 @@ const struct command command_apply = {
     .refuses_empty_names = true,
     .flags = apply_flags,
     .options_size = sizeof(struct apply_options),
-    .question = {QUESTION(APPLY_POLICIES, apply_policies), NULL, NULL},
+    .rpc = {RPC(APPLY_POLICIES, apply_policies), NULL, NULL},
     .run = apply,
 };

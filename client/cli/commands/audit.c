@@ -131,7 +131,7 @@ static enum exit_code list_entries(const struct invocation *invocation)
     const struct options *options = invocation->options;
     enum exit_code code = set_moment(invocation, "since", options->since);
     code = code == EXIT_DONE ? set_moment(invocation, "until", options->until) : code;
-    return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->question, invocation->request) : code;
+    return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->rpc, invocation->request) : code;
 }
 
 static const struct flag list_flags[] = {
@@ -155,6 +155,6 @@ const struct command command_audit_list = {
         "example: qvtctl audit --type OrderActor --since 1d\n",
     .flags = list_flags,
     .options_size = sizeof(struct options),
-    .question = {QUESTION(LIST_AUDIT_ENTRIES, list_audit_entries), "entries", show_entries},
+    .rpc = {RPC(LIST_AUDIT_ENTRIES, list_audit_entries), "entries", show_entries},
     .run = list_entries,
 };

@@ -51,12 +51,12 @@ static enum exit_code show_one(const void *message)
     return show(&answer->capabilities, answer->capabilities != NULL ? 1 : 0);
 }
 
-static const struct question one = {QUESTION(GET_SILO_CAPABILITIES, get_silo_capabilities), NULL, show_one};
+static const struct rpc one = {RPC(GET_SILO_CAPABILITIES, get_silo_capabilities), NULL, show_one};
 
 static enum exit_code run(const struct invocation *invocation)
 {
     if (invocation->argument == NULL) {
-        return ask(invocation->settings, &invocation->command->question, invocation->request);
+        return ask(invocation->settings, &invocation->command->rpc, invocation->request);
     }
     Quark__Version__V1__GetSiloCapabilitiesRequest request;
     quark__version__v1__get_silo_capabilities_request__init(&request);
@@ -69,6 +69,6 @@ const struct command command_capabilities = {
     .argument = "[SILO-ID]",
     .summary = "Show which versions one silo, or every active silo, serves",
     .details = "If the silo is unknown or has no versions, the exit code is 3.\n",
-    .question = {QUESTION(LIST_SILO_CAPABILITIES, list_silo_capabilities), "capabilities", show_all},
+    .rpc = {RPC(LIST_SILO_CAPABILITIES, list_silo_capabilities), "capabilities", show_all},
     .run = run,
 };

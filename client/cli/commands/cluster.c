@@ -74,7 +74,7 @@ static enum exit_code ask_for_named(const struct invocation *invocation)
         return report(EXIT_USAGE, "cluster %s or %s? --cluster names another one than the argument", other,
                       invocation->argument);
     }
-    return ask(invocation->settings, &invocation->command->question, invocation->request);
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static const struct flag create_flags[] = {
@@ -94,7 +94,7 @@ const struct command command_cluster_list = {
     .argument = "",
     .summary = "List the clusters that you may read",
     .details = "Shows how many silos each cluster has, its revision, and how long ago it changed.\n",
-    .question = {QUESTION(LIST_CLUSTERS, list_clusters), "clusters", show_list},
+    .rpc = {RPC(LIST_CLUSTERS, list_clusters), "clusters", show_list},
 };
 
 const struct command command_cluster_create = {
@@ -108,7 +108,7 @@ const struct command command_cluster_create = {
         "of such a silo. If nothing waits, nothing changes, and the exit code is 0. Needs the role admin.\n"
         "example: qvtctl cluster create default\n",
     .flags = create_flags,
-    .question = {QUESTION(CREATE_CLUSTER, create_cluster), NULL, show_created},
+    .rpc = {RPC(CREATE_CLUSTER, create_cluster), NULL, show_created},
     .argument_field = "cluster",
     .run = ask_for_named,
 };
@@ -123,7 +123,7 @@ const struct command command_cluster_delete = {
         "creates the cluster anew. If the cluster does not exist, nothing changes, and the exit code is 0. Needs the "
         "role admin.\n",
     .flags = delete_flags,
-    .question = {QUESTION(DELETE_CLUSTER, delete_cluster), NULL, show_deleted},
+    .rpc = {RPC(DELETE_CLUSTER, delete_cluster), NULL, show_deleted},
     .argument_field = "cluster",
     .run = ask_for_named,
 };
@@ -279,7 +279,7 @@ static enum exit_code show_status(const void *message)
 static enum exit_code ask_for_status(const struct invocation *invocation)
 {
     enum exit_code code = note_reach_flags(invocation->settings) == QVT_OK
-                              ? ask(invocation->settings, &invocation->command->question, invocation->request)
+                              ? ask(invocation->settings, &invocation->command->rpc, invocation->request)
                               : report(EXIT_REFUSED, "out of memory");
     buf_deinit(&reach_flags);
     return code;
@@ -291,7 +291,7 @@ const struct command command_status = {
     .summary = "Show the problems of a cluster, what to do about them, and its counts",
     .details = "The most severe problems come first. Each has the command that ends it, if there is one. Read the "
                "sentence before\nyou run that command. A cluster that does not exist yet is shown as empty.\n",
-    .question = {QUESTION(GET_CLUSTER_STATUS, get_cluster_status), NULL, show_status},
+    .rpc = {RPC(GET_CLUSTER_STATUS, get_cluster_status), NULL, show_status},
     .run = ask_for_status,
 };
 
@@ -319,5 +319,5 @@ const struct command command_expiry_resume = {
         "the silos are\nreally gone. If expiry is not paused, nothing changes, and the exit code is 0.\n"
         "example: qvtctl expiry resume --why 'rack 7 has no power'\n",
     .flags = resume_flags,
-    .question = {QUESTION(RESUME_EXPIRY, resume_expiry), NULL, show_resumed},
+    .rpc = {RPC(RESUME_EXPIRY, resume_expiry), NULL, show_resumed},
 };

@@ -72,7 +72,7 @@ const struct command command_drain_list = {
     .argument = "",
     .summary = "List the silos that drain or wait for it",
     .details = "",
-    .question = {QUESTION(LIST_DRAINS, list_drains), "drains", show_list},
+    .rpc = {RPC(LIST_DRAINS, list_drains), "drains", show_list},
 };
 
 const struct command command_drain_status = {
@@ -80,7 +80,7 @@ const struct command command_drain_status = {
     .argument = "SILO-ID",
     .summary = "Show how far the last drain of a silo is",
     .details = "",
-    .question = {QUESTION(GET_DRAIN, get_drain), NULL, show_one},
+    .rpc = {RPC(GET_DRAIN, get_drain), NULL, show_one},
     .argument_field = "silo_id",
 };
 
@@ -90,7 +90,7 @@ const struct command command_drain_cancel = {
     .summary = "End a drain: the silo is again what it was before",
     .details = "If the silo does not drain, nothing changes, and the exit code is 0.\n",
     .flags = command_audit_flags,
-    .question = {QUESTION(CANCEL_DRAIN, cancel_drain), NULL, show_cancelled},
+    .rpc = {RPC(CANCEL_DRAIN, cancel_drain), NULL, show_cancelled},
     .argument_field = "silo_id",
 };
 
@@ -131,7 +131,7 @@ static bool has_ended(drain_phase phase)
     return phase >= QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY;
 }
 
-static void show_news(const struct session *session, struct awaited *awaited, const drain_message *drain)
+static void show_drain_changes(const struct session *session, struct awaited *awaited, const drain_message *drain)
 {
     struct table line = TABLE_INIT(1);
     char room[12];
@@ -183,11 +183,11 @@ static enum exit_code end_of(const struct awaited *awaited, const drain_message 
 /* EXIT_DONE also while the drain goes on. */
 static enum exit_code look_at(struct session *session, struct awaited *awaited)
 {
-    const struct question *question = &command_drain_status.question;
+    const struct rpc *rpc = &command_drain_status.rpc;
     arena_reset(&session->memory);
-    Quark__Version__V1__GetDrainRequest *request = ask_new_request(session, question);
+    Quark__Version__V1__GetDrainRequest *request = ask_new_request(session, rpc);
     request->silo_id = awaited->silo_id;
-    const Quark__Version__V1__GetDrainResponse *answer = ask_tracker(session, question, &request->base);
+    const Quark__Version__V1__GetDrainResponse *answer = ask_tracker(session, rpc, &request->base);
     if (answer == NULL) {
         awaited->is_over = true;
         return ask_report(session);
@@ -195,10 +195,10 @@ static enum exit_code look_at(struct session *session, struct awaited *awaited)
     const drain_message *drain = answer->drain;
     awaited->is_over = awaited->was_gone || drain == NULL || has_ended(drain->phase);
     if (drain != NULL && !awaited->was_gone) {
-        show_news(session, awaited, drain);
+        show_drain_changes(session, awaited, drain);
     }
     if (awaited->is_over && session->settings->json) {
-        (void)ask_show(session, question, answer);
+        (void)ask_show(session, rpc, answer);
     }
     return awaited->is_over ? end_of(awaited, drain) : EXIT_DONE;
 }
@@ -239,7 +239,7 @@ static enum exit_code report_refusal(struct session *session, struct awaited *aw
 
 static enum exit_code begin_drain(struct session *session, const struct options *options, struct awaited *awaited)
 {
-    static const struct question DRAIN = {QUESTION(DRAIN_SILO, drain_silo), NULL, NULL};
+    static const struct rpc DRAIN = {RPC(DRAIN_SILO, drain_silo), NULL, NULL};
     Quark__Version__V1__DrainSiloRequest *request = ask_new_request(session, &DRAIN);
     request->silo_id = awaited->silo_id;
     request->careful = true;
@@ -255,7 +255,7 @@ static enum exit_code begin_drain(struct session *session, const struct options 
     }
     report_warnings(begun->warnings, begun->n_warnings);
     if (begun->drain != NULL) {
-        show_news(session, awaited, begun->drain);
+        show_drain_changes(session, awaited, begun->drain);
     }
     return EXIT_DONE;
 }
@@ -331,7 +331,7 @@ const struct command command_silo_drain = {
         "example: qvtctl silo drain orders-1 --wait --why 'new kernel'\n",
     .flags = drain_flags,
     .options_size = sizeof(struct options),
-    .question = SELECTION_QUESTION,
+    .rpc = SELECTION_RPC,
     .preset = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING,
     .run = drain,
 };

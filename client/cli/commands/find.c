@@ -90,6 +90,6 @@ const struct command command_find = {
         "The note other-version: no silo of the version that the actor belongs to can serve the caller.\n"
         "example: qvtctl find Order --version 2.1.0 --mode backward --explain\n",
     .flags = flags,
-    .question = {QUESTION(FIND_COMPATIBLE_SILOS, find_compatible_silos), "silos", show},
+    .rpc = {RPC(FIND_COMPATIBLE_SILOS, find_compatible_silos), "silos", show},
     .argument_field = "actor_type",
 };

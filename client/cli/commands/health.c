@@ -33,7 +33,7 @@ static enum exit_code show(const struct session *session, int status)
 /* A tracker without the standard service is healthy when it answers for its cluster. */
 static enum exit_code check_health(struct session *session, const struct invocation *invocation)
 {
-    const struct question *by_status = &command_status.question;
+    const struct rpc *by_status = &command_status.rpc;
     ProtobufCMessage *answer;
     qvt_error error;
     qvt_status status =
@@ -64,6 +64,6 @@ const struct command command_health = {
         "grpc.health.v1.Health. If the tracker does not have it, qvtctl asks for the status of the cluster.\n"
         "example: HEALTHCHECK CMD [\"qvtctl\", \"health\", \"--timeout\", \"2s\"]\n",
     .flags = flags,
-    .question = {.request = &grpc__health__v1__health_check_request__descriptor},
+    .rpc = {.request = &grpc__health__v1__health_check_request__descriptor},
     .run = run,
 };

@@ -30,6 +30,6 @@ const struct command command_heartbeat = {
     .details = "If you give only some of --cpu, --memory and --latency, the others count as 0.\nIf the lease is "
                "already over, the exit code is 3. Register the silo again.\n",
     .flags = flags,
-    .question = {QUESTION(HEARTBEAT, heartbeat), NULL, show},
+    .rpc = {RPC(HEARTBEAT, heartbeat), NULL, show},
     .argument_field = "silo_id",
 };

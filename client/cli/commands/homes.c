@@ -117,7 +117,7 @@ const struct command command_homes = {
         "Then come the load of each silo, the busiest slots and actors, and the last moves with their reasons. A load "
         "of\n"
         "100% is one thread that is always busy.\n",
-    .question = {QUESTION(GET_HOMES, get_homes), "silos", show_homes},
+    .rpc = {RPC(GET_HOMES, get_homes), "silos", show_homes},
     .argument_field = "actor_type",
 };
 
@@ -181,7 +181,7 @@ static enum exit_code show_located(const void *message)
 static enum exit_code locate(const struct invocation *invocation)
 {
     enum exit_code code = read_actor_id(invocation);
-    return code != EXIT_DONE ? code : ask(invocation->settings, &invocation->command->question, invocation->request);
+    return code != EXIT_DONE ? code : ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 const struct command command_actor_locate = {
@@ -190,7 +190,7 @@ const struct command command_actor_locate = {
     .takes_more = true,
     .summary = "Show the silo that is the home of an actor",
     .details = "The actor need not run now: its next message starts it there.\n",
-    .question = {QUESTION(FIND_COMPATIBLE_SILOS, find_compatible_silos), NULL, show_located},
+    .rpc = {RPC(FIND_COMPATIBLE_SILOS, find_compatible_silos), NULL, show_located},
     .argument_field = "actor_type",
     .run = locate,
 };
@@ -216,10 +216,10 @@ static enum exit_code show_moved(const void *message)
 static enum exit_code move_and_wait(struct session *session, const struct invocation *invocation)
 {
     const move_request *request = (const void *)invocation->request;
-    const struct question *find = &command_actor_locate.question;
+    const struct rpc *find = &command_actor_locate.rpc;
     Quark__Version__V1__FindCompatibleSilosRequest where;
     const find_response *found;
-    if (ask_tracker(session, &invocation->command->question, invocation->request) == NULL) {
+    if (ask_tracker(session, &invocation->command->rpc, invocation->request) == NULL) {
         return ask_report(session);
     }
     quark__version__v1__find_compatible_silos_request__init(&where);
@@ -266,7 +266,7 @@ static enum exit_code move(const struct invocation *invocation)
         return code;
     }
     return options->wait ? session_run(invocation, move_and_wait)
-                         : ask(invocation->settings, &invocation->command->question, invocation->request);
+                         : ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static const struct flag move_flags[] = {
@@ -292,7 +292,7 @@ const struct command command_actor_move = {
                "example: qvtctl actor move Cart alice --to silo-2\n",
     .flags = move_flags,
     .options_size = sizeof(struct options),
-    .question = {QUESTION(MOVE_ACTOR, move_actor), NULL, show_moved},
+    .rpc = {RPC(MOVE_ACTOR, move_actor), NULL, show_moved},
     .argument_field = "actor_type",
     .run = move,
 };

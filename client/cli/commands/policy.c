@@ -134,7 +134,7 @@ static enum exit_code read_steps(const struct invocation *invocation, policy_mes
  * policy inherits. */
 static const policy_message *ask_own_policy(struct session *session, const char *actor_type)
 {
-    const struct question *list = &command_policy_list.question;
+    const struct rpc *list = &command_policy_list.rpc;
     const Quark__Version__V1__ListPoliciesResponse *answer = ask_tracker(session, list, ask_new_request(session, list));
     for (size_t i = 0; answer != NULL && i < answer->n_policies; i++) {
         if (strcmp(answer->policies[i]->actor_type, actor_type) == 0) {
@@ -167,7 +167,7 @@ static enum exit_code replace(struct session *session, const struct invocation *
     if (session_is_away(session->error.status)) {
         return ask_report(session);
     }
-    enum exit_code code = ask_on(session, &invocation->command->question, invocation->request);
+    enum exit_code code = ask_on(session, &invocation->command->rpc, invocation->request);
     if (code == EXIT_DONE) {
         warn_of_resets(invocation->memory, before, request->policy);
     }
@@ -226,7 +226,7 @@ const struct command command_policy_list = {
     .argument = "",
     .summary = "List the policies that were set",
     .details = "",
-    .question = {QUESTION(LIST_POLICIES, list_policies), "policies", show_all},
+    .rpc = {RPC(LIST_POLICIES, list_policies), "policies", show_all},
 };
 
 const struct command command_policy_get = {
@@ -235,7 +235,7 @@ const struct command command_policy_get = {
     .summary = "Show the policy in force for an actor type, or the cluster's default",
     .details = "This is the policy of the actor type. If it has none, this is the cluster's default, or else the "
                "built-in policy,\nwhich has no etag.\n",
-    .question = {QUESTION(GET_POLICY, get_policy), NULL, show_one},
+    .rpc = {RPC(GET_POLICY, get_policy), NULL, show_one},
     .argument_field = "actor_type",
 };
 
@@ -250,7 +250,7 @@ const struct command command_policy_set = {
     .refuses_empty_names = true,
     .flags = set_flags,
     .options_size = sizeof(struct set_options),
-    .question = {QUESTION(SET_POLICY, set_policy), NULL, show_set},
+    .rpc = {RPC(SET_POLICY, set_policy), NULL, show_set},
     .argument_field = "actor_type",
     .run = set,
 };
@@ -264,6 +264,6 @@ const struct command command_policy_delete = {
                "policy was not set, nothing changes, and the exit code is 0.\n",
     .refuses_empty_names = true,
     .flags = command_audit_flags,
-    .question = {QUESTION(DELETE_POLICY, delete_policy), NULL, show_deleted},
+    .rpc = {RPC(DELETE_POLICY, delete_policy), NULL, show_deleted},
     .argument_field = "actor_type",
 };

@@ -21,7 +21,7 @@ static const struct settings *list_settings;
 /* A list lacks the share that a rejected target really keeps, so this asks for each rollout that was rolled back. */
 static enum exit_code ask_kept_shares(struct session *session, const list_answer *list, unsigned *kept)
 {
-    static const struct question GET = {QUESTION(GET_ROLLOUT, get_rollout), NULL, NULL};
+    static const struct rpc GET = {RPC(GET_ROLLOUT, get_rollout), NULL, NULL};
     for (size_t i = 0; i < list->n_rollouts; i++) {
         if (list->rollouts[i]->state == STATE(ROLLED_BACK)) {
             Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &GET);
@@ -57,7 +57,7 @@ static enum exit_code show_all(const void *message)
 static enum exit_code run_list(const struct invocation *invocation)
 {
     list_settings = invocation->settings;
-    return ask(invocation->settings, &invocation->command->question, invocation->request);
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 const struct command command_rollout_list = {
@@ -65,7 +65,7 @@ const struct command command_rollout_list = {
     .argument = "",
     .summary = "List rollouts, also those that have ended",
     .details = "`qvtctl rollout status NUMBER` shows one of them with its timeline. A rollback uses a number too.\n",
-    .question = {QUESTION(LIST_ROLLOUTS, list_rollouts), "rollouts", show_all},
+    .rpc = {RPC(LIST_ROLLOUTS, list_rollouts), "rollouts", show_all},
     .run = run_list,
 };
 
@@ -106,13 +106,13 @@ static void request_type(const struct invocation *invocation, char *actor_type)
 
 static enum exit_code send_start(struct session *session, const struct invocation *invocation)
 {
-    const struct question *question = &invocation->command->question;
-    const Quark__Version__V1__StartRolloutResponse *answer = ask_tracker(session, question, invocation->request);
+    const struct rpc *rpc = &invocation->command->rpc;
+    const Quark__Version__V1__StartRolloutResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         return ask_report(session);
     }
     if (session->settings->json) {
-        return ask_show(session, question, answer);
+        return ask_show(session, rpc, answer);
     }
     report_warnings(answer->warnings, answer->n_warnings);
     if (answer->rollout == NULL) {
@@ -178,7 +178,7 @@ const struct command command_rollout_start = {
                "example: qvtctl rollout start OrderActor 2.1.0 --steps 1%,5%,25%,100% --step-time 10m\n",
     .flags = start_flags,
     .options_size = sizeof(struct start_options),
-    .question = {QUESTION(START_ROLLOUT, start_rollout), NULL, NULL},
+    .rpc = {RPC(START_ROLLOUT, start_rollout), NULL, NULL},
     .run = start,
 };
 
@@ -196,13 +196,13 @@ struct control_options {
 static enum exit_code send_control(struct session *session, const struct invocation *invocation)
 {
     const struct control_options *options = invocation->options;
-    const struct question *question = &invocation->command->question;
-    const Quark__Version__V1__ControlRolloutResponse *answer = ask_tracker(session, question, invocation->request);
+    const struct rpc *rpc = &invocation->command->rpc;
+    const Quark__Version__V1__ControlRolloutResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         return ask_report(session);
     }
     if (session->settings->json) {
-        return ask_show(session, question, answer);
+        return ask_show(session, rpc, answer);
     }
     report_warnings(answer->warnings, answer->n_warnings);
     return options->dry_run ? rollout_show_preview(answer) : rollout_show_controlled(answer, invocation->argument);
@@ -254,7 +254,7 @@ static const struct flag rollback_flags[] = {
 
 #define CONTROLS(action, its_flags)                                                                                    \
     .argument = "TYPE or SERVICE", .flags = (its_flags), .options_size = sizeof(struct control_options),               \
-    .question = {QUESTION(CONTROL_ROLLOUT, control_rollout), NULL, NULL}, .argument_field = "actor_type",              \
+    .rpc = {RPC(CONTROL_ROLLOUT, control_rollout), NULL, NULL}, .argument_field = "actor_type",                        \
     .preset = ACTION(action), .run = control
 
 const struct command command_rollout_pause = {

@@ -26,7 +26,7 @@
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
 
-static const struct question GET = {QUESTION(GET_ROLLOUT, get_rollout), NULL, NULL};
+static const struct rpc GET = {RPC(GET_ROLLOUT, get_rollout), NULL, NULL};
 
 /* Asks for a rollout, as ask_tracker does. An answer always has one. */
 static const rollout_answer *ask_rollout(struct session *session, get_request *request)
@@ -66,10 +66,10 @@ static void add_left_behind(struct table *table, struct session *session, const 
                             const rollout_type_message *type)
 {
     const char *version = rollout_target(rollout, type), *why;
-    Quark__Version__V1__GetHomesRequest *request = ask_new_request(session, &command_homes.question);
+    Quark__Version__V1__GetHomesRequest *request = ask_new_request(session, &command_homes.rpc);
     struct semver target;
     request->actor_type = type->actor_type;
-    const Quark__Version__V1__GetHomesResponse *homes = ask_tracker(session, &command_homes.question, &request->base);
+    const Quark__Version__V1__GetHomesResponse *homes = ask_tracker(session, &command_homes.rpc, &request->base);
     if (homes == NULL || semver_parse(&target, qvt_slice_text(version), &why) != QVT_OK) {
         return;
     }
@@ -131,15 +131,15 @@ static void add_followed(const struct invocation *invocation, struct followed *f
 /* Finds the open rollouts. If there is none, it says so. */
 static enum exit_code find_open(struct session *session, const struct invocation *invocation, struct followed *out)
 {
-    const struct question *question = &command_rollout_list.question;
-    Quark__Version__V1__ListRolloutsRequest *request = ask_new_request(session, question);
+    const struct rpc *rpc = &command_rollout_list.rpc;
+    Quark__Version__V1__ListRolloutsRequest *request = ask_new_request(session, rpc);
     request->open_only = true;
-    const Quark__Version__V1__ListRolloutsResponse *list = ask_tracker(session, question, &request->base);
+    const Quark__Version__V1__ListRolloutsResponse *list = ask_tracker(session, rpc, &request->base);
     if (list == NULL) {
         return ask_report(session);
     }
     if (list->n_rollouts == 0 && session->settings->json) {
-        return ask_show(session, question, list);
+        return ask_show(session, rpc, list);
     }
     if (list->n_rollouts == 0) {
         puts("no rollout is open");
@@ -264,7 +264,7 @@ const struct command command_rollout_status = {
                "use\n`rollout wait`, which also knows a result that came earlier.\n",
     .flags = status_flags,
     .options_size = sizeof(struct status_options),
-    .question = {.list = NULL},
+    .rpc = {.list = NULL},
     .run = run_status,
 };
 
@@ -283,8 +283,8 @@ struct waiting {
     const char *why_no_version; /* NULL: `version` is set */
     bool is_service;
     bool has_looked;
-    uint64_t ended_before; /* the number of the rollout that had ended at the first look; 0: none */
-    char news[128];        /* tells whether the last line of progress is still true */
+    uint64_t ended_before;  /* the number of the rollout that had ended at the first look; 0: none */
+    char progress_key[128]; /* tells whether the last line of progress is still true */
 };
 
 /* What a tracker has answered. */
@@ -329,11 +329,11 @@ static qvt_status get_awaited(struct waiting *waiting, get_request *request, con
 /* *out is NULL if no service has the name. An older tracker has no services, and a type may have a name that no service can have. */
 static qvt_status get_service(struct waiting *waiting, const service_message **out)
 {
-    const struct question *question = &command_services.question;
-    Quark__Version__V1__ListServicesRequest *request = ask_new_request(waiting->session, question);
+    const struct rpc *rpc = &command_services.rpc;
+    Quark__Version__V1__ListServicesRequest *request = ask_new_request(waiting->session, rpc);
     request->name = waiting->request->actor_type;
     request->linearizable = true;
-    const Quark__Version__V1__ListServicesResponse *list = ask_tracker(waiting->session, question, &request->base);
+    const Quark__Version__V1__ListServicesResponse *list = ask_tracker(waiting->session, rpc, &request->base);
     const qvt_status status = waiting->session->error.status;
     *out = list != NULL && list->n_services > 0 ? list->services[0] : NULL;
     return status == QVT_UNIMPLEMENTED || status == QVT_INVALID_ARGUMENT ? QVT_OK : status;
@@ -389,12 +389,12 @@ static qvt_status look_at_service(struct waiting *waiting, struct sighting *out)
 
 static qvt_status look_at_versions(struct waiting *waiting, struct sighting *out)
 {
-    const struct question *question = &command_versions.question;
-    Quark__Version__V1__ListVersionsRequest *request = ask_new_request(waiting->session, question);
+    const struct rpc *rpc = &command_versions.rpc;
+    Quark__Version__V1__ListVersionsRequest *request = ask_new_request(waiting->session, rpc);
     bool has_current = false, is_offered = false;
     request->actor_type = waiting->request->actor_type;
     request->linearizable = true;
-    const Quark__Version__V1__ListVersionsResponse *list = ask_tracker(waiting->session, question, &request->base);
+    const Quark__Version__V1__ListVersionsResponse *list = ask_tracker(waiting->session, rpc, &request->base);
     if (list == NULL) {
         return waiting->session->error.status;
     }
@@ -473,18 +473,18 @@ static void show_progress(struct waiting *waiting, const struct sighting *sighti
     const rollout_answer *answer = sighting->answer;
     const rollout_message *rollout = answer != NULL ? answer->rollout : NULL;
     const char *waits_for = answer != NULL && answer->progress != NULL ? answer->progress->waits_for : "the tracker";
-    char news[sizeof waiting->news];
+    char progress_key[sizeof waiting->progress_key];
     struct table line = TABLE_INIT(1);
     if (rollout != NULL) {
-        snprintf(news, sizeof news, "%" PRIu64 " %u %d", rollout->number, (unsigned)rollout->step,
+        snprintf(progress_key, sizeof progress_key, "%" PRIu64 " %u %d", rollout->number, (unsigned)rollout->step,
                  answer->progress != NULL ? (int)answer->progress->wait : -1);
     } else {
-        snprintf(news, sizeof news, "%.40s", sighting->why_not);
+        snprintf(progress_key, sizeof progress_key, "%.40s", sighting->why_not);
     }
-    if (waiting->session->settings->json || strcmp(news, waiting->news) == 0) {
+    if (waiting->session->settings->json || strcmp(progress_key, waiting->progress_key) == 0) {
         return;
     }
-    memcpy(waiting->news, news, sizeof news);
+    memcpy(waiting->progress_key, progress_key, sizeof progress_key);
     if (rollout != NULL) {
         table_add_format(&line, "rollout %" PRIu64 ", step %u/%zu: waits for %s", rollout->number,
                          (unsigned)rollout->step + 1, rollout->n_steps, waits_for);
@@ -628,7 +628,7 @@ const struct command command_rollout_wait = {
                "example: qvtctl rollout wait orders 4be1c07 --for 1h\n",
     .flags = wait_flags,
     .options_size = sizeof(struct wait_options),
-    .question = {QUESTION(GET_ROLLOUT, get_rollout), NULL, NULL},
+    .rpc = {RPC(GET_ROLLOUT, get_rollout), NULL, NULL},
     .argument_field = "actor_type",
     .run = run_wait,
 };

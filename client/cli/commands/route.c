@@ -97,12 +97,12 @@ static enum exit_code read_command_line(struct router_options *router, const str
     const char *socket = options->socket != NULL ? options->socket : "/run/haproxy/admin.sock";
     const char *fault = find_fault(options, socket);
     const struct placement_rules rules = placement_rules_in_force(NULL, NULL);
-    const struct placement_request question = {.actor_type = qvt_slice_text(find->actor_type),
-                                               .version = qvt_slice_text(find->version),
-                                               .range = qvt_slice_text(find->range)};
+    const struct placement_request rpc = {.actor_type = qvt_slice_text(find->actor_type),
+                                          .version = qvt_slice_text(find->version),
+                                          .range = qvt_slice_text(find->range)};
     struct placement_asked asked;
     qvt_error error;
-    if (fault != NULL || placement_request_read(&asked, &question, &rules, NULL, &error) != QVT_OK) {
+    if (fault != NULL || placement_request_read(&asked, &rpc, &rules, NULL, &error) != QVT_OK) {
         return report(EXIT_USAGE, "%s", fault != NULL ? fault : error.message);
     }
     const bool names_place = options->header != NULL || options->path_segment > 0 || options->cookie != NULL;
@@ -161,7 +161,7 @@ const struct command command_route_haproxy = {
                "example: qvtctl route haproxy Order --run --listen :8000 --path-segment 2\n",
     .flags = flags,
     .options_size = sizeof(struct options),
-    .question = {QUESTION(FIND_COMPATIBLE_SILOS, find_compatible_silos), NULL, NULL},
+    .rpc = {RPC(FIND_COMPATIBLE_SILOS, find_compatible_silos), NULL, NULL},
     .argument_field = "actor_type",
     .run = run,
 };

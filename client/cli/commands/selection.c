@@ -38,8 +38,7 @@ static enum exit_code find_matching(struct session *session, const struct invoca
     list_request *request = (list_request *)invocation->request;
     request->zone_id = command_or_empty(options->zone);
     request->linearizable = true;
-    const Quark__Version__V1__ListSilosResponse *list =
-        ask_tracker(session, &invocation->command->question, &request->base);
+    const Quark__Version__V1__ListSilosResponse *list = ask_tracker(session, &invocation->command->rpc, &request->base);
     if (list == NULL) {
         return ask_report(session);
     }

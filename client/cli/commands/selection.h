@@ -4,7 +4,7 @@
 
 #include "client/cli/session.h"
 
-/* The options of such a command begin with this struct. Its question is SELECTION_QUESTION, whose request takes the labels. */
+/* The options of such a command begin with this struct. Its RPC is SELECTION_RPC, whose request takes the labels. */
 struct selection_options {
     char *zone;
     char *who;
@@ -13,9 +13,9 @@ struct selection_options {
     char *request_id;
 };
 
-#define SELECTION_QUESTION                                                                                             \
+#define SELECTION_RPC                                                                                                  \
     {                                                                                                                  \
-        QUESTION(LIST_SILOS, list_silos), "silos", NULL                                                                \
+        RPC(LIST_SILOS, list_silos), "silos", NULL                                                                     \
     }
 
 #define SELECTION_FLAGS                                                                                                \

@@ -48,6 +48,6 @@ const struct command command_services = {
                "  PROVEN    the current build, and up to three that were current before it\n"
                "  UNTRIED   the build is new, or its rollout was undone or replaced\n"
                "  REJECTED  a finding or an operator stopped it; only `qvtctl rollout start` tries it again\n",
-    .question = {QUESTION(LIST_SERVICES, list_services), "services", show_services},
+    .rpc = {RPC(LIST_SERVICES, list_services), "services", show_services},
     .argument_field = "name",
 };

@@ -116,7 +116,7 @@ static enum exit_code run_register(const struct invocation *invocation)
         end_unless_ok(environment_append_build(invocation->memory, &build_id, BUILD_ID_SEPARATOR));
         request->silo->build_id = (char *)(uintptr_t)build_id;
     }
-    return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->question, invocation->request) : code;
+    return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->rpc, invocation->request) : code;
 }
 
 const struct command command_silo_register = {
@@ -129,7 +129,7 @@ const struct command command_silo_register = {
                "example: qvtctl silo register orders-1 --address 10.0.0.5:11111 --type Order=2.1.0 --ttl 10m\n"
                "example: qvtctl silo register orders-1 --address 10.0.0.5:11111 --service orders --build 4be1c07\n",
     .flags = register_flags,
-    .question = {QUESTION(REGISTER_SILO, register_silo), NULL, show_registered},
+    .rpc = {RPC(REGISTER_SILO, register_silo), NULL, show_registered},
     .argument_field = "silo.silo_id",
     .run = run_register,
 };

@@ -223,7 +223,7 @@ static enum exit_code run(const struct invocation *invocation)
     hide_credentials();
     const int exit_code = wrapper_run(&options);
     handover_deinit(&handover);
-    errand_deinit(&lookout.errand);
+    async_call_deinit(&lookout.call);
     return (enum exit_code)exit_code;
 }
 
@@ -243,7 +243,7 @@ const struct command command_silo_run = {
         "example: qvtctl silo run orders-1 --address 10.0.0.5:8080 --service orders --build 4be1c07 -- ./orders\n",
     .flags = run_flags,
     .options_size = sizeof(struct run_options),
-    .question = {QUESTION(REGISTER_SILO, register_silo), NULL, NULL},
+    .rpc = {RPC(REGISTER_SILO, register_silo), NULL, NULL},
     .argument_field = "silo.silo_id",
     .run = run,
 };

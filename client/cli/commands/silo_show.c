@@ -128,9 +128,9 @@ enum exit_code silo_show(const silo_info *silo)
 
 Quark__Version__V1__GetSiloResponse *silo_ask(struct session *session, char *silo_id)
 {
-    Quark__Version__V1__GetSiloRequest *request = ask_new_request(session, &command_silo_get.question);
+    Quark__Version__V1__GetSiloRequest *request = ask_new_request(session, &command_silo_get.rpc);
     request->silo_id = silo_id;
-    return ask_tracker(session, &command_silo_get.question, &request->base);
+    return ask_tracker(session, &command_silo_get.rpc, &request->base);
 }
 
 static enum exit_code show_got(const void *message)
@@ -143,7 +143,7 @@ const struct command command_silo_get = {
     .argument = "SILO-ID",
     .summary = "Show one silo with its lease and versions",
     .details = "",
-    .question = {QUESTION(GET_SILO, get_silo), NULL, show_got},
+    .rpc = {RPC(GET_SILO, get_silo), NULL, show_got},
     .argument_field = "silo_id",
 };
 
@@ -235,7 +235,7 @@ static enum exit_code run_list(const struct invocation *invocation)
                          "warning: --label takes one KEY or KEY=VALUE, and no selector; repeat it for several");
         }
     }
-    return ask(invocation->settings, &invocation->command->question, invocation->request);
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 const struct command command_silo_list = {
@@ -245,6 +245,6 @@ const struct command command_silo_list = {
     .details = "Lists the silos that match every flag, in the order of their ids. Without --status, dead silos are "
                "listed too.\nA terminal shows them last.\n",
     .flags = list_flags,
-    .question = {QUESTION(LIST_SILOS, list_silos), "silos", show_silos},
+    .rpc = {RPC(LIST_SILOS, list_silos), "silos", show_silos},
     .run = run_list,
 };

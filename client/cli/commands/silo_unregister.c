@@ -43,7 +43,7 @@ static enum exit_code show_unregistered(const void *message)
     return EXIT_DONE;
 }
 
-static const struct question UNREGISTER = {QUESTION(UNREGISTER_SILO, unregister_silo), NULL, show_unregistered};
+static const struct rpc UNREGISTER = {RPC(UNREGISTER_SILO, unregister_silo), NULL, show_unregistered};
 
 static unregister_request *make_request(struct session *session, const struct unregister_options *options,
                                         char *silo_id)
@@ -73,7 +73,7 @@ static enum exit_code show_ended(const void *message)
 
 static enum exit_code unregister_one(struct session *session, const struct invocation *invocation)
 {
-    static const struct question ENDED = {QUESTION(UNREGISTER_SILO, unregister_silo), NULL, show_ended};
+    static const struct rpc ENDED = {RPC(UNREGISTER_SILO, unregister_silo), NULL, show_ended};
     unregister_request *request = make_request(session, invocation->options, invocation->argument);
     if (!request->homes_ended) {
         return ask_on(session, &UNREGISTER, &request->base);
@@ -93,7 +93,7 @@ static enum exit_code unregister_one(struct session *session, const struct invoc
 
 static enum exit_code show_list(const struct session *session, const silo_list *list)
 {
-    return ask_show(session, &command_silo_list.question, list);
+    return ask_show(session, &command_silo_list.rpc, list);
 }
 
 static bool is_at(const silo_info *silo, const struct host_port *target)
@@ -155,7 +155,7 @@ static enum exit_code unregister_all(struct session *session, const struct invoc
 static enum exit_code unregister_matching(struct session *session, const struct invocation *invocation)
 {
     const struct unregister_options *options = invocation->options;
-    silo_list *list = ask_tracker(session, &command_silo_list.question, invocation->request);
+    silo_list *list = ask_tracker(session, &command_silo_list.rpc, invocation->request);
     if (list == NULL) {
         return ask_report(session);
     }
@@ -246,6 +246,6 @@ const struct command command_silo_unregister = {
         "example: qvtctl silo unregister --address 10.0.0.7 --why 'the machine is gone'\n",
     .flags = unregister_flags,
     .options_size = sizeof(struct unregister_options),
-    .question = SELECTION_QUESTION,
+    .rpc = SELECTION_RPC,
     .run = run_unregister,
 };

@@ -61,7 +61,7 @@ static enum exit_code show_updated(const void *message)
     return silo_show(((const update_answer *)message)->silo);
 }
 
-static const struct question UPDATE = {QUESTION(UPDATE_SILO, update_silo), NULL, show_updated};
+static const struct rpc UPDATE = {RPC(UPDATE_SILO, update_silo), NULL, show_updated};
 
 bool silo_is_gone(const qvt_error *refusal)
 {
@@ -143,7 +143,7 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
             list.silos[list.n_silos++] = answer->silo;
         }
     }
-    enum exit_code shown = list.n_silos > 0 ? ask_show(session, &command_silo_list.question, &list) : code;
+    enum exit_code shown = list.n_silos > 0 ? ask_show(session, &command_silo_list.rpc, &list) : code;
     return code == EXIT_DONE ? shown : code;
 }
 
@@ -161,7 +161,7 @@ const struct command command_silo_update = {
         "command fails and changes nothing.\n"
         "example: qvtctl silo update orders-1 --scheduling cordoned --label rack=7 --why 'disk is failing'\n",
     .flags = update_flags,
-    .question = {QUESTION(UPDATE_SILO, update_silo), NULL, NULL},
+    .rpc = {RPC(UPDATE_SILO, update_silo), NULL, NULL},
     .argument_field = "silo_id",
     .run = run_update,
 };
@@ -171,7 +171,7 @@ static const struct flag schedule_flags[] = {SELECTION_FLAGS, SELECTION_AUDIT_FL
 /* What the commands by name have in common. */
 #define SCHEDULES(value)                                                                                               \
     .argument = "[SILO-ID...]", .takes_more = true, .flags = schedule_flags,                                           \
-    .options_size = sizeof(struct selection_options), .question = SELECTION_QUESTION,                                  \
+    .options_size = sizeof(struct selection_options), .rpc = SELECTION_RPC,                                            \
     .preset = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_##value, .run = schedule
 
 const struct command command_silo_cordon = {

@@ -45,11 +45,11 @@ static Quark__Version__V1__Record *add_record(struct session *session, snapshot_
 
 static qvt_status add_policies(struct session *session, snapshot_message *snapshot)
 {
-    const struct question *question = &command_policy_list.question;
-    Quark__Version__V1__ListPoliciesRequest *request = ask_new_request(session, question);
+    const struct rpc *rpc = &command_policy_list.rpc;
+    Quark__Version__V1__ListPoliciesRequest *request = ask_new_request(session, rpc);
     request->cluster = snapshot->cluster;
     request->linearizable = true;
-    const Quark__Version__V1__ListPoliciesResponse *list = ask_tracker(session, question, &request->base);
+    const Quark__Version__V1__ListPoliciesResponse *list = ask_tracker(session, rpc, &request->base);
     for (size_t i = 0; list != NULL && i < list->n_policies; i++) {
         Quark__Version__V1__Record *record = add_record(
             session, snapshot, QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY, list->policies[i]->actor_type);
@@ -80,11 +80,11 @@ static void add_silo(struct session *session, snapshot_message *snapshot, const 
 
 static qvt_status add_silos(struct session *session, snapshot_message *snapshot)
 {
-    const struct question *question = &command_silo_list.question;
-    Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, question);
+    const struct rpc *rpc = &command_silo_list.rpc;
+    Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, rpc);
     request->cluster = snapshot->cluster;
     request->linearizable = true;
-    const Quark__Version__V1__ListSilosResponse *list = ask_tracker(session, question, &request->base);
+    const Quark__Version__V1__ListSilosResponse *list = ask_tracker(session, rpc, &request->base);
     for (size_t i = 0; list != NULL && i < list->n_silos; i++) {
         add_silo(session, snapshot, list->silos[i]);
     }
@@ -112,7 +112,7 @@ typedef Quark__Version__V1__SnapshotFile file_message;
 /* Linearizable: what was acknowledged before is in the snapshot, whichever tracker acknowledged it. */
 static qvt_status add_cluster(struct session *session, file_message *file, char *cluster)
 {
-    static const struct question GET = {QUESTION(GET_SNAPSHOT, get_snapshot), NULL, NULL};
+    static const struct rpc GET = {RPC(GET_SNAPSHOT, get_snapshot), NULL, NULL};
     Quark__Version__V1__GetSnapshotRequest *request = ask_new_request(session, &GET);
     request->cluster = cluster;
     request->linearizable = true;
@@ -130,10 +130,10 @@ static qvt_status add_cluster(struct session *session, file_message *file, char 
 
 static qvt_status add_all_clusters(struct session *session, file_message *file)
 {
-    const struct question *question = &command_cluster_list.question;
-    Quark__Version__V1__ListClustersRequest *request = ask_new_request(session, question);
+    const struct rpc *rpc = &command_cluster_list.rpc;
+    Quark__Version__V1__ListClustersRequest *request = ask_new_request(session, rpc);
     request->linearizable = true;
-    const Quark__Version__V1__ListClustersResponse *list = ask_tracker(session, question, &request->base);
+    const Quark__Version__V1__ListClustersResponse *list = ask_tracker(session, rpc, &request->base);
     for (size_t i = 0; list != NULL && i < list->n_clusters; i++) {
         QVT_TRY(add_cluster(session, file, list->clusters[i]->cluster));
     }
@@ -320,7 +320,7 @@ struct restore_options {
     size_t count;
 };
 
-static const struct question RESTORE = {QUESTION(RESTORE_SNAPSHOT, restore_snapshot), NULL, NULL};
+static const struct rpc RESTORE = {RPC(RESTORE_SNAPSHOT, restore_snapshot), NULL, NULL};
 
 static const restore_response *ask_restore(struct session *session, const struct invocation *invocation,
                                            snapshot_message *snapshot, bool dry_run)
@@ -468,6 +468,6 @@ const struct command command_snapshot_restore = {
     .refuses_empty_names = true,
     .flags = restore_flags,
     .options_size = sizeof(struct restore_options),
-    .question = {.request = &quark__version__v1__restore_snapshot_request__descriptor},
+    .rpc = {.request = &quark__version__v1__restore_snapshot_request__descriptor},
     .run = run_restore,
 };

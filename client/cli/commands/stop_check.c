@@ -203,7 +203,7 @@ static enum exit_code stop_code(int result)
                                                                              : EXIT_BLOCKED;
 }
 
-static const struct question CAN_STOP = {QUESTION(CHECK_STOP, check_stop), NULL, NULL};
+static const struct rpc CAN_STOP = {RPC(CHECK_STOP, check_stop), NULL, NULL};
 
 const stop_answer *stop_ask(struct session *session, const struct selection *selection,
                             Quark__Version__V1__CheckStopRequest *assumptions)
@@ -260,7 +260,7 @@ const struct command command_silo_can_stop = {
         "example: qvtctl silo can-stop orders-1 orders-2 --assume-silo OrderActor=2.0.0\n",
     .flags = what_if_flags,
     .options_size = sizeof(struct what_if),
-    .question = SELECTION_QUESTION,
+    .rpc = SELECTION_RPC,
     .run = can_stop,
 };
 
@@ -320,27 +320,27 @@ static enum exit_code note_failure(const char *file, off_t refusals, const qvt_e
 
 static enum exit_code ask_and_remember(struct session *session, const struct invocation *invocation)
 {
-    const struct question *question = &invocation->command->question;
+    const struct rpc *rpc = &invocation->command->rpc;
     const char *file = ((const struct ready_options *)invocation->options)->file;
     struct stat memory;
     bool was_ready = stat(file, &memory) == 0;
     if (was_ready && (!S_ISREG(memory.st_mode) || memory.st_size > REFUSALS_MAX)) {
         return report(EXIT_USAGE, "--remember: %s exists, and qvtctl has not written it; name a new file", file);
     }
-    const void *answer = ask_tracker(session, question, invocation->request);
+    const void *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         /* An orderly end waits for a name server that hangs. The probe would then run out of time, and fail. */
         _Exit((int)(was_ready ? note_failure(file, memory.st_size, &session->error) : ask_report(session)));
     }
     enum exit_code code = note_success(file);
-    return code == EXIT_DONE ? ask_show(session, question, answer) : code;
+    return code == EXIT_DONE ? ask_show(session, rpc, answer) : code;
 }
 
 static enum exit_code check_ready(const struct invocation *invocation)
 {
     const struct ready_options *options = invocation->options;
     return options->file != NULL ? session_run(invocation, ask_and_remember)
-                                 : ask(invocation->settings, &invocation->command->question, invocation->request);
+                                 : ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static const struct flag ready_flags[] = {
@@ -363,7 +363,7 @@ const struct command command_silo_ready = {
         "example: qvtctl silo ready orders-1 --remember /dev/shm/qvt-ready --timeout 3s\n",
     .flags = ready_flags,
     .options_size = sizeof(struct ready_options),
-    .question = {QUESTION(CHECK_SILO_READY, check_silo_ready), NULL, show_ready},
+    .rpc = {RPC(CHECK_SILO_READY, check_silo_ready), NULL, show_ready},
     .argument_field = "silo_id",
     .run = check_ready,
 };

@@ -361,6 +361,6 @@ const struct command command_watch = {
                "-o json, each line is one WatchResponse. --timeout does not end the watch.\n",
     .flags = flags,
     .options_size = sizeof(struct options),
-    .question = {.request = &quark__version__v1__watch_request__descriptor},
+    .rpc = {.request = &quark__version__v1__watch_request__descriptor},
     .run = run,
 };

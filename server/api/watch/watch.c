@@ -35,7 +35,7 @@ struct watcher {
     struct registry_walk *walk; /* NULL: live or waiting */
     struct position seen;       /* the last change that it passed; only valid if has_seen */
     uint64_t caller;
-    uint64_t offered; /* the cluster's round in which it was last offered news */
+    uint64_t offered; /* the cluster's round in which it was last offered changes */
     int64_t since_us; /* when it was sent something, or ticked */
     int64_t stuck_us; /* since when the peer takes nothing of the sink's queue */
     int64_t given;    /* bytes, to the sink */
@@ -310,7 +310,7 @@ static unsigned pump(struct watcher *watcher, qvt_status status)
         restart_interval(watcher);
     }
     if (steps == PUMP_STEPS_MAX) {
-        watcher->cluster->has_news = true;
+        watcher->cluster->has_changed = true;
         cluster_wake(watcher->cluster);
     }
     return steps;
@@ -386,7 +386,7 @@ qvt_status watcher_new(struct watcher **out, struct api *api, const struct watch
     list_push_back(&cluster->watchers, &watcher->in_cluster);
     api->metrics.watchers++;
     api->metrics.watches_total++;
-    cluster->has_news = true;
+    cluster->has_changed = true;
     cluster_wake(cluster);
     *out = watcher;
     return QVT_OK;
@@ -432,12 +432,12 @@ static struct watcher *next_to_offer(const struct cluster *cluster)
     return list_is_empty(&cluster->watchers) || watcher->offered == cluster->round ? NULL : watcher;
 }
 
-static void offer_news(struct cluster *cluster)
+static void offer_changes(struct cluster *cluster)
 {
     struct watcher *watcher = NULL;
     unsigned steps = 0;
-    cluster->round += cluster->has_news ? 1 : 0;
-    cluster->has_news = false;
+    cluster->round += cluster->has_changed ? 1 : 0;
+    cluster->has_changed = false;
     for (size_t i = 0; i < OFFERED_MAX && steps < PUMP_STEPS_MAX && (watcher = next_to_offer(cluster)) != NULL; i++) {
         watcher->offered = cluster->round;
         list_remove(&watcher->in_cluster);
@@ -486,7 +486,7 @@ void watch_turn(struct api *api, int64_t now)
     for (struct list *node = api->turning.next; node != &api->turning; node = node->next) {
         struct cluster *cluster = LIST_ENTRY(node, struct cluster, in_turn);
         if (replica_ready(cluster->replica, NULL) == QVT_OK) {
-            offer_news(cluster);
+            offer_changes(cluster);
         }
     }
     while (!list_is_empty(&api->ticking) && next_tick_us(api) <= now) {

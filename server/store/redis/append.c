@@ -314,18 +314,18 @@ static void await_replicas(struct redis_log *log)
 /* The owner must know the changes that it missed before it proposes again. Usually follow.c brings them. If it does
  * not, Redis is asked. */
 
-enum { NEWS_PAUSE_MS = 20, MISSED_MOST = 500 };
+enum { RECEIVE_PAUSE_MS = 20, MISSED_MOST = 500 };
 
 /* The changes since the expected head, as far as the stream has brought them. */
-static bool take_news(struct redis_log *log)
+static bool take_received(struct redis_log *log)
 {
     struct changes *missed = &log->append->missed;
     const struct position *head = log->append->asked->expected;
     size_t first = 0;
     size_t count = 0;
     changes_clear(missed);
-    *missed = log->news;
-    log->news = (struct changes){.count = 0};
+    *missed = log->received;
+    log->received = (struct changes){.count = 0};
     while (first < missed->count && missed->items[first]->position.revision <= head->revision) {
         change_unref(missed->items[first++]);
     }
@@ -389,9 +389,9 @@ static void read_missed(struct redis_log *log)
     }
 }
 
-void redis_append_news(struct redis_log *log)
+void redis_append_on_received(struct redis_log *log)
 {
-    if (!log->append->in_flight && !log->append->uncertain && take_news(log)) {
+    if (!log->append->in_flight && !log->append->uncertain && take_received(log)) {
         lose(log);
     }
 }
@@ -416,10 +416,10 @@ static void on_conflict(struct redis_log *log, const redisReply *reply)
     note_turn(log, reply);
     if (append->uncertain || !log->reading || !log->follows) {
         read_missed(log);
-    } else if (take_news(log)) {
+    } else if (take_received(log)) {
         lose(log);
     } else {
-        (void)uv_timer_start(&log->retry, on_retry, NEWS_PAUSE_MS, 0);
+        (void)uv_timer_start(&log->retry, on_retry, RECEIVE_PAUSE_MS, 0);
     }
 }
 
@@ -427,7 +427,7 @@ static void on_conflict(struct redis_log *log, const redisReply *reply)
 static void on_other_turn(struct redis_log *log, const redisReply *reply)
 {
     note_turn(log, reply);
-    if (!log->append->uncertain && take_news(log)) {
+    if (!log->append->uncertain && take_received(log)) {
         lose(log);
     } else {
         await_turn(log);

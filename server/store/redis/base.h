@@ -4,7 +4,7 @@
  * options.replicas it has a third for leases, because WAIT blocks.
  *
  * The log's owner knows the changes up to log->head. While an append is in flight, the changes of other replicas
- * wait in log->news. */
+ * wait in log->received. */
 #ifndef QVT_SERVER_STORE_REDIS_BASE_H
 #define QVT_SERVER_STORE_REDIS_BASE_H
 
@@ -46,7 +46,7 @@ struct redis_store {
 struct redis_renewals;
 
 /* What replication.c keeps for a log. Times are those of store_monotonic_us. */
-struct redis_copies {
+struct redis_replication {
     struct list waits;
     uv_timer_t pause;          /* until the next ROLE */
     int64_t asked_us;          /* when ROLE was last sent */
@@ -61,7 +61,7 @@ struct redis_log {
     struct redis_store *store;
     struct redis_conn *conn;   /* load, append, head */
     struct redis_conn *leases; /* the same one unless WAIT blocks it */
-    struct redis_conn *news_conn;
+    struct redis_conn *follow_conn;
     size_t open;
     bool closing;
     struct redis_command keys; /* of the script */
@@ -72,14 +72,14 @@ struct redis_log {
     bool reading; /* an XREAD is in flight */
     bool echoed;  /* the last XREAD brought only this replica's own changes */
     uint64_t read_to;
-    struct changes news;
+    struct changes received;
 
     struct redis_append *append;
     struct buf spare; /* the memory of the last append's command, for the next */
     uv_timer_t retry;
     uint32_t losses; /* appends in a row that ended in a conflict */
     bool refusal_noted;
-    struct redis_copies copies;
+    struct redis_replication replication;
 
     struct lease_views views;
     int64_t next_lapse_us;           /* by Redis's clock; INT64_MAX: none */
@@ -188,17 +188,17 @@ uint64_t redis_append_own(const struct redis_log *log, uint64_t revision, qvt_sl
 void redis_append_again(struct redis_log *log);
 
 /* Changes of other replicas have arrived. If the append waits for its next attempt, they may end it with a conflict. */
-void redis_append_news(struct redis_log *log);
+void redis_append_on_received(struct redis_log *log);
 
 /* ---- replication.c ---- */
 
-void redis_await_copies(struct store_log *log, store_on_copied on_copied, void *data);
+void redis_wait_for_replicas(struct store_log *log, store_on_replicated on_replicated, void *data);
 
 /* Asks whether Redis has replicas, unless it has just done so. */
-void redis_copies_look(struct redis_log *log);
+void redis_replication_poll(struct redis_log *log);
 
 /* The log has a new connection, which may lead to another Redis. */
-void redis_copies_forget(struct redis_log *log);
+void redis_replication_forget(struct redis_log *log);
 
 /* ---- load.c ---- */
 
@@ -219,7 +219,7 @@ void redis_list(struct store *store, store_on_list on_list, void *data);
 
 /* Starts an XREAD, unless one is in flight. */
 void redis_follow(struct redis_log *log);
-/* Hands the changes in log->news to the owner, unless an append is in flight. */
+/* Hands the changes in log->received to the owner, unless an append is in flight. */
 void redis_follow_deliver(struct redis_log *log);
 
 /* ---- leases.c ---- */

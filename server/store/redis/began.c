@@ -11,7 +11,7 @@
 /* The hash tag puts the mark into the slot of the set of clusters, which the same connection serves. */
 #define MARK_KEY "{" REDIS_CLUSTERS_KEY "}:soft:began"
 
-struct question {
+struct mark_read {
     struct redis_store *store;
     store_on_began on_began; /* may be NULL */
     void *data;
@@ -23,10 +23,10 @@ static void forget_mark(struct redis_store *store)
     store->base.began_us = store_monotonic_us(&store->base);
 }
 
-static void answer(const struct question *question)
+static void answer(const struct mark_read *reading)
 {
-    if (question->on_began != NULL) {
-        question->on_began(question->data, question->store->base.began_us);
+    if (reading->on_began != NULL) {
+        reading->on_began(reading->data, reading->store->base.began_us);
     }
 }
 
@@ -39,8 +39,8 @@ static void on_set(void *data, const redisReply *reply)
 
 static void on_mark(void *data, const redisReply *reply)
 {
-    struct question question = *(struct question *)data;
-    struct redis_store *store = question.store;
+    struct mark_read reading = *(struct mark_read *)data;
+    struct redis_store *store = reading.store;
     free(data);
     if (reply == NULL || reply->type != REDIS_REPLY_STRING || reply->len != STORE_ID_LEN) {
         forget_mark(store);
@@ -48,23 +48,23 @@ static void on_mark(void *data, const redisReply *reply)
         forget_mark(store);
         memcpy(store->mark, reply->str, sizeof store->mark);
     }
-    answer(&question);
+    answer(&reading);
 }
 
-static void ask(const struct question *given)
+static void ask(const struct mark_read *given)
 {
     struct redis_store *store = given->store;
-    struct question *question = malloc(sizeof *question);
+    struct mark_read *reading = malloc(sizeof *reading);
     char mark[STORE_ID_LEN + 1];
     position_make_store_id(mark, store->options.entropy);
-    if (question != NULL) {
-        *question = *given;
+    if (reading != NULL) {
+        *reading = *given;
         if (redis_conn_ask(store->conn, 0, on_set, NULL, "SET " MARK_KEY " %s NX", mark) == QVT_OK &&
-            redis_conn_ask(store->conn, 0, on_mark, question, "GET " MARK_KEY) == QVT_OK) {
+            redis_conn_ask(store->conn, 0, on_mark, reading, "GET " MARK_KEY) == QVT_OK) {
             return;
         }
     }
-    free(question);
+    free(reading);
     forget_mark(store);
     answer(given);
 }
@@ -72,7 +72,7 @@ static void ask(const struct question *given)
 void redis_begin_anew(struct redis_store *store)
 {
     forget_mark(store);
-    ask(&(struct question){.store = store});
+    ask(&(struct mark_read){.store = store});
 }
 
 /* In a Redis Cluster, the mark says nothing of the nodes that do not have it. */
@@ -80,7 +80,7 @@ void redis_began(struct store_log *base, store_on_began on_began, void *data)
 {
     struct redis_log *log = redis_log_of(base);
     if (redis_conn_has_same_target(log->conn, log->store->conn)) {
-        ask(&(struct question){log->store, on_began, data});
+        ask(&(struct mark_read){log->store, on_began, data});
     } else {
         on_began(data, store_monotonic_us(base->store));
     }

@@ -9,28 +9,29 @@ enum { BLOCK_MS = 1000, READ_MOST = 200 };
 
 void redis_follow_deliver(struct redis_log *log)
 {
-    struct changes news = log->news;
+    struct changes received = log->received;
     size_t first = 0;
     size_t count = 0;
     if (log->append != NULL) {
         return;
     }
-    log->news = (struct changes){NULL, 0, 0};
-    while (first < news.count && news.items[first]->position.revision <= log->head.revision) {
+    log->received = (struct changes){NULL, 0, 0};
+    while (first < received.count && received.items[first]->position.revision <= log->head.revision) {
         first++;
     }
-    while (log->follows && first + count < news.count && change_follows(news.items[first + count], &log->head)) {
-        log->head = news.items[first + count]->position;
+    while (log->follows && first + count < received.count &&
+           change_follows(received.items[first + count], &log->head)) {
+        log->head = received.items[first + count]->position;
         count++;
     }
-    log->follows = log->follows && first + count == news.count;
+    log->follows = log->follows && first + count == received.count;
     if (count > 0) {
-        lease_views_follow(&log->views, news.items + first, count, redis_now_us(log->store));
+        lease_views_follow(&log->views, received.items + first, count, redis_now_us(log->store));
         if (log->base.on_changes != NULL) {
-            log->base.on_changes(log->base.on_changes_data, news.items + first, count);
+            log->base.on_changes(log->base.on_changes_data, received.items + first, count);
         }
     }
-    changes_clear(&news);
+    changes_clear(&received);
 }
 
 /* Keeps the changes that the owner does not know yet. Those of the append in flight reach it with the append's
@@ -46,7 +47,7 @@ static qvt_status take_entries(struct redis_log *log, const redisReply *entries)
         if (own == 0 && revision > log->head.revision) {
             log->echoed = false;
             store_log_note_turn(&log->base, 0);
-            QVT_TRY(changes_decode(&log->news, encoded));
+            QVT_TRY(changes_decode(&log->received, encoded));
         }
         revision = own > revision ? own : revision;
         log->read_to = revision > log->read_to ? revision : log->read_to;
@@ -64,13 +65,13 @@ static void take(struct redis_log *log, const redisReply *reply)
         return;
     }
     if (log->append != NULL) {
-        redis_append_news(log);
+        redis_append_on_received(log);
     } else {
         redis_follow_deliver(log);
     }
 }
 
-static void on_news(void *data, const redisReply *reply)
+static void on_stream_read(void *data, const redisReply *reply)
 {
     struct redis_log *log = data;
     log->reading = false;
@@ -79,7 +80,7 @@ static void on_news(void *data, const redisReply *reply)
     }
     if (reply->type == REDIS_REPLY_ERROR) {
         /* Reading goes on after the next check of the head. */
-        redis_conn_note_error(log->news_conn, reply->str);
+        redis_conn_note_error(log->follow_conn, reply->str);
         return;
     }
     if (reply->type == REDIS_REPLY_ARRAY) {
@@ -92,13 +93,13 @@ static void on_news(void *data, const redisReply *reply)
 
 void redis_follow(struct redis_log *log)
 {
-    if (log->reading || !log->follows || !redis_conn_is_up(log->news_conn)) {
+    if (log->reading || !log->follows || !redis_conn_is_up(log->follow_conn)) {
         return;
     }
     uint64_t from = log->read_to > log->head.revision ? log->read_to : log->head.revision;
     /* A replica that writes alone is not sent all of its own changes again. */
     int most = log->echoed ? 1 : READ_MOST;
-    log->reading = redis_conn_ask(log->news_conn, BLOCK_MS, on_news, log,
+    log->reading = redis_conn_ask(log->follow_conn, BLOCK_MS, on_stream_read, log,
                                   "XREAD COUNT %d BLOCK %d STREAMS {qvt:%s}:changes %" PRIu64 "-0", most, BLOCK_MS,
                                   log->name, from) == QVT_OK;
 }

@@ -69,7 +69,7 @@ static void add(struct lease_views *views, const struct registry_silo *silo, int
     }
 }
 
-/* When half of the lease has passed without news: a renewal is due every third. */
+/* When half of the lease has passed without a renewal: a renewal is due every third. */
 static int64_t due_us(const struct lease_view *view)
 {
     return view->end_us - (int64_t)view->ttl_ms * 500;

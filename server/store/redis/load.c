@@ -63,7 +63,7 @@ static void finish(struct redis_load *load, qvt_status status, const qvt_error *
         log->head = load->head;
         log->read_to = load->head.revision;
         log->follows = true;
-        changes_clear(&log->news);
+        changes_clear(&log->received);
     }
     load->on_load(load->data, status, status == QVT_OK ? &snapshot : NULL, error);
     if (status == QVT_OK && !log->closing) {

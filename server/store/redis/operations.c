@@ -43,7 +43,7 @@ static void on_head_done(struct redis_call *call, enum redis_result result, cons
     if (status == QVT_OK && !log->closing) {
         redis_follow(log);
         redis_leases_refresh(log);
-        redis_copies_look(log);
+        redis_replication_poll(log);
     }
 }
 

@@ -107,7 +107,7 @@ static void on_master(void *data, const struct redis_address *from, const struct
         node = node->next;
         redis_conn_move(log->conn, from, to);
         redis_conn_move(log->leases, from, to);
-        redis_conn_move(log->news_conn, from, to);
+        redis_conn_move(log->follow_conn, from, to);
     }
 }
 
@@ -117,7 +117,7 @@ static void free_log(struct redis_log *log)
 {
     struct redis_store *store = log->store;
     lease_views_deinit(&log->views);
-    changes_clear(&log->news);
+    changes_clear(&log->received);
     buf_deinit(&log->spare);
     redis_command_deinit(&log->keys);
     free(log);
@@ -141,7 +141,7 @@ static void on_timer_closed(uv_handle_t *handle)
 static void close_log(struct store_log *base)
 {
     struct redis_log *log = redis_log_of(base);
-    struct redis_conn *const conns[] = {log->conn, log->news_conn, log->leases == log->conn ? NULL : log->leases};
+    struct redis_conn *const conns[] = {log->conn, log->follow_conn, log->leases == log->conn ? NULL : log->leases};
     log->closing = true;
     list_remove(&log->link);
     for (size_t i = 0; i < sizeof conns / sizeof conns[0]; i++) {
@@ -151,14 +151,14 @@ static void close_log(struct store_log *base)
     }
     redis_renew_flush(log); /* answers that there is no connection */
     uv_close((uv_handle_t *)&log->retry, on_timer_closed);
-    uv_close((uv_handle_t *)&log->copies.pause, on_timer_closed);
+    uv_close((uv_handle_t *)&log->replication.pause, on_timer_closed);
 }
 
 static void on_leases_up(void *data)
 {
     struct redis_log *log = data;
     log->base.connected_us = store_monotonic_us(&log->store->base);
-    redis_copies_forget(log);
+    redis_replication_forget(log);
 }
 
 /* The leases may use this connection too. */
@@ -168,7 +168,7 @@ static void on_log_up(void *data)
     redis_append_again(data);
 }
 
-static void on_news_up(void *data)
+static void on_follow_conn_up(void *data)
 {
     redis_follow(data);
 }
@@ -214,7 +214,7 @@ static qvt_status connect_all(struct redis_log *log)
     if (log->store->options.replicas > 0) {
         QVT_TRY(connect_log(log, "leases", script, on_leases_up, &log->leases));
     }
-    return connect_log(log, "changes", qvt_slice_make(NULL, 0), on_news_up, &log->news_conn);
+    return connect_log(log, "changes", qvt_slice_make(NULL, 0), on_follow_conn_up, &log->follow_conn);
 }
 
 static qvt_status open_log(struct store *base, const char *name, struct store_log **out)
@@ -235,9 +235,9 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
     store->open++;
     log->open = 2;
     (void)uv_timer_init(store->options.loop, &log->retry);
-    (void)uv_timer_init(store->options.loop, &log->copies.pause);
-    log->retry.data = log->copies.pause.data = log;
-    list_init(&log->copies.waits);
+    (void)uv_timer_init(store->options.loop, &log->replication.pause);
+    log->retry.data = log->replication.pause.data = log;
+    list_init(&log->replication.waits);
     qvt_status status = connect_all(log);
     if (status != QVT_OK) {
         close_log(&log->base);
@@ -265,7 +265,7 @@ static const struct store_ops redis_ops = {
     .wall_us = wall_us,
     .reset = redis_reset,
     .began = redis_began,
-    .await_copies = redis_await_copies,
+    .wait_for_replication = redis_wait_for_replicas,
     .leases = &redis_lease_ops,
     .publish = redis_publish,
     .collect = redis_collect,

@@ -20,12 +20,12 @@ struct store_redis_options {
     const struct entropy *entropy; /* for the replica's name; used at once */
     const struct log *log;         /* may be NULL */
     struct redis_url url;
-    struct redis_tls *tls; /* belongs to the store, also after an error; NULL: cleartext */
-    uint32_t timeout_ms;   /* of connecting and of every answer; a write has twice as long */
-    uint32_t format;       /* that a new cluster gets; 1 to REDIS_FORMAT; 0: as --redis-format says */
-    uint32_t replicas;     /* of Redis that must have a write before it counts as safe; 0: do not ask */
-    bool awaits_copies;    /* store_await_copies waits for one Redis replica, if Redis has any */
-    bool test_time;        /* the scripts take the clock's wall time instead of Redis's own */
+    struct redis_tls *tls;  /* belongs to the store, also after an error; NULL: cleartext */
+    uint32_t timeout_ms;    /* of connecting and of every answer; a write has twice as long */
+    uint32_t format;        /* that a new cluster gets; 1 to REDIS_FORMAT; 0: as --redis-format says */
+    uint32_t replicas;      /* of Redis that must have a write before it counts as safe; 0: do not ask */
+    bool waits_for_replica; /* store_wait_for_replication waits for one Redis replica, if Redis has any */
+    bool test_time;         /* the scripts take the clock's wall time instead of Redis's own */
 };
 
 /* Returns before anything is reached: until then load and list wait for the attempt that is under way and then answer

@@ -1,4 +1,4 @@
-/* Waits until a Redis replica has what the master has now (store_await_copies).
+/* Waits until a Redis replica has what the master has now (store_wait_for_replication).
  *
  * ROLE tells the master's offset in the stream of replication, and how far each Redis replica has confirmed that stream.
  * A wait takes the master's offset from its first ROLE, and asks again until enough Redis replicas have reached it. A long
@@ -23,15 +23,15 @@ enum {
     REPLICA_OFFSET = 2 /* in each of its replicas */
 };
 
-struct copies_wait {
-    struct list link; /* in redis_copies.waits */
-    store_on_copied on_copied;
+struct replication_wait {
+    struct list link; /* in redis_replication.waits */
+    store_on_replicated on_replicated;
     void *data;
     uint64_t until_ms;
     int64_t connected_us; /* of the connection on which the wait began */
     int64_t offset;       /* that Redis replicas must reach; -1: not known yet */
     bool is_asked;        /* a ROLE was sent after the wait began */
-    bool is_copied;
+    bool is_replicated;
 };
 
 static bool is_master(const redisReply *role)
@@ -40,7 +40,7 @@ static bool is_master(const redisReply *role)
            role->element[ROLE_REPLICAS]->type == REDIS_REPLY_ARRAY;
 }
 
-static uint32_t count_copies(const redisReply *role, int64_t offset)
+static uint32_t count_replicas(const redisReply *role, int64_t offset)
 {
     const redisReply *replicas = role->element[ROLE_REPLICAS];
     uint32_t count = 0;
@@ -53,17 +53,19 @@ static uint32_t count_copies(const redisReply *role, int64_t offset)
 
 static uint32_t count_wanted(const struct redis_log *log)
 {
-    const bool expects_one = store_monotonic_us(log->base.store) < log->copies.expected_until_us;
-    return log->copies.is_refused ? 0 : log->store->options.replicas > 0 ? log->store->options.replicas : expects_one;
+    const bool expects_one = store_monotonic_us(log->base.store) < log->replication.expected_until_us;
+    return log->replication.is_refused        ? 0
+           : log->store->options.replicas > 0 ? log->store->options.replicas
+                                              : expects_one;
 }
 
 static void learn_role(struct redis_log *log, const redisReply *role)
 {
     static const char *const refusals[] = {"ERR", "NOPERM", NULL};
     if (is_master(role) && role->element[ROLE_REPLICAS]->elements > 0) {
-        log->copies.expected_until_us = store_monotonic_us(log->base.store) + EXPECTED_FOR_US;
+        log->replication.expected_until_us = store_monotonic_us(log->base.store) + EXPECTED_FOR_US;
     } else if (role != NULL && role->type == REDIS_REPLY_ERROR && redis_error_is(role->str, refusals)) {
-        log->copies.is_refused = true;
+        log->replication.is_refused = true;
         if (!log->store->warned_role) {
             log->store->warned_role = true;
             log_write(log->store->options.log, LOG_WARN, "decisions do not wait for redis replicas",
@@ -72,19 +74,19 @@ static void learn_role(struct redis_log *log, const redisReply *role)
     }
 }
 
-/* Returns whether the wait is over, and sets wait->is_copied. */
-static bool judge_wait(const struct redis_log *log, struct copies_wait *wait, const redisReply *role)
+/* Returns whether the wait is over, and sets wait->is_replicated. */
+static bool judge_wait(const struct redis_log *log, struct replication_wait *wait, const redisReply *role)
 {
     if (wait->connected_us != log->base.connected_us) {
         return true;
     }
     if (!is_master(role)) {
-        wait->is_copied = count_wanted(log) == 0;
+        wait->is_replicated = count_wanted(log) == 0;
         return true;
     }
     wait->offset = wait->offset < 0 ? redis_reply_int(role->element[ROLE_OFFSET]) : wait->offset;
-    wait->is_copied = count_copies(role, wait->offset) >= count_wanted(log);
-    return wait->is_copied || uv_now(log->store->options.loop) >= wait->until_ms;
+    wait->is_replicated = count_replicas(role, wait->offset) >= count_wanted(log);
+    return wait->is_replicated || uv_now(log->store->options.loop) >= wait->until_ms;
 }
 
 static void answer_waits(struct list *waits)
@@ -94,9 +96,9 @@ static void answer_waits(struct list *waits)
                         "the decision is in force, but too few Redis replicas have confirmed it, so a fail-over may "
                         "lose it; repeating it with its request_id is safe, also through another tracker");
     while (!list_is_empty(waits)) {
-        struct copies_wait *wait = LIST_ENTRY(waits->next, struct copies_wait, link);
+        struct replication_wait *wait = LIST_ENTRY(waits->next, struct replication_wait, link);
         list_remove(&wait->link);
-        wait->on_copied(wait->data, wait->is_copied ? NULL : &error);
+        wait->on_replicated(wait->data, wait->is_replicated ? NULL : &error);
         free(wait);
     }
 }
@@ -118,14 +120,14 @@ static void on_waited(void *data, const redisReply *reply)
 static void on_role(void *data, const redisReply *role)
 {
     struct redis_log *log = data;
-    struct list *waits = &log->copies.waits;
+    struct list *waits = &log->replication.waits;
     struct list over;
     bool has_new_wait = false;
     list_init(&over);
-    log->copies.is_asking = false;
+    log->replication.is_asking = false;
     learn_role(log, role);
     for (struct list *node = waits->next; node != waits;) {
-        struct copies_wait *wait = LIST_ENTRY(node, struct copies_wait, link);
+        struct replication_wait *wait = LIST_ENTRY(node, struct replication_wait, link);
         const bool is_new = wait->offset < 0;
         node = node->next;
         if (wait->is_asked && judge_wait(log, wait, role)) {
@@ -140,64 +142,64 @@ static void on_role(void *data, const redisReply *role)
                               PAUSE_MS);
     }
     if (!list_is_empty(waits)) {
-        (void)uv_timer_start(&log->copies.pause, on_pause_over, has_new_wait ? 0 : PAUSE_MS, 0);
+        (void)uv_timer_start(&log->replication.pause, on_pause_over, has_new_wait ? 0 : PAUSE_MS, 0);
     }
     answer_waits(&over);
 }
 
 static void ask_role(struct redis_log *log)
 {
-    struct redis_copies *copies = &log->copies;
-    if (copies->is_asking) {
+    struct redis_replication *replication = &log->replication;
+    if (replication->is_asking) {
         return;
     }
-    copies->is_asking = true;
-    copies->asked_us = store_monotonic_us(log->base.store);
-    for (struct list *node = copies->waits.next; node != &copies->waits; node = node->next) {
-        LIST_ENTRY(node, struct copies_wait, link)->is_asked = true;
+    replication->is_asking = true;
+    replication->asked_us = store_monotonic_us(log->base.store);
+    for (struct list *node = replication->waits.next; node != &replication->waits; node = node->next) {
+        LIST_ENTRY(node, struct replication_wait, link)->is_asked = true;
     }
     if (redis_conn_ask(log->leases, WAIT_PATIENCE_MS, on_role, log, "ROLE") != QVT_OK) {
         on_role(log, NULL);
     }
 }
 
-static bool may_want_copies(const struct redis_log *log)
+static bool may_want_replicas(const struct redis_log *log)
 {
     const struct store_redis_options *options = &log->store->options;
-    return (options->awaits_copies || options->replicas > 0) && !log->copies.is_refused;
+    return (options->waits_for_replica || options->replicas > 0) && !log->replication.is_refused;
 }
 
-void redis_copies_look(struct redis_log *log)
+void redis_replication_poll(struct redis_log *log)
 {
-    if (may_want_copies(log) && store_monotonic_us(log->base.store) - log->copies.asked_us >= LOOK_EVERY_US) {
+    if (may_want_replicas(log) && store_monotonic_us(log->base.store) - log->replication.asked_us >= LOOK_EVERY_US) {
         ask_role(log);
     }
 }
 
-void redis_copies_forget(struct redis_log *log)
+void redis_replication_forget(struct redis_log *log)
 {
-    log->copies.asked_us = 0;
-    log->copies.expected_until_us = 0;
-    log->copies.is_refused = false;
+    log->replication.asked_us = 0;
+    log->replication.expected_until_us = 0;
+    log->replication.is_refused = false;
 }
 
-void redis_await_copies(struct store_log *base, store_on_copied on_copied, void *data)
+void redis_wait_for_replicas(struct store_log *base, store_on_replicated on_replicated, void *data)
 {
     static const qvt_error no_memory = {.status = QVT_NO_MEMORY, .message = "the store is out of memory"};
     struct redis_log *log = redis_log_of(base);
     const struct store_redis_options *options = &log->store->options;
-    struct copies_wait *wait = may_want_copies(log) ? malloc(sizeof *wait) : NULL;
+    struct replication_wait *wait = may_want_replicas(log) ? malloc(sizeof *wait) : NULL;
     if (wait == NULL) {
-        on_copied(data, may_want_copies(log) ? &no_memory : NULL);
+        on_replicated(data, may_want_replicas(log) ? &no_memory : NULL);
         return;
     }
-    *wait = (struct copies_wait){
-        .on_copied = on_copied,
+    *wait = (struct replication_wait){
+        .on_replicated = on_replicated,
         .data = data,
         .until_ms = uv_now(options->loop) + (options->timeout_ms > WAIT_LEAST_MS ? options->timeout_ms : WAIT_LEAST_MS),
         .connected_us = base->connected_us,
         .offset = -1,
     };
-    list_push_back(&log->copies.waits, &wait->link);
+    list_push_back(&log->replication.waits, &wait->link);
     ask_role(log);
 }

@@ -352,7 +352,7 @@ static void a_walk_that_is_broken_off_begins_again_whatever_was_seen_before_it(v
     struct cluster *cluster = cluster_find(fixture.api, "default");
     watch_stop_cluster(cluster); /* the mirror is loaded anew */
     watch.room = 100;
-    cluster->has_news = true;
+    cluster->has_changed = true;
     api_wake(fixture.api);
     fixture_settle(&fixture);
     EXPECT_TEXT(watch.events, "RrRrrrE");

@@ -66,7 +66,7 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "old");
     CU_ASSERT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_STAGED);
     CU_ASSERT_FATAL(conflict("old", &found));
-    CU_ASSERT(found.kind == REGISTRY_CONFLICT_ADDRESS && found.is_news);
+    CU_ASSERT(found.kind == REGISTRY_CONFLICT_ADDRESS && found.should_log);
     EXPECT_SLICE(found.other.id, "new");
     EXPECT_SLICE(registry_shares_address(scene_silo(&scene, "new")), "old");
     offer_again("old");
@@ -172,17 +172,17 @@ static void a_process_that_comes_back_contests_the_id(void)
     CU_ASSERT_FALSE(conflict("s", &found));
     arrive("s", 3, "10.0.0.1", 5000, "1.0.0");
     CU_ASSERT_FATAL(conflict("s", &found));
-    CU_ASSERT(found.kind == REGISTRY_CONFLICT_ID && found.is_news);
+    CU_ASSERT(found.kind == REGISTRY_CONFLICT_ID && found.should_log);
     EXPECT_SLICE(found.silo->address, "10.0.0.1");
     EXPECT_SLICE(found.other.address, "10.0.0.2");
     for (uint8_t turn = 0; turn < 9; turn++) {
         scene.now_us += MINUTE_US;
         arrive("s", (uint8_t)(4 + turn), turn % 2 == 0 ? "10.0.0.2" : "10.0.0.1", 5000, "1.0.0");
-        CU_ASSERT(conflict("s", &found) && !found.is_news);
+        CU_ASSERT(conflict("s", &found) && !found.should_log);
     }
     scene.now_us += MINUTE_US;
     arrive("s", 20, "10.0.0.1", 5000, "1.0.0");
-    CU_ASSERT(conflict("s", &found) && found.is_news);
+    CU_ASSERT(conflict("s", &found) && found.should_log);
     (void)scene_update(&scene, "s", "scheduling", SCHEDULING_CORDONED);
     CU_ASSERT_FALSE(conflict("s", &found));
     scene_deinit(&scene);

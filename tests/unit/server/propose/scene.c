@@ -26,8 +26,8 @@ qvt_status scene_run(struct scene *scene, const struct command *command)
     struct batch *batch;
     proposal_deinit(&scene->last);
     CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene->registry), QVT_OK);
-    if (scene->holds_builds) {
-        batch_hold_builds(batch);
+    if (scene->is_recovering) {
+        batch_set_recovering(batch);
     }
     qvt_status status = batch_propose(batch, command, scene->now_us, &scene->entropy, &scene->last, &scene->error);
     CU_ASSERT_EQUAL(status, scene->error.status);

@@ -329,7 +329,7 @@ static void a_lost_service_also_settles_if_its_record_is_made_later(void)
     given_held(&given, (uint64_t)(scene.now_us - 10 * MINUTE_US), "0123456789abcdef0123456789abcdef");
     const struct command command = command_register(&given);
     CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
-    batch_hold_builds(batch);
+    batch_set_recovering(batch);
     CU_ASSERT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error),
                           QVT_OK);
     CU_ASSERT_EQUAL(registry_apply(scene.registry, proposal.change, scene.now_us), QVT_OK);

@@ -372,13 +372,13 @@ static void a_start_that_would_be_refused_begins_frozen_at_zero(void)
 }
 
 /* Returns how many of the batch's changes put a rollout. */
-static size_t register_two_in_one_batch(bool holds_builds)
+static size_t register_two_in_one_batch(bool is_recovering)
 {
     struct batch *batch = NULL;
     size_t count = 0;
     CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
-    if (holds_builds) {
-        batch_hold_builds(batch);
+    if (is_recovering) {
+        batch_set_recovering(batch);
     }
     for (int i = 0; i < 2; i++) {
         struct given_silo given;
@@ -406,7 +406,7 @@ static void a_batch_starts_a_rollout_once_and_none_while_decisions_may_be_lost(v
 static void a_higher_version_gets_no_actors_while_the_current_one_may_be_lost(void)
 {
     scene_init(&scene);
-    scene.holds_builds = true;
+    scene.is_recovering = true;
     CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 100), QVT_OK);
     add("old", "Order=1.0.0 Lib=1.0.0");
     CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Order")));
@@ -416,7 +416,7 @@ static void a_higher_version_gets_no_actors_while_the_current_one_may_be_lost(vo
     CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Lib")));
     expect_nothing_new(1);
 
-    scene.holds_builds = false;
+    scene.is_recovering = false;
     catch_up();
     expect_types(1, "Order:1.0.0>1.1.0");
     scene_deinit(&scene);
