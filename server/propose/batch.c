@@ -33,6 +33,7 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
     arena_init(&batch->memory, SIZE_MAX);
     quark__version__v1__actor_type_state__init(&batch->no_state);
     batch->registry = registry;
+    batch->format = RECORD_FORMAT_NEWEST;
     batch->head = registry->head;
     batch->offers_revision = registry->offers_revision;
     batch->last_incarnation = registry->last_incarnation;
@@ -45,9 +46,7 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
 
 void batch_limit_format(struct batch *batch, enum record_format format)
 {
-    batch->lacks_upgrades = format < RECORD_FORMAT_UPGRADES;
-    batch->lacks_builds = format < RECORD_FORMAT_AUTO_ROLLOUTS;
-    batch->lacks_services = format < RECORD_FORMAT_SERVICES;
+    batch->format = format;
 }
 
 void batch_note_holders(struct batch *batch)

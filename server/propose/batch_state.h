@@ -47,12 +47,10 @@ struct batch {
     uint64_t last_audit; /* the highest number of an audit entry that it puts; 0: it puts none */
     bool sets_policy;
     bool has_rollouts;                           /* it has put a rollout */
-    bool lacks_builds;                           /* it may put no record of RECORD_FORMAT_AUTO_ROLLOUTS */
-    bool lacks_services;                         /* the same for RECORD_FORMAT_SERVICES */
-    bool is_recovering;                          /* as batch_set_recovering */
-    bool awaits_silos;                           /* as batch_await_silos */
-    bool had_holders;                            /* as batch_note_holders */
-    bool lacks_upgrades;                         /* the same for RECORD_FORMAT_UPGRADES */
+    enum record_format format;                   /* it may put no record of a newer format */
+    bool is_recovering;                          /* the store may have lost a decision */
+    bool awaits_silos;                           /* the store has lost silos that may register again */
+    bool had_holders;                            /* holders of slots that the store has lost may still have leases */
     Quark__Version__V1__ActorTypeState no_state; /* stands for the state of a type that has none */
     struct buf scratch;                          /* a record's value while it is put together */
     struct arena memory;                         /* for messages and texts that drafts put together */
@@ -143,7 +141,7 @@ QVT_MUST_CHECK qvt_status draft_need_upgrades(const struct draft *draft);
 /* The same for records that are left out if they may not be put, such as the Drain of a plain drain. */
 static inline bool draft_may_put_upgrades(const struct draft *draft)
 {
-    return !draft->batch->lacks_upgrades;
+    return draft->batch->format >= RECORD_FORMAT_UPGRADES;
 }
 
 /* Whether the format of the store allows this record. */

@@ -34,7 +34,7 @@ static qvt_slice find_owner(const struct batch *batch, qvt_slice service)
 
 static qvt_status check_team(const struct draft *draft, qvt_slice service)
 {
-    if (service.len == 0 || draft->batch->lacks_services) {
+    if (service.len == 0 || draft->batch->format < RECORD_FORMAT_SERVICES) {
         return QVT_OK;
     }
     const qvt_slice owner = find_owner(draft->batch, service);

@@ -178,12 +178,7 @@ qvt_status draft_need_upgrades(const struct draft *draft)
 
 bool draft_may_put(const struct draft *draft, const struct image *image)
 {
-    switch (image_format(image)) {
-    case RECORD_FORMAT_SILOS: return true;
-    case RECORD_FORMAT_UPGRADES: return !draft->batch->lacks_upgrades;
-    case RECORD_FORMAT_AUTO_ROLLOUTS: return !draft->batch->lacks_builds;
-    default: return !draft->batch->lacks_services;
-    }
+    return image_format(image) <= draft->batch->format;
 }
 
 static qvt_status refuse_format(const struct draft *draft, enum record_format format)

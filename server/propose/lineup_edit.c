@@ -258,14 +258,14 @@ qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, 
         return QVT_NO_MEMORY;
     }
     QVT_TRY(list_rolled_back(edit, &state, rolled_back));
-    if (!draft->batch->lacks_services) {
+    if (draft->batch->format >= RECORD_FORMAT_SERVICES) {
         QVT_TRY(list_versions(edit, &listed));
     }
     state.versions = listed.list;
     state.n_versions = listed.count;
     bool is_same_current =
         version_order(qvt_slice_text(type_state_current(&state)), type_state_current(&edit->state)) == 0;
-    state.current_since = draft->batch->lacks_services                     ? NULL
+    state.current_since = draft->batch->format < RECORD_FORMAT_SERVICES    ? NULL
                           : is_same_current && state.current_since != NULL ? state.current_since
                                                                            : &now;
     return draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(state.actor_type),
@@ -274,7 +274,7 @@ qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, 
 
 qvt_status lineup_edit_put(struct lineup_edit *edit, enum lineup_put when)
 {
-    const bool is_older = edit->draft->batch->lacks_services;
+    const bool is_older = edit->draft->batch->format < RECORD_FORMAT_SERVICES;
     return edit->is_service ? put_service(edit, when)
                             : lineup_edit_put_type(edit, when, is_older ? TYPE_REACH_STEPS : TYPE_REACH_ALL);
 }

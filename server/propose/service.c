@@ -22,7 +22,7 @@ enum { WHY_MAX = 1024 };
 
 static bool may_follow(const struct batch *batch)
 {
-    return !batch->lacks_services && !batch->is_recovering && !batch->awaits_silos;
+    return batch->format >= RECORD_FORMAT_SERVICES && !batch->is_recovering && !batch->awaits_silos;
 }
 
 static qvt_status put_with_entry(struct lineup_edit *edit, uint32_t event, const char *why)

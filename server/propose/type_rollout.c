@@ -146,8 +146,8 @@ struct release {
     rollout_policy_message policy; /* without steps: it starts nothing */
     bool replaces;
     uint64_t succeeded; /* the number of a rollout that it replaces, although it has all its targets; 0: none */
-    uint64_t asked;     /* the number of the open rollout that the next member is about */
-    bool is_foreign;    /* as rollout_is_foreign_to */
+    uint64_t asked;     /* the number of the open rollout that is_foreign has checked last */
+    bool is_foreign;    /* the silo belongs to another deployment than that rollout */
 };
 
 /* Whether the silo belongs to another deployment than this open rollout. It then leaves the rollout alone. */
@@ -420,7 +420,7 @@ static qvt_status give_currents(struct draft *draft, const struct registry_silo 
 
 static bool may_follow(const struct draft *draft)
 {
-    return !draft->batch->is_recovering && !draft->batch->lacks_builds;
+    return !draft->batch->is_recovering && draft->batch->format >= RECORD_FORMAT_AUTO_ROLLOUTS;
 }
 
 /* Whether the change brings the silo's versions, or lets a silo take actors that could not before. */
@@ -436,7 +436,7 @@ static bool brings_build(const struct draft *draft, uint32_t event, const struct
  * cannot get a record. */
 static bool follows_types(const struct draft *draft, const struct registry_silo *silo)
 {
-    return !silo->has_service || draft->batch->lacks_services ||
+    return !silo->has_service || draft->batch->format < RECORD_FORMAT_SERVICES ||
            (draft_service(draft, silo_view_build(silo).service) == NULL &&
             registry_holds_service_back(draft->batch->registry, silo));
 }
@@ -452,8 +452,8 @@ static bool may_matter(const struct batch *batch)
 qvt_status draft_follow_build(struct draft *draft, uint32_t event)
 {
     const struct registry_silo *silo = draft->change.put_count == 0 ? NULL : image_silo(draft->change.puts[0]);
-    if (silo == NULL || !brings_build(draft, event, silo) || draft->batch->lacks_builds || draft_has_rollout(draft) ||
-        !may_matter(draft->batch) || !follows_types(draft, silo)) {
+    if (silo == NULL || !brings_build(draft, event, silo) || draft->batch->format < RECORD_FORMAT_AUTO_ROLLOUTS ||
+        draft_has_rollout(draft) || !may_matter(draft->batch) || !follows_types(draft, silo)) {
         return QVT_OK;
     }
     if (may_follow(draft)) {
@@ -492,7 +492,8 @@ static qvt_status follow_clocks(struct draft *draft, uint32_t *event)
             *event = CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
             return rollout_undo(draft, edit.open->number);
         }
-        if (!draft->batch->lacks_services && type_is_guarded(registry, image_key(record->image), &edit.lineup) &&
+        if (draft->batch->format >= RECORD_FORMAT_SERVICES &&
+            type_is_guarded(registry, image_key(record->image), &edit.lineup) &&
             lineup_follow_current(&edit.lineup, draft->now_us)) {
             *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
             QVT_TRY(lineup_edit_put(&edit, LINEUP_PUT_ALWAYS));

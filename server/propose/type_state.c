@@ -23,9 +23,9 @@ qvt_status propose_shares(struct draft *draft, const struct command *command, st
 {
     const struct registry *registry = draft->batch->registry;
     const struct record *record = records_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
-    const enum type_reach reach = !command->may_overflow         ? TYPE_REACH_STEPS
-                                  : draft->batch->lacks_services ? TYPE_REACH_OVERFLOW
-                                                                 : TYPE_REACH_ALL;
+    const enum type_reach reach = !command->may_overflow                          ? TYPE_REACH_STEPS
+                                  : draft->batch->format < RECORD_FORMAT_SERVICES ? TYPE_REACH_OVERFLOW
+                                                                                  : TYPE_REACH_ALL;
     /* An earlier change of the batch may bring a silo of a retired type, and so may silos that return after a loss. */
     const bool may_delete = draft->batch->change_count == 0 && !draft->batch->awaits_silos;
     struct lineup_edit edit;
@@ -179,7 +179,7 @@ static qvt_status put_restored(struct draft *draft, const type_state_message *as
         state.n_rolled_back_versions = asked->n_rolled_back_versions;
     }
     /* Snapshots of older trackers have neither of the two. */
-    if (!is_open && asked->current_since != NULL && !draft->batch->lacks_services) {
+    if (!is_open && asked->current_since != NULL && draft->batch->format >= RECORD_FORMAT_SERVICES) {
         state.current_since = asked->current_since;
         state.versions = asked->versions;
         state.n_versions = asked->n_versions;

@@ -556,7 +556,7 @@ void replica_flush(struct replica *replica)
         return;
     }
     replica->batch_format = store_format(replica->log);
-    replica->lacked_services |= replica->batch_format < RECORD_FORMAT_SERVICES;
+    replica->had_older_format |= replica->batch_format < RECORD_FORMAT_SERVICES;
     batch_limit_format(replica->batch, replica->batch_format);
     if (!replica_may_step(replica)) {
         batch_set_recovering(replica->batch);

@@ -317,8 +317,8 @@ void replica_judge_head(struct replica *replica, const struct position *asked, c
 static void follow_format(struct replica *replica)
 {
     size_t cursor = 0;
-    if (replica->lacked_services && store_format(replica->log) >= RECORD_FORMAT_SERVICES) {
-        replica->lacked_services = false;
+    if (replica->had_older_format && store_format(replica->log) >= RECORD_FORMAT_SERVICES) {
+        replica->had_older_format = false;
         if (registry_next_unrecorded(replica->registry, &cursor) != NULL) {
             replica_reload(replica);
         }

@@ -70,7 +70,7 @@ struct replica {
     struct append_delay append_delay;
     struct batch *batch;             /* the changes of `proposed` */
     enum record_format batch_format; /* store_format, when the batch was made */
-    bool lacked_services;            /* a batch could put no service, and the format has not been raised since */
+    bool had_older_format;           /* a batch could put no service, and the format has not been raised since */
     bool confirming;          /* the batch changes nothing, and the store is asked whether its head is `expected` */
     struct position expected; /* the head of the mirror, when the batch was made */
     struct store_append append;

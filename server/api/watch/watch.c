@@ -42,8 +42,8 @@ struct watcher {
     int64_t taken;    /* of them by the peer, at the last tick */
     size_t queued;    /* in the sink at the last tick */
     bool has_seen;
-    bool lacks_kinds;    /* the client answers finds, and does not know the states or the homes of actor types */
-    bool lacks_services; /* the client answers finds, does not know services, and can ask the tracker instead */
+    bool lacks_kinds;       /* the client answers finds, and does not know the states or the homes of actor types */
+    bool predates_services; /* the client answers finds, does not know services, and can ask the tracker instead */
     bool answers_finds;
     bool was_told_age;     /* its last progress message said that the store is out of reach */
     uint64_t told;         /* the last change that it was sent, or the end of the last walk */
@@ -110,12 +110,12 @@ static qvt_status begin_walk(struct watcher *watcher)
     return send_message(watcher, &encoder, NULL);
 }
 
-/* Fails if the client lacks services, and a service offers one of its actor types. A watch that names no type goes on, because the old
+/* Fails if the client does not know services, and a service offers one of its actor types. A watch that names no type goes on, because the old
  * package for Orleans has nothing to fall back on. */
 static qvt_status check_services(const struct watcher *watcher)
 {
     const struct watch_names *types = &watcher->filter->names[WATCH_TYPES];
-    for (size_t i = 0; watcher->lacks_services && i < types->count; i++) {
+    for (size_t i = 0; watcher->predates_services && i < types->count; i++) {
         if (registry_type_has_service(watcher_registry(watcher), types->entries[i])) {
             return watcher->lacks_kinds ? QVT_UNIMPLEMENTED : QVT_INVALID_ARGUMENT;
         }
@@ -274,7 +274,7 @@ void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCoun
             return;
         }
     }
-    watcher->lacks_services |=
+    watcher->predates_services |=
         can_ask_tracker(counts, count) && !watch_filter_knows(watcher->filter, RECORD_KIND_SERVICE);
     const qvt_status status = check_services(watcher);
     if (status != QVT_OK) {
