@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/type_state.h"
 
 #define LOOK_EVERY_US INT64_C(50000)

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/version_facts.h"
 
 #define RETRY_US INT64_C(1000000)

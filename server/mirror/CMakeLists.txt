@@ -2,7 +2,6 @@ qvt_library(qvt_mirror
     SOURCES
         apply.c
         audit.c
-        build.c
         cluster.c
         conflict.c
         contracts.c
@@ -24,6 +23,7 @@ qvt_library(qvt_mirror
         silo_notes.c
         silo_order.c
         touched_types.c
+        type_rollout.c
         type_state.c
         version_facts.c
         version_set.c

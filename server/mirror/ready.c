@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/readiness.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/mirror/state.h"
 

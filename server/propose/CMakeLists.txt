@@ -25,6 +25,7 @@ qvt_library(qvt_propose
         silo.c
         snapshot.c
         type_rollout.c
+        type_start.c
         type_state.c
         request_check.c
     LINK qvt_mirror qvt_credentials)

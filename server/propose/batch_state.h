@@ -261,7 +261,7 @@ QVT_MUST_CHECK qvt_status policy_check_steps(const Quark__Version__V1__Policy *p
 /* ---- type_rollout.c ---- */
 
 /* For draft_commit: if the draft's first put is a silo with a new build, starts or extends its rollout. */
-QVT_MUST_CHECK qvt_status draft_follow_build(struct draft *draft, uint32_t event);
+QVT_MUST_CHECK qvt_status draft_follow_versions(struct draft *draft, uint32_t event);
 
 /* ---- service.c ---- */
 

@@ -5,7 +5,7 @@
  * registers it counts one in the open rollouts. */
 #include "base/check.h"
 #include "base/message.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/propose/rollout_draft.h"
 

@@ -460,7 +460,7 @@ qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *ou
     bool has_answer = draft->change.put_count > 0;
     QVT_TRY(audit_put(draft, event));
     QVT_TRY(draft_follow_crashes(draft, event));
-    QVT_TRY(draft_follow_build(draft, event));
+    QVT_TRY(draft_follow_versions(draft, event));
     QVT_TRY(draft_follow_drains(draft, event));
     QVT_TRY(draft_follow_services(draft));
     watch_names_sort(&types);

@@ -2,7 +2,7 @@
 #include "server/propose/lineup_edit.h"
 
 #include "base/check.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/propose/rollout_draft.h"
 
 /* ---- reading ---- */

@@ -9,7 +9,7 @@
 #include "base/message.h"
 #include "rules/address.h"
 #include "server/mirror/audit.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/rollout.h"
 #include "server/propose/audit.h"
 #include "server/propose/rollout_draft.h"

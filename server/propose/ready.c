@@ -39,7 +39,7 @@ qvt_status propose_note_ready(struct draft *draft, const struct command *command
                              : silo->status == SILO_STATUS_DEAD  ? "DEAD"
                                                                  : "SHUTTING_DOWN");
     }
-    if (!is_final && !silo->was_ready && build_is_pending(draft, silo)) {
+    if (!is_final && !silo->was_ready && silo_awaits_rollout(draft, silo)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "NOT_READY",
                              "the rollout of the build of silo \"%s\" is about to begin", silo_id);
     }

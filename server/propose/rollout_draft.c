@@ -16,7 +16,7 @@
 #include "base/check.h"
 #include "base/message.h"
 #include "base/utf8.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/propose/audit.h"
 
 struct image *batch_rollout(const struct batch *batch, uint64_t number)

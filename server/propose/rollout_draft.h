@@ -6,6 +6,8 @@
 #include "base/arena.h"
 #include "server/propose/lineup_edit.h"
 
+typedef Quark__Version__V1__StartRolloutRequest start_request;
+
 struct rollout_draft {
     struct draft *draft;
     struct arena arena;               /* what the messages consist of, so their texts may be replaced */
@@ -103,6 +105,13 @@ QVT_MUST_CHECK qvt_status rollout_undo(struct draft *draft, uint64_t number);
 
 /* ---- rollout_start.c ---- */
 
+/* The path of a field in an entry of one of the rollout's lists. */
+struct rollout_path {
+    char text[QVT_ERROR_FIELD_MAX];
+};
+
+struct rollout_path rollout_path(const char *root, const char *list, size_t index, const char *field);
+
 /* Fills in the steps and options that `asked` leaves out. */
 void rollout_complete_by_policy(rollout_message *asked, const rollout_policy_message *policy);
 
@@ -111,8 +120,7 @@ QVT_MUST_CHECK qvt_status rollout_carry_crashes(struct rollout_draft *edit, cons
 
 /* FAILED_PRECONDITION ROLLOUT_OPEN or PERMISSION_DENIED, unless the request may replace the open rollout. type: the one that is in the
  * way; NULL for a service. is_current: the request's target is current. */
-QVT_MUST_CHECK qvt_status rollout_check_replacement(const struct draft *draft,
-                                                    const Quark__Version__V1__StartRolloutRequest *request,
+QVT_MUST_CHECK qvt_status rollout_check_replacement(const struct draft *draft, const start_request *request,
                                                     const rollout_message *open, const rollout_type_message *type,
                                                     bool is_current);
 
@@ -131,10 +139,6 @@ QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_draft *edit, const s
  * rollout_start_type. */
 QVT_MUST_CHECK qvt_status rollout_check_baselines(struct rollout_draft *edit);
 
-/* Tries again to get a baseline for each type that has nothing to be compared with. The tracker that started the rollout
- * may not have heard yet what the others had counted. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_take_late_baselines(struct rollout_draft *edit);
-
 /* A start may come before any silo has told the target's schemas. If this silo is the first to tell them, and cannot read the
  * states of a target that the rollout replaced, the rollout is frozen at 0 %. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct registry_silo *silo);
@@ -145,17 +149,21 @@ QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollo
 /* ---- type_rollout.c ---- */
 
 /* Lets the types join that the silo offers in a new version. The errors are those of rollout_start_type. */
-QVT_MUST_CHECK qvt_status build_join(struct rollout_draft *edit, const struct registry_silo *silo);
+QVT_MUST_CHECK qvt_status type_rollout_join(struct rollout_draft *edit, const struct registry_silo *silo);
 
 /* Whether the silo's build may get a rollout that the mirror does not show yet. */
-bool build_is_pending(struct draft *draft, const struct registry_silo *silo);
+bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo);
+
+/* ---- type_start.c ---- */
+
+QVT_MUST_CHECK qvt_status type_start_asked(struct rollout_draft *edit, const start_request *request,
+                                           struct image **found);
 
 /* ---- service.c ---- */
 
 /* Makes the rollout that the request asks for, but does not put it. If the build is current or the target already, the edit stays
  * without a rollout, and *found is the one that took it there, or NULL. */
-QVT_MUST_CHECK qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name,
-                                              const Quark__Version__V1__StartRolloutRequest *request,
+QVT_MUST_CHECK qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const start_request *request,
                                               struct image **found);
 
 /* Puts the record of the rollout's service as the rollout leaves it. NO_MEMORY. */
@@ -167,8 +175,12 @@ QVT_MUST_CHECK qvt_status services_catch_up(struct draft *draft, uint32_t *event
 
 /* ---- rollout_notes.c: what a tracker has measured; each may fail with NO_MEMORY ---- */
 
-QVT_MUST_CHECK qvt_status rollout_note_baseline(struct rollout_draft *edit, rollout_type_message *type,
-                                                struct rollout_baseline baseline);
+/* Gives the type the baseline that the tracker has now, if that is better than its own. */
+QVT_MUST_CHECK qvt_status rollout_take_baseline(struct rollout_draft *edit, rollout_type_message *type);
+
+/* Tries again to get a baseline for each type that has nothing to be compared with. The tracker that started the rollout
+ * may not have heard yet what the others had counted. */
+QVT_MUST_CHECK qvt_status rollout_take_late_baselines(struct rollout_draft *edit);
 
 /* The time and the calls of the step. evidence NULL: they stay as they are. */
 QVT_MUST_CHECK qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence);

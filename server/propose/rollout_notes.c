@@ -1,6 +1,10 @@
-/* Writes what a tracker has measured into the draft of a rollout: baselines, the calls of steps, suspicions and findings. */
+/* Writes what a tracker has measured into the draft of a rollout: baselines, the calls of steps, suspicions and findings.
+ *
+ * A baseline has the recent calls of the current build. If that build has no silos and too few calls, another build of the
+ * service gives the baseline. The functions fail only if memory runs out. */
 #include "base/check.h"
 #include "base/message.h"
+#include "server/mirror/rollout_silos.h"
 #include "server/propose/rollout_draft.h"
 
 typedef Quark__Version__V1__StepCalls step_calls_message;
@@ -31,8 +35,8 @@ static call_sum_message sum_of(struct comparison_calls *calls)
     return sum;
 }
 
-qvt_status rollout_note_baseline(struct rollout_draft *edit, rollout_type_message *type,
-                                 struct rollout_baseline baseline)
+static qvt_status note_baseline(struct rollout_draft *edit, rollout_type_message *type,
+                                struct rollout_baseline baseline)
 {
     call_sum_message calls = sum_of(&baseline.calls);
     Google__Protobuf__Duration time = duration_of(baseline.time_us);
@@ -46,6 +50,105 @@ qvt_status rollout_note_baseline(struct rollout_draft *edit, rollout_type_messag
     message.actors = baseline.actors;
     type->baseline = copy_message(edit, &message.base);
     return type->baseline == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+/* The build that has the most actors of the rollout's service, the target aside. NULL: there is none. */
+static build_message *find_busiest_build(const struct rollout_draft *edit)
+{
+    const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
+    build_message *busiest = NULL;
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        build_message *build = service->builds[i];
+        if (build->key != edit->rollout->target_build->key && build->slots > (busiest == NULL ? 0 : busiest->slots)) {
+            busiest = build;
+        }
+    }
+    return busiest;
+}
+
+/* The baseline of another build than the current one. It says nothing about speed, because that build may be quick only
+ * by failing. */
+static struct rollout_baseline baseline_of_build(const struct rollout_draft *edit, const rollout_type_message *type,
+                                                 build_message *build)
+{
+    const struct rollout_witness *witness = edit->draft->witness;
+    rollout_message rollout = *edit->rollout;
+    rollout.from_build = build;
+    struct rollout_baseline baseline = witness->baseline(witness->data, &rollout, type);
+    baseline.calls = (struct comparison_calls){.ok = baseline.calls.ok, .failed = baseline.calls.failed};
+    return baseline;
+}
+
+/* The baseline of the build that failed least, the target aside. A build that failed half of its calls gives none,
+ * because it would excuse a hopeless target. */
+static struct rollout_baseline find_best_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
+    struct rollout_baseline best = {.time_us = 0};
+    double best_rate = 0.5;
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        const struct rollout_baseline other = baseline_of_build(edit, type, service->builds[i]);
+        const double calls = (double)comparison_count(&other.calls), failed = (double)other.calls.failed;
+        if (service->builds[i]->key != edit->rollout->target_build->key && calls >= COMPARISON_CALLS_MIN &&
+            failed / calls < best_rate) {
+            best = other;
+            best_rate = failed / calls;
+        }
+    }
+    return best;
+}
+
+/* The baseline of the build that serves in the place of the current one, or else of one that has served lately. */
+static struct rollout_baseline borrow_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    build_message *busiest = find_busiest_build(edit);
+    return busiest != NULL ? baseline_of_build(edit, type, busiest) : find_best_baseline(edit, type);
+}
+
+static bool lacks_current_silos(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    return rollout_side_facts(edit->draft->batch->registry, edit->rollout, type, ROLLOUT_SIDE_CURRENT).silos.eligible ==
+           0;
+}
+
+/* Any baseline is better than none, and one that is enough for a comparison is better than one that is not. */
+static bool is_better_baseline(const struct comparison_calls *found, const struct comparison_calls *known)
+{
+    return comparison_count(known) == 0 ||
+           (comparison_count(known) < COMPARISON_CALLS_MIN && comparison_count(found) >= COMPARISON_CALLS_MIN);
+}
+
+qvt_status rollout_take_baseline(struct rollout_draft *edit, rollout_type_message *type)
+{
+    const struct rollout_witness *witness = edit->draft->witness;
+    if (witness == NULL || witness->baseline == NULL || rollout_type_is_new(type)) {
+        return QVT_OK;
+    }
+    const struct comparison_calls noted = rollout_read_past(type, 0).past.baseline;
+    struct rollout_baseline found = witness->baseline(witness->data, edit->rollout, type);
+    if (comparison_count(&found.calls) < COMPARISON_CALLS_MIN && lacks_current_silos(edit, type)) {
+        const struct rollout_baseline borrowed = borrow_baseline(edit, type);
+        found = is_better_baseline(&borrowed.calls, &found.calls) ? borrowed : found;
+    }
+    return is_better_baseline(&found.calls, &noted) ? note_baseline(edit, type, found) : QVT_OK;
+}
+
+static bool lacks_current_calls(const rollout_type_message *type)
+{
+    const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
+    return comparison_count(&past.baseline) < COMPARISON_CALLS_MIN &&
+           comparison_count(&past.steps.current) < COMPARISON_CALLS_MIN;
+}
+
+qvt_status rollout_take_late_baselines(struct rollout_draft *edit)
+{
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        rollout_type_message *type = edit->rollout->actor_types[i];
+        if (lacks_current_calls(type) && lacks_current_silos(edit, type)) {
+            QVT_TRY(rollout_take_baseline(edit, type));
+        }
+    }
+    return QVT_OK;
 }
 
 static qvt_status set_entry(struct rollout_draft *edit, step_calls_message **entry, uint32_t step,

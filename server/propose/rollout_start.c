@@ -1,41 +1,30 @@
 /* Starts rollouts. docs/reference/releases.md has the rules.
  *
- * StartRollout checks the request, and makes a rollout without types. Each named type then joins it with the version
- * that it comes from. With whole_build, the other new versions of the target's silos join too. type_rollout.c uses the same
- * two steps for rollouts that start by themselves. Nothing changes if the types have the target already, or are on
- * their way to it, or if they are all new.
- *
- * If the request names a service, service.c makes the rollout.
+ * A start makes a rollout without types. Each type then joins it with the version that it comes from. StartRollout checks
+ * the request, and lets service.c or type_start.c take these two steps. Rollouts that start by themselves take them too.
  *
  * A request is refused if it is invalid, if a type is in another rollout that is not to be replaced, if a version
  * cannot read saved states, if callers would be cut off, or if the caller may not roll out one of the types. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/amount.h"
 #include "base/check.h"
 #include "base/message.h"
 #include "base/utf8.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/propose/rollout_draft.h"
 
 typedef Quark__Version__V1__RolloutStep step_message;
-typedef Quark__Version__V1__StartRolloutRequest start_request;
 
 /* ---- the request to start ---- */
 
 #define STEPS_MAX 100u
 #define STEP_SECONDS_MAX (INT64_C(366) * 86400)
 
-/* The path of a field in an entry of one of the rollout's lists. */
-struct rollout_path {
-    char text[QVT_ERROR_FIELD_MAX];
-};
-
-static struct rollout_path rollout_path(const char *root, const char *list, size_t index, const char *field)
+struct rollout_path rollout_path(const char *root, const char *list, size_t index, const char *field)
 {
     struct rollout_path path;
     snprintf(path.text, sizeof path.text, "%s.%s[%zu].%s", root, list, index, field);
@@ -311,104 +300,6 @@ static qvt_status check_type(const struct rollout_draft *edit, size_t i, const s
                : witness->check_callers(witness->data, offer->actor_type, offer->text, error);
 }
 
-/* The build that has the most actors of the rollout's service, the target aside. NULL: there is none. */
-static build_message *find_busiest_build(const struct rollout_draft *edit)
-{
-    const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
-    build_message *busiest = NULL;
-    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
-        build_message *build = service->builds[i];
-        if (build->key != edit->rollout->target_build->key && build->slots > (busiest == NULL ? 0 : busiest->slots)) {
-            busiest = build;
-        }
-    }
-    return busiest;
-}
-
-/* The baseline of another build than the current one. It says nothing about speed, because that build may be quick only
- * by failing. */
-static struct rollout_baseline baseline_of_build(const struct rollout_draft *edit, const rollout_type_message *type,
-                                                 build_message *build)
-{
-    const struct rollout_witness *witness = edit->draft->witness;
-    rollout_message rollout = *edit->rollout;
-    rollout.from_build = build;
-    struct rollout_baseline baseline = witness->baseline(witness->data, &rollout, type);
-    baseline.calls = (struct comparison_calls){.ok = baseline.calls.ok, .failed = baseline.calls.failed};
-    return baseline;
-}
-
-/* The baseline of the build that failed least, the target aside. A build that failed half of its calls gives none,
- * because it would excuse a hopeless target. */
-static struct rollout_baseline find_best_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
-{
-    const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
-    struct rollout_baseline best = {.time_us = 0};
-    double best_rate = 0.5;
-    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
-        const struct rollout_baseline other = baseline_of_build(edit, type, service->builds[i]);
-        const double calls = (double)comparison_count(&other.calls), failed = (double)other.calls.failed;
-        if (service->builds[i]->key != edit->rollout->target_build->key && calls >= COMPARISON_CALLS_MIN &&
-            failed / calls < best_rate) {
-            best = other;
-            best_rate = failed / calls;
-        }
-    }
-    return best;
-}
-
-/* The baseline of the build that serves in the place of the current one, or else of one that has served lately. */
-static struct rollout_baseline borrow_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
-{
-    build_message *busiest = find_busiest_build(edit);
-    return busiest != NULL ? baseline_of_build(edit, type, busiest) : find_best_baseline(edit, type);
-}
-
-static bool lacks_current_silos(const struct rollout_draft *edit, const rollout_type_message *type)
-{
-    return facts_of(edit, edit->rollout, type, ROLLOUT_SIDE_CURRENT).silos.eligible == 0;
-}
-
-/* Any baseline is better than none, and one that is enough for a comparison is better than one that is not. */
-static bool is_better_baseline(const struct comparison_calls *found, const struct comparison_calls *known)
-{
-    return comparison_count(known) == 0 ||
-           (comparison_count(known) < COMPARISON_CALLS_MIN && comparison_count(found) >= COMPARISON_CALLS_MIN);
-}
-
-static qvt_status take_baseline(struct rollout_draft *edit, rollout_type_message *type)
-{
-    const struct rollout_witness *witness = edit->draft->witness;
-    if (witness == NULL || witness->baseline == NULL || rollout_type_is_new(type)) {
-        return QVT_OK;
-    }
-    const struct comparison_calls noted = rollout_read_past(type, 0).past.baseline;
-    struct rollout_baseline found = witness->baseline(witness->data, edit->rollout, type);
-    if (comparison_count(&found.calls) < COMPARISON_CALLS_MIN && lacks_current_silos(edit, type)) {
-        const struct rollout_baseline borrowed = borrow_baseline(edit, type);
-        found = is_better_baseline(&borrowed.calls, &found.calls) ? borrowed : found;
-    }
-    return is_better_baseline(&found.calls, &noted) ? rollout_note_baseline(edit, type, found) : QVT_OK;
-}
-
-static bool lacks_current_calls(const rollout_type_message *type)
-{
-    const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
-    return comparison_count(&past.baseline) < COMPARISON_CALLS_MIN &&
-           comparison_count(&past.steps.current) < COMPARISON_CALLS_MIN;
-}
-
-qvt_status rollout_take_late_baselines(struct rollout_draft *edit)
-{
-    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
-        rollout_type_message *type = edit->rollout->actor_types[i];
-        if (lacks_current_calls(type) && lacks_current_silos(edit, type)) {
-            QVT_TRY(take_baseline(edit, type));
-        }
-    }
-    return QVT_OK;
-}
-
 /* Freezes the rollout without a finding, so that its target gets no actors. */
 static qvt_status freeze_at_zero(struct rollout_draft *edit, const char *reason)
 {
@@ -428,7 +319,7 @@ static qvt_status add_type(struct rollout_draft *edit, const struct silo_view_ve
     QVT_TRY(rollout_draft_add_type(edit, offer->actor_type, offer->text, from));
     rollout_type_message *type = edit->rollout->actor_types[i];
     type->silos = facts_of(edit, edit->rollout, type, ROLLOUT_SIDE_CURRENT).silos.eligible;
-    QVT_TRY(take_baseline(edit, type));
+    QVT_TRY(rollout_take_baseline(edit, type));
     return check_type(edit, i, offer, error);
 }
 
@@ -487,23 +378,6 @@ qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct reg
 
 /* ---- StartRollout ---- */
 
-static const type_state_message *state_of(const struct rollout_draft *edit, const rollout_type_message *type)
-{
-    return draft_type_state(edit->draft, qvt_slice_text(type->actor_type));
-}
-
-static struct silo_view_version offer_of(const rollout_message *asked, const rollout_type_message *type)
-{
-    return (struct silo_view_version){.actor_type = qvt_slice_text(type->actor_type),
-                                      .text = qvt_slice_text(rollout_target(asked, type))};
-}
-
-/* Whether the type has the target already, or is on its way to it. */
-static bool has_target(const type_state_message *state, qvt_slice target)
-{
-    return version_order(target, type_state_is_open(state) ? state->target_version : type_state_current(state)) == 0;
-}
-
 qvt_status rollout_check_replacement(const struct draft *draft, const start_request *request,
                                      const rollout_message *open, const rollout_type_message *type, bool is_current)
 {
@@ -521,187 +395,6 @@ qvt_status rollout_check_replacement(const struct draft *draft, const start_requ
     return QVT_FAILED_PRECONDITION;
 }
 
-static qvt_status replace_open(struct rollout_draft *edit, const start_request *request,
-                               const type_state_message *state, qvt_slice target)
-{
-    const rollout_message *open = image_message(batch_rollout(edit->draft->batch, state->rollout));
-    QVT_TRY(rollout_check_replacement(edit->draft, request, open,
-                                      rollout_find_type(open, qvt_slice_text(state->actor_type)),
-                                      version_order(target, type_state_current(state)) == 0));
-    return rollout_draft_will_replace(edit, open->number);
-}
-
-/* Finds the version that the type comes from. *from is empty if the type is new. */
-static qvt_status find_from(const struct rollout_draft *edit, const rollout_message *asked, size_t i, qvt_slice *from)
-{
-    const rollout_type_message *type = asked->actor_types[i];
-    const struct silo_view_version offer = offer_of(asked, type);
-    const char *current = type_state_current(state_of(edit, type));
-    qvt_error *error = edit->draft->error;
-    *from = qvt_slice_text(type->from_version);
-    if (from->len > 0 && current[0] != '\0' && version_order(*from, current) != 0) {
-        struct rollout_path path = rollout_path("rollout", "actor_types", i, "from_version");
-        return qvt_error_field(error, path.text, "\"%s\": the current version of actor type \"%s\" is %s",
-                               type->from_version, UTF8_SHORT_TEXT(type->actor_type), current);
-    }
-    if (version_order(offer.text, type->from_version) == 0) {
-        return qvt_error_field(error, "rollout.target_version",
-                               "\"%s\" is the version that actor type \"%s\" has already", rollout_target(asked, type),
-                               UTF8_SHORT_TEXT(type->actor_type));
-    }
-    if (current[0] != '\0') {
-        *from = qvt_slice_text(current);
-    } else if (from->len == 0) {
-        *from = registry_version_before(edit->draft->batch->registry, offer.actor_type, offer.text);
-    }
-    return QVT_OK;
-}
-
-static bool is_unknown(const struct rollout_draft *edit, const rollout_type_message *type)
-{
-    return type->from_version[0] == '\0' && state_of(edit, type)->actor_type[0] == '\0' &&
-           registry_candidate_count(edit->draft->batch->registry, qvt_slice_text(type->actor_type)) == 0;
-}
-
-/* Refuses a type that no silo has, if its name looks mistyped. That is so if a known name differs only in case. If the
- * request names no known type, it is also so if one name begins like the other, or if the cluster has other types and
- * the request is not for a whole build. */
-static qvt_status check_name(const struct rollout_draft *edit, const rollout_message *asked, size_t i, bool knows_some)
-{
-    const char *actor_type = asked->actor_types[i]->actor_type;
-    struct rollout_path path = rollout_path("rollout", "actor_types", i, "actor_type");
-    size_t cursor = 0, len = strlen(actor_type);
-    bool has_others = false;
-    qvt_slice known;
-    while (registry_next_type(edit->draft->batch->registry, &cursor, &known)) {
-        has_others = true;
-        if ((len == known.len || !knows_some) &&
-            strncasecmp(actor_type, (const char *)known.data, len < known.len ? len : known.len) == 0) {
-            return qvt_error_field(edit->draft->error, path.text,
-                                   "no silo has the actor type \"%s\"; did you mean \"%s\"? If the type is new, its "
-                                   "first deployment needs no rollout",
-                                   UTF8_SHORT_TEXT(actor_type), UTF8_SHORT(known));
-        }
-    }
-    if (knows_some || !has_others || asked->whole_build) {
-        return QVT_OK;
-    }
-    return qvt_error_field(edit->draft->error, path.text,
-                           "no silo has the actor type \"%s\"; `qvtctl versions` lists the types. A first deployment "
-                           "needs no rollout. If silos of the version before start later, give from_version (--from)",
-                           UTF8_SHORT_TEXT(actor_type));
-}
-
-static qvt_status check_names(const struct rollout_draft *edit, const rollout_message *asked)
-{
-    bool knows_some = false;
-    for (size_t i = 0; i < asked->n_actor_types; i++) {
-        knows_some = knows_some || !is_unknown(edit, asked->actor_types[i]);
-    }
-    for (size_t i = 0; i < asked->n_actor_types; i++) {
-        if (is_unknown(edit, asked->actor_types[i])) {
-            QVT_TRY(check_name(edit, asked, i, knows_some));
-        }
-    }
-    return QVT_OK;
-}
-
-/* Whether some type has the target or is on its way to it, and all others are new. *found: the rollout that took such
- * a type there; NULL: there is none. */
-static bool is_repeated(const struct rollout_draft *edit, const rollout_message *asked, struct image **found)
-{
-    const struct batch *batch = edit->draft->batch;
-    bool has_some = false;
-    *found = NULL;
-    for (size_t i = 0; i < asked->n_actor_types; i++) {
-        const rollout_type_message *type = asked->actor_types[i];
-        const struct silo_view_version offer = offer_of(asked, type);
-        const type_state_message *state = state_of(edit, type);
-        if (has_target(state, offer.text)) {
-            struct image *last = *found != NULL ? NULL : batch_last_rollout(batch, offer.actor_type);
-            const rollout_message *rollout = last == NULL ? NULL : image_message(last);
-            bool is_it =
-                rollout != NULL &&
-                version_order(offer.text, rollout_target(rollout, rollout_find_type(rollout, offer.actor_type))) == 0;
-            *found = is_it ? last : *found;
-            has_some = true;
-        } else if (state->current_version[0] != '\0' || type_state_is_open(state) || type->from_version[0] != '\0' ||
-                   registry_version_before(batch->registry, offer.actor_type, offer.text).len > 0) {
-            return false;
-        }
-    }
-    return has_some;
-}
-
-/* Adds a type that the request names, unless it has the target already or is the same in the build before. */
-static qvt_status add_named(struct rollout_draft *edit, const start_request *request, size_t i)
-{
-    const rollout_message *asked = request->rollout;
-    const struct silo_view_version offer = offer_of(asked, asked->actor_types[i]);
-    const type_state_message *state = state_of(edit, asked->actor_types[i]);
-    qvt_slice from;
-    if (type_state_is_open(state)) {
-        QVT_TRY(replace_open(edit, request, state, offer.text));
-    } else if (has_target(state, offer.text)) {
-        return QVT_OK;
-    }
-    QVT_TRY(find_from(edit, asked, i, &from));
-    bool is_unchanged = from.len == 0 && !type_state_is_open(state) &&
-                        !rollout_brings_version(edit->draft->batch->registry, asked, state, &offer);
-    return is_unchanged ? QVT_OK : rollout_start_type(edit, &offer, from);
-}
-
-/* Refuses unless the caller may deploy all types that silos offer together with this one. These may join the rollout
- * later, when there is no caller to check. */
-static qvt_status check_companions(const struct rollout_draft *edit, const rollout_type_message *type)
-{
-    const struct draft *draft = edit->draft;
-    const struct registry_silo *silo;
-    size_t cursor = 0;
-    while ((silo = registry_next_build(draft->batch->registry, qvt_slice_text(type->actor_type), &cursor)) != NULL) {
-        qvt_slice versions = silo->versions;
-        qvt_slice actor_type;
-        while (silo_view_next_type(&versions, &actor_type)) {
-            if (!caller_fits_type(draft->caller, ROLE_DEPLOYER, actor_type)) {
-                return credential_refuse_rollout(draft->caller->name, actor_type, draft->error);
-            }
-        }
-    }
-    return QVT_OK;
-}
-
-static qvt_status add_builds(struct rollout_draft *edit, const rollout_message *asked)
-{
-    const struct registry *registry = edit->draft->batch->registry;
-    const struct registry_silo *silo;
-    size_t cursor = 0;
-    bool is_known = false;
-    while ((silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
-        if (rollout_brings_silo(registry, asked, silo) && rollout_brings_silo(registry, edit->rollout, silo)) {
-            is_known = true;
-            QVT_TRY(build_join(edit, silo));
-        }
-    }
-    for (size_t i = 0; !is_known && caller_is_limited(edit->draft->caller) && i < asked->n_actor_types; i++) {
-        QVT_TRY(check_companions(edit, asked->actor_types[i]));
-    }
-    return QVT_OK;
-}
-
-/* Whether the rollout is needed. One with only new types is not, unless it replaces another one or tries a rolled-back
- * version again. */
-static bool is_needed(const struct rollout_draft *edit)
-{
-    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
-        const rollout_type_message *type = edit->rollout->actor_types[i];
-        if (!rollout_type_is_new(type) ||
-            type_state_has_rolled_back(state_of(edit, type), qvt_slice_text(rollout_target(edit->rollout, type)))) {
-            return true;
-        }
-    }
-    return edit->replaced_count > 0;
-}
-
 void rollout_complete_by_policy(rollout_message *asked, const rollout_policy_message *policy)
 {
     if (asked->n_steps == 0) {
@@ -713,33 +406,6 @@ void rollout_complete_by_policy(rollout_message *asked, const rollout_policy_mes
         asked->on_bad_version = policy->on_bad_version;
     }
     asked->tolerate = asked->tolerate != NULL ? asked->tolerate : policy->tolerate;
-}
-
-/* Makes the rollout of actor types that the request asks for, as service_start_asked does for a service. What the request leaves out
- * comes from the policy of the first named type that has steps. */
-static qvt_status start_types(struct rollout_draft *edit, const start_request *request, struct image **found)
-{
-    const rollout_message *asked = request->rollout;
-    rollout_message completed = *asked;
-    rollout_policy_message policy = {.n_steps = 0};
-    if (is_repeated(edit, asked, found)) {
-        return QVT_OK;
-    }
-    *found = NULL;
-    QVT_TRY(check_names(edit, asked));
-    for (size_t i = 0; i < asked->n_actor_types && policy.n_steps == 0; i++) {
-        policy = batch_rollout_policy(edit->draft->batch, qvt_slice_text(asked->actor_types[i]->actor_type));
-    }
-    rollout_complete_by_policy(&completed, &policy);
-    QVT_TRY(rollout_start_empty(edit, &completed));
-    for (size_t i = 0; i < asked->n_actor_types; i++) {
-        QVT_TRY(add_named(edit, request, i));
-    }
-    if (asked->whole_build) {
-        QVT_TRY(add_builds(edit, asked));
-    }
-    edit->rollout = is_needed(edit) ? edit->rollout : NULL;
-    return QVT_OK;
 }
 
 /* Makes an open rollout one-way. If it was frozen only because a rollback would strand actors, it goes on. */
@@ -767,7 +433,7 @@ static qvt_status start_or_repeat(struct rollout_draft *edit, const start_reques
 {
     struct image *found = NULL;
     QVT_TRY(service != NULL ? service_start_asked(edit, service->name, request, &found)
-                            : start_types(edit, request, &found));
+                            : type_start_asked(edit, request, &found));
     if (edit->rollout != NULL) {
         QVT_TRY(rollout_check_caller(edit->draft, edit->rollout));
         return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_STARTED, out);

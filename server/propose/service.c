@@ -274,8 +274,8 @@ static bool has_target(const struct image *rollout, const struct build *build)
     return rollout != NULL && ((const rollout_message *)image_message(rollout))->target_build->key == build->key;
 }
 
-qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name,
-                               const Quark__Version__V1__StartRolloutRequest *request, struct image **found)
+qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const start_request *request,
+                               struct image **found)
 {
     struct draft *draft = edit->draft;
     struct image *last = batch_service_rollout(draft->batch, name);

@@ -17,7 +17,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/mirror/type_state.h"
 #include "server/propose/audit.h"
@@ -70,7 +70,7 @@ static qvt_status add_offer(struct rollout_draft *edit, const struct silo_view_v
     return rollout_start_type(edit, offer, from);
 }
 
-qvt_status build_join(struct rollout_draft *edit, const struct registry_silo *silo)
+qvt_status type_rollout_join(struct rollout_draft *edit, const struct registry_silo *silo)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
@@ -120,7 +120,7 @@ static qvt_status extend_rollout(struct rollout_draft *edit, struct image *image
     QVT_TRY(rollout_draft_open(edit, image));
     size_t before = edit->rollout->n_actor_types;
     if (takes_whole_build(image)) {
-        QVT_TRY(build_join(edit, silo));
+        QVT_TRY(type_rollout_join(edit, silo));
     }
     QVT_TRY(rollout_check_first_silo(edit, silo));
     if (edit->rollout->n_actor_types == before) {
@@ -311,7 +311,7 @@ static qvt_status start_release(struct rollout_draft *edit, struct release *rele
             QVT_TRY(add_starter(edit, &offer));
         }
     }
-    QVT_TRY(build_join(edit, release->silo));
+    QVT_TRY(type_rollout_join(edit, release->silo));
     snprintf(why, sizeof why, "silo \"%s\" offers version %s of \"%s\", and the policy has steps",
              UTF8_SHORT(release->silo->id), asked.target_version, UTF8_SHORT(release->lead.actor_type));
     return rollout_draft_put_by_tracker(edit, CHANGE_EVENT_ROLLOUT_STARTED, why);
@@ -449,7 +449,7 @@ static bool may_matter(const struct batch *batch)
 
 /* A change that counts a crash has put a rollout already. Its silo has the same versions as before, so nothing
  * follows. */
-qvt_status draft_follow_build(struct draft *draft, uint32_t event)
+qvt_status draft_follow_versions(struct draft *draft, uint32_t event)
 {
     const struct registry_silo *silo = draft->change.put_count == 0 ? NULL : image_silo(draft->change.puts[0]);
     if (silo == NULL || !brings_build(draft, event, silo) || draft->batch->format < RECORD_FORMAT_AUTO_ROLLOUTS ||
@@ -462,7 +462,7 @@ qvt_status draft_follow_build(struct draft *draft, uint32_t event)
     return give_currents(draft, silo);
 }
 
-bool build_is_pending(struct draft *draft, const struct registry_silo *silo)
+bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo)
 {
     struct release release = {.draft = draft, .silo = silo};
     if (!follows_types(draft, silo)) {

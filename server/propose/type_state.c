@@ -8,7 +8,7 @@
  * value is invalid or the etag does not match. */
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/propose/audit.h"
 #include "server/propose/batch_state.h"
 #include "server/propose/rollout_draft.h"

@@ -9,7 +9,7 @@
 
 #include "base/utf8.h"
 #include "rules/range.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/many.h"
 #include "server/api/problems/problems.h"
 #include "server/control/questions.h"

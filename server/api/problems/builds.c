@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "base/utf8.h"
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 #include "server/mirror/type_state.h"
 #include "server/api/loads.h"
 #include "server/api/problems/problems.h"

@@ -1,4 +1,4 @@
-#include "server/mirror/build.h"
+#include "server/mirror/type_rollout.h"
 
 #include "quark/version/v1/policy.pb-c.h"
 #include "server/mirror/lineup.h"
