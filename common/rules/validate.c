@@ -209,6 +209,15 @@ qvt_status validate_label(qvt_slice key, qvt_slice value, uint32_t max, const ch
         UTF8_SHORT(key), UTF8_SHORT(value));
 }
 
+qvt_status validate_version(const char *text, const char *field, qvt_error *error)
+{
+    struct semver version;
+    const char *why;
+    return semver_parse(&version, qvt_slice_text(text), &why) == QVT_OK
+               ? QVT_OK
+               : qvt_error_field(error, field, "\"%s\" is no version: %s", UTF8_SHORT_TEXT(text), why);
+}
+
 static qvt_status refuse_version(const char *actor_type, qvt_slice text, const char *why, const char *field,
                                  qvt_error *error)
 {

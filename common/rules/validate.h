@@ -76,6 +76,8 @@ QVT_MUST_CHECK qvt_status validate_registration_size(size_t bytes, uint32_t max,
 QVT_MUST_CHECK qvt_status validate_label(qvt_slice key, qvt_slice value, uint32_t max, const char *field,
                                          qvt_error *error);
 
+QVT_MUST_CHECK qvt_status validate_version(const char *text, const char *field, qvt_error *error);
+
 /* An actor type and a version that parses; the path is then field[actor type].version. */
 QVT_MUST_CHECK qvt_status validate_type_version(const char *actor_type, qvt_slice version, const char *field,
                                                 qvt_error *error);

@@ -17,11 +17,6 @@
 /* The time of a preview's change. It only has to be later than the times in the records. */
 #define AFTER_ALL_US (INT64_MAX / 2)
 
-qvt_slice loads_build_name(const struct build *build, bool is_service)
-{
-    return is_service ? service_build_name(build) : build->name;
-}
-
 /* ---- real shares ---- */
 
 static bool has_eligible_silos(const struct lineup *lineup)
@@ -105,51 +100,40 @@ void loads_read_lineup(struct lineup *out, const struct cluster *cluster, const 
 
 /* ---- the builds of a rollout ---- */
 
-/* The service of a rollout, or one of its types. */
+/* One owner of a rollout, with its real shares. */
 struct scene {
+    struct transition transition;
     const struct image *record;
-    struct rollout_words words;
-    bool is_service;
-    uint64_t target;
-    uint64_t from;
     struct lineup lineup;
 };
 
-static size_t count_scenes(const rollout_message *rollout)
-{
-    return rollout_has_service(rollout) ? 1 : rollout->n_actor_types;
-}
-
-/* False: the service or type has no record. */
+/* False: the owner has no record. */
 static bool read_scene(struct scene *scene, const struct cluster *cluster, const rollout_message *rollout, size_t index)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
-    if (!registry_rollout_lineup(&scene->lineup, registry, rollout, index, &scene->target, &scene->from)) {
-        return false;
+    scene->transition = rollout_transition(rollout, index);
+    scene->record = registry_owner_record(replica_registry(cluster->replica), scene->transition.owner);
+    if (scene->record != NULL) {
+        loads_read_lineup(&scene->lineup, cluster, scene->record);
     }
-    scene->words = rollout_words(rollout, rollout->actor_types[index]);
-    scene->is_service = rollout_has_service(rollout);
-    scene->record = scene->is_service ? registry_service(registry, qvt_slice_text(scene->words.owner))->image
-                                      : registry_type_state(registry, qvt_slice_text(scene->words.owner))->image;
-    give_real_shares(&scene->lineup, cluster, scene->record);
-    return true;
+    return scene->record != NULL;
 }
 
 /* Changes the scene as the write of this rollout would. A completion raises the state floor to what the target saves. */
 static void follow_preview(struct scene *scene, const struct cluster *cluster, const rollout_message *after)
 {
     struct lineup *lineup = &scene->lineup;
-    if (!scene->is_service && scene->from != 0) {
-        (void)type_add_version(lineup, image_message(scene->record), NULL, qvt_slice_text(scene->words.from), 0);
+    const rollout_type_message *type = scene->transition.type;
+    if (type != NULL && scene->transition.from != 0) {
+        (void)type_add_version(lineup, image_message(scene->record), NULL, qvt_slice_text(type->from_version), 0);
     }
-    const struct build *target = lineup_find(lineup, scene->target);
+    const struct build *target = lineup_find(lineup, scene->transition.target);
     if (target == NULL) {
         return;
     }
     if ((enum proto_rollout_state)after->state == ROLLOUT_STATE_COMPLETED && target->is_barred) {
         lineup->builds[0].lacks_states = true;
     }
-    lineup_follow_rollout(lineup, after, scene->target, scene->from, AFTER_ALL_US);
+    lineup_follow_rollout(lineup, after, scene->transition.target, scene->transition.from, AFTER_ALL_US);
     give_real_shares(lineup, cluster, scene->record);
 }
 
@@ -164,7 +148,8 @@ static uint32_t share_of(struct lineup *lineup, uint64_t key)
 static void append_build(char out[LOADS_EFFECT_MAX], const struct scene *scene, const struct build *build)
 {
     (void)utf8_append(out, LOADS_EFFECT_MAX, "%s%s %s", build->standing == STANDING_REJECTED ? "the rejected " : "",
-                      scene->words.noun, UTF8_SHORT(loads_build_name(build, scene->is_service)));
+                      scene->transition.owner.kind->build_noun,
+                      UTF8_SHORT(scene->transition.owner.kind->build_name(build)));
 }
 
 /* Names the first builds that have a share, the least trusted first. False: no build has one. */
@@ -179,7 +164,7 @@ static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene,
         }
         if (named++ == 0) {
             (void)utf8_append(out, LOADS_EFFECT_MAX, "%g%% of the actors of \"%s\" %s to ", build->basis_points / 100.0,
-                              UTF8_SHORT_TEXT(scene->words.owner), is_preview ? "would belong" : "belong");
+                              UTF8_SHORT(scene->transition.owner.name), is_preview ? "would belong" : "belong");
         } else {
             (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to ", build->basis_points / 100.0);
         }
@@ -187,7 +172,8 @@ static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene,
         left -= build->basis_points;
     }
     if (named > 0 && left > 0) {
-        (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to other %ss", left / 100.0, scene->words.noun);
+        (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to other %ss", left / 100.0,
+                          scene->transition.owner.kind->build_noun);
     }
     return named > 0;
 }
@@ -235,7 +221,7 @@ static void describe_scene(char out[LOADS_EFFECT_MAX], const struct scene *scene
         append_overload(out, scene, is_preview);
     } else {
         (void)utf8_format(out, LOADS_EFFECT_MAX, "no silo %s take the actors of \"%s\"", is_preview ? "could" : "can",
-                          UTF8_SHORT_TEXT(scene->words.owner));
+                          UTF8_SHORT(scene->transition.owner.name));
     }
 }
 
@@ -267,22 +253,22 @@ static void append_homes_left(char out[LOADS_EFFECT_MAX], const struct cluster *
     }
 }
 
-/* Describes the service, or the type whose target has the largest share. */
+/* Describes the owner whose target has the largest share. */
 static void describe_rollout(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout,
                              const rollout_message *after)
 {
     struct scene scene;
     uint32_t most = 0;
     out[0] = '\0';
-    for (size_t i = 0; i < count_scenes(rollout); i++) {
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
         if (!read_scene(&scene, cluster, rollout, i)) {
             continue;
         }
         if (after != NULL && after != rollout) {
             follow_preview(&scene, cluster, after);
         }
-        if (out[0] == '\0' || share_of(&scene.lineup, scene.target) > most) {
-            most = share_of(&scene.lineup, scene.target);
+        if (out[0] == '\0' || share_of(&scene.lineup, scene.transition.target) > most) {
+            most = share_of(&scene.lineup, scene.transition.target);
             describe_scene(out, &scene, after != NULL);
         }
     }
@@ -301,20 +287,21 @@ void loads_describe(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, c
 /* before: NULL if it is no preview. */
 static void encode_scene(struct encoder *encoder, uint32_t field, const struct scene *scene, struct lineup *before)
 {
+    const rollout_type_message *type = scene->transition.type;
     const struct lineup *lineup = &scene->lineup;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        if (build->silos.running == 0 && build != lineup_current(lineup) && build->key != scene->target) {
+        if (build->silos.running == 0 && build != lineup_current(lineup) && build->key != scene->transition.target) {
             continue;
         }
         size_t offset = encode_begin(encoder);
-        encode_bytes(encoder, BUILD_LOAD_FIELD_NAME, loads_build_name(build, scene->is_service));
+        encode_bytes(encoder, BUILD_LOAD_FIELD_NAME, scene->transition.owner.kind->build_name(build));
         encode_uint(encoder, BUILD_LOAD_FIELD_STANDING, build->standing);
         encode_uint(encoder, BUILD_LOAD_FIELD_BASIS_POINTS, build->basis_points);
         encode_uint(encoder, BUILD_LOAD_FIELD_SILOS, build->silos.eligible);
         encode_number(encoder, BUILD_LOAD_FIELD_LOAD, shares_load(lineup, build));
-        encode_bytes(encoder, BUILD_LOAD_FIELD_ACTOR_TYPE, qvt_slice_text(scene->is_service ? "" : scene->words.owner));
+        encode_bytes(encoder, BUILD_LOAD_FIELD_ACTOR_TYPE, qvt_slice_text(type == NULL ? "" : type->actor_type));
         encode_uint(encoder, BUILD_LOAD_FIELD_BASIS_POINTS_BEFORE, before == NULL ? 0 : share_of(before, build->key));
-        encode_uint(encoder, BUILD_LOAD_FIELD_TARGET, build->key == scene->target);
+        encode_uint(encoder, BUILD_LOAD_FIELD_TARGET, build->key == scene->transition.target);
         encode_end(encoder, field, offset);
     }
 }
@@ -325,7 +312,7 @@ void loads_encode(struct encoder *encoder, struct loads_fields fields, const str
     char effect[LOADS_EFFECT_MAX];
     struct scene scene;
     struct lineup before;
-    for (size_t i = 0; i < count_scenes(rollout) && i < TYPES_LISTED; i++) {
+    for (size_t i = 0; i < rollout_owner_count(rollout) && i < TYPES_LISTED; i++) {
         if (!read_scene(&scene, cluster, rollout, i)) {
             continue;
         }

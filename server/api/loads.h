@@ -7,9 +7,6 @@
 
 #define LOADS_EFFECT_MAX 1024u
 
-/* What people call a build of a lineup. */
-qvt_slice loads_build_name(const struct build *build, bool is_service);
-
 /* As registry_read_lineup, but the shares are those that callers really follow. */
 void loads_read_lineup(struct lineup *out, const struct cluster *cluster, const struct image *record);
 

@@ -298,8 +298,7 @@ static qvt_status add_rollouts(struct rollout_metrics *metrics, const struct clu
     const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
         const rollout_message *rollout = image_message(image);
-        if (rollout_has_service(rollout) &&
-            registry_service_rollout(registry, qvt_slice_text(rollout->service)) != image) {
+        if (rollout_has_service(rollout) && registry_last_rollout(registry, rollout_owner(rollout, 0)) != image) {
             continue;
         }
         struct rollout_status status;
@@ -416,8 +415,8 @@ static qvt_status add_lineups(struct rollout_metrics *metrics, const struct clus
         }
         registry_read_lineup(&lineup, registry, image);
         metrics->unproven = all;
-        all[metrics->unproven_count++] =
-            (struct unproven_metrics){cluster->name, name, kind == RECORD_KIND_SERVICE, shares_unproven(&lineup)};
+        all[metrics->unproven_count++] = (struct unproven_metrics){
+            cluster->name, name, owner_of_record(image).kind->label, shares_unproven(&lineup)};
         for (uint32_t i = 0; i < lineup.count && metrics->build_count < most; i++) {
             const struct build *build = &lineup.builds[i];
             if (build->record != NULL && (i == 0 || build->silos.running > 0)) {

@@ -113,7 +113,7 @@ struct build_metrics {
 struct unproven_metrics {
     const char *cluster;
     const char *name;
-    bool is_service;
+    const char *label; /* of the name; static */
     uint32_t basis_points;
 };
 

@@ -11,6 +11,7 @@ qvt_library(qvt_mirror
         homes.c
         lineup.c
         many.c
+        owner.c
         policy.c
         ready.c
         records.c

@@ -192,7 +192,7 @@ struct audit_targets audit_targets_of(qvt_slice rollout)
 {
     const uint64_t build = field_of(field_of(rollout, ROLLOUT_FIELD_TARGET_BUILD).bytes, BUILD_FIELD_KEY).value;
     return (struct audit_targets){
-        .owner = {build != 0 ? RECORD_KIND_SERVICE : RECORD_KIND_ACTOR_TYPE, audit_rollout_service(rollout)},
+        .owner = {build != 0 ? &OWNER_SERVICE : &OWNER_TYPE, audit_rollout_service(rollout)},
         .key = build,
         .rest = rollout,
         .version = field_of(rollout, ROLLOUT_FIELD_TARGET_VERSION).bytes,
@@ -201,14 +201,14 @@ struct audit_targets audit_targets_of(qvt_slice rollout)
 
 bool audit_targets_next(struct audit_targets *targets)
 {
-    if (targets->owner.kind == RECORD_KIND_SERVICE) {
+    if (targets->owner.kind == &OWNER_SERVICE) {
         const bool is_first = targets->rest.len > 0;
         targets->rest.len = 0;
         return is_first;
     }
     const qvt_slice type = next_type(&targets->rest);
     const qvt_slice own_version = field_of(type, ROLLOUT_TYPE_FIELD_TARGET_VERSION).bytes;
-    targets->owner.key = field_of(type, ROLLOUT_TYPE_FIELD_ACTOR_TYPE).bytes;
-    targets->key = version_text_key(targets->owner.key, own_version.len > 0 ? own_version : targets->version);
+    targets->owner.name = field_of(type, ROLLOUT_TYPE_FIELD_ACTOR_TYPE).bytes;
+    targets->key = version_text_key(targets->owner.name, own_version.len > 0 ? own_version : targets->version);
     return type.len > 0;
 }

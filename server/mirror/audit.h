@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_MIRROR_AUDIT_H
 #define QVT_SERVER_MIRROR_AUDIT_H
 
-#include "server/mirror/registry.h"
+#include "server/mirror/owner.h"
 #include "server/record/table.h"
 
 /* Slices borrow from the entry. */
@@ -72,9 +72,9 @@ bool audit_rollout_is_automatic(qvt_slice rollout);
 
 /* Reads the targets of an encoded Rollout: the build of its service, or else a version of each of its actor types. */
 struct audit_targets {
-    struct change_key owner; /* the record of the service or the actor type */
-    uint64_t key;            /* of the build or the version */
-    qvt_slice rest;          /* private, like `version` */
+    struct owner owner;
+    uint64_t key;   /* of the build or the version */
+    qvt_slice rest; /* private, like `version` */
     qvt_slice version;
 };
 

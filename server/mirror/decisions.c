@@ -154,12 +154,12 @@ static bool overrule_by_another(struct lost_rollout *lost, const struct audit_vi
     const bool is_by_hand = !audit_rollout_is_automatic(entry->after) || audit_effect_on_rollout(entry) == AUDIT_LIFTS;
     bool follows = false, tries_again = false;
     for (struct audit_targets target = audit_targets_of(entry->after); audit_targets_next(&target);) {
-        const uint64_t lost_key = rollout_target_key(image_message(lost->image), target.owner);
+        const uint64_t lost_key = rollout_find_transition(image_message(lost->image), target.owner).target;
         follows = follows || lost_key != 0;
         tries_again = tries_again || lost_key == target.key;
-        images_remove(&lost->states, target.owner.kind, target.owner.key);
+        images_remove(&lost->states, target.owner.kind->record_kind, target.owner.name);
         if (lost_key == target.key && is_by_hand) {
-            images_remove(&lost->rejections, target.owner.kind, target.owner.key);
+            images_remove(&lost->rejections, target.owner.kind->record_kind, target.owner.name);
         }
     }
     lost->is_followed = lost->is_followed || follows;
@@ -173,7 +173,7 @@ static bool overrule_by_another(struct lost_rollout *lost, const struct audit_vi
 static bool overrule_rollout(struct lost_rollout *lost, const struct audit_view *entry)
 {
     if (entry->event == CHANGE_EVENT_STATE_FLOOR_SET) {
-        lost->keeps_floor = lost->keeps_floor || rollout_has_type(lost->image, entry->key);
+        lost->keeps_floor = lost->keeps_floor || rollout_has_owner(image_message(lost->image), owner_type(entry->key));
     }
     /* An approval overrides nothing, so a freeze that the store had lost still comes back. */
     if (entry->kind != RECORD_KIND_ROLLOUT || entry->event == CHANGE_EVENT_ROLLOUT_APPROVED) {
@@ -434,8 +434,8 @@ static bool has_rollout(const struct registry *registry, uint64_t identity)
 /* The record of the target's service or actor type, if it rejects the target. */
 static struct image *find_rejection(const struct registry *registry, const struct audit_targets *target)
 {
-    const struct record *owner = records_find(registry, target->owner.kind, target->owner.key);
-    return owner != NULL && record_rejects(owner->image, target->key) ? owner->image : NULL;
+    struct image *record = registry_owner_record(registry, target->owner);
+    return record != NULL && target->owner.kind->rejects(record, target->key) ? record : NULL;
 }
 
 static qvt_status keep_rejections(const struct loss_search *loss, struct lost_rollout *lost)
@@ -458,19 +458,13 @@ static qvt_status keep_rejections(const struct loss_search *loss, struct lost_ro
 static qvt_status keep_rollout_if_lost(const struct loss_search *loss, struct lost_rollout *known)
 {
     const Quark__Version__V1__Rollout *rollout = image_message(known->image);
-    const struct registry_service *service = registry_service(loss->before, qvt_slice_text(rollout->service));
-    const bool is_last = service != NULL && registry_service_rollout(loss->before, service->name) == known->image;
-    if (is_last) {
-        QVT_TRY(images_put(&known->states, service->image));
-    }
-    for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        const struct registry_type_state *state = registry_type_state(loss->before, actor_type);
-        if (state != NULL && registry_last_rollout(loss->before, actor_type) == known->image) {
-            QVT_TRY(images_put(&known->states, state->image));
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
+        const struct owner owner = rollout_owner(rollout, i);
+        if (registry_last_rollout(loss->before, owner) == known->image) {
+            QVT_TRY(images_put(&known->states, registry_owner_record(loss->before, owner)));
         }
     }
-    bool has_successor = known->states.table.count < (rollout_has_service(rollout) ? 1 : rollout->n_actor_types);
+    bool has_successor = known->states.table.count < rollout_owner_count(rollout);
     bool is_gone = loss->was_emptied && !has_rollout(loss->after, known->identity);
     if (!is_lost(&known->trail) && !(has_successor && known->trail.lacks_entry) && !is_gone) {
         return QVT_OK;
@@ -614,8 +608,8 @@ bool record_outlasts_silos(const struct registry *registry, const struct image *
 static bool comes_back_alone(const struct registry *registry, const struct image *image)
 {
     switch (image_kind(image)) {
-    case RECORD_KIND_ACTOR_TYPE: return registry_last_rollout(registry, image_key(image)) == NULL;
-    case RECORD_KIND_SERVICE: return registry_service_rollout(registry, image_key(image)) == NULL;
+    case RECORD_KIND_ACTOR_TYPE:
+    case RECORD_KIND_SERVICE: return registry_last_rollout(registry, owner_of_record(image)) == NULL;
     case RECORD_KIND_ROLLOUT:
     case RECORD_KIND_DRAIN:
     case RECORD_KIND_AUDIT:

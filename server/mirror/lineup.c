@@ -242,6 +242,61 @@ qvt_slice service_build_name(const struct build *build)
                                  : silo_main_version(build->sample);
 }
 
+static uint64_t service_open_number(const struct image *record)
+{
+    return ((const service_message *)image_message(record))->rollout;
+}
+
+static bool service_rejects(const struct image *record, uint64_t key)
+{
+    const build_message *build = service_find_build(image_message(record), key);
+    return build != NULL && (int)build->standing == STANDING_REJECTED;
+}
+
+static void service_read_record(struct lineup *out, const struct registry *registry, const struct image *record)
+{
+    service_read_lineup(out, registry, image_message(record), registry_open_rollout(registry, record), NULL);
+}
+
+static bool service_is_guarded(const struct registry *registry, qvt_slice name, const struct lineup *lineup)
+{
+    (void)registry, (void)name, (void)lineup;
+    return true;
+}
+
+static bool service_has_silos(const struct registry *registry, qvt_slice name)
+{
+    return version_family_first(&registry->index, name, 0) != NULL;
+}
+
+static void service_visit_silos(const struct registry *registry, qvt_slice name, const struct build *build,
+                                silo_visitor visit, void *data)
+{
+    const struct version_set *first = build->record != NULL && build_record_of(build)->unnamed
+                                          ? version_family_first(&registry->index, qvt_slice_make(NULL, 0), build->key)
+                                          : version_family_first(&registry->index, name, 0);
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        if (set->build_key == build->key) {
+            version_set_visit_silos(set, visit, data);
+        }
+    }
+}
+
+const struct owner_kind OWNER_SERVICE = {
+    .record_kind = RECORD_KIND_SERVICE,
+    .noun = "service",
+    .build_noun = "build",
+    .label = "service",
+    .list_command = "services",
+    .open_number = service_open_number,
+    .rejects = service_rejects,
+    .read_lineup = service_read_record,
+    .build_name = service_build_name,
+    .is_guarded = service_is_guarded,
+    .has_silos = service_has_silos,
+    .visit_silos = service_visit_silos,
+};
+
 /* ---- actor types ---- */
 
 uint64_t version_key(qvt_slice actor_type, const struct semver *version)
@@ -257,35 +312,6 @@ uint64_t version_text_key(qvt_slice actor_type, qvt_slice version)
 {
     struct semver parsed;
     return version.len > 0 && semver_read(&parsed, version) ? version_key(actor_type, &parsed) : 0;
-}
-
-uint64_t rollout_target_key(const rollout_message *rollout, struct change_key owner)
-{
-    if (rollout_has_service(rollout) != (owner.kind == RECORD_KIND_SERVICE)) {
-        return 0;
-    }
-    if (rollout_has_service(rollout)) {
-        return qvt_slice_equal(owner.key, qvt_slice_text(rollout->service)) ? rollout->target_build->key : 0;
-    }
-    const rollout_type_message *type = rollout_find_type(rollout, owner.key);
-    return type == NULL ? 0 : version_text_key(owner.key, qvt_slice_text(rollout_target(rollout, type)));
-}
-
-bool record_rejects(const struct image *owner, uint64_t key)
-{
-    bool rejects = false;
-    if (image_kind(owner) == RECORD_KIND_SERVICE) {
-        const service_message *service = image_message(owner);
-        for (size_t i = 0; !rejects && i < service->n_builds; i++) {
-            rejects = service->builds[i]->key == key && (int)service->builds[i]->standing == STANDING_REJECTED;
-        }
-    } else {
-        const type_state_message *state = image_message(owner);
-        for (size_t i = 0; !rejects && i < state->n_rolled_back_versions; i++) {
-            rejects = version_text_key(image_key(owner), qvt_slice_text(state->rolled_back_versions[i])) == key;
-        }
-    }
-    return rejects;
 }
 
 /* Adds a version that the type's record names. NULL: the lineup has it already. */
@@ -308,7 +334,7 @@ static void add_proven(struct lineup *lineup, const type_state_message *state, c
  * rollout is asked. */
 static void add_version_before(struct lineup *lineup, const struct registry *registry, const type_state_message *state)
 {
-    const struct image *last = registry_last_rollout(registry, qvt_slice_text(state->actor_type));
+    const struct image *last = registry_last_rollout(registry, owner_type(qvt_slice_text(state->actor_type)));
     const rollout_type_message *type = last == NULL || rollout_state_of(last) != ROLLOUT_STATE_COMPLETED
                                            ? NULL
                                            : rollout_find_type(image_message(last), qvt_slice_text(state->actor_type));
@@ -456,49 +482,40 @@ void type_follow_size(struct lineup *lineup, bool is_guarded)
     }
 }
 
-/* ---- both ---- */
-
-static const rollout_message *find_open(const struct registry *registry, uint64_t number)
+static uint64_t type_open_number(const struct image *record)
 {
-    const struct image *image = number == 0 ? NULL : registry_rollout(registry, number);
-    return image != NULL && rollout_is_open(rollout_state_of(image)) ? image_message(image) : NULL;
-}
-
-const rollout_message *registry_open_rollout(const struct registry *registry, const struct image *record)
-{
-    if (image_kind(record) == RECORD_KIND_SERVICE) {
-        return find_open(registry, ((const service_message *)image_message(record))->rollout);
-    }
     const type_state_message *state = image_message(record);
-    return type_state_is_open(state) ? find_open(registry, state->rollout) : NULL;
+    return type_state_is_open(state) ? state->rollout : 0;
 }
 
-void registry_read_lineup(struct lineup *out, const struct registry *registry, const struct image *record)
+static bool type_rejects(const struct image *record, uint64_t key)
 {
-    if (image_kind(record) == RECORD_KIND_SERVICE) {
-        service_read_lineup(out, registry, image_message(record), registry_open_rollout(registry, record), NULL);
-    } else {
-        type_read_lineup(out, registry, image_message(record), registry_open_rollout(registry, record));
+    const type_state_message *state = image_message(record);
+    bool rejects = false;
+    for (size_t i = 0; !rejects && i < state->n_rolled_back_versions; i++) {
+        rejects = version_text_key(image_key(record), qvt_slice_text(state->rolled_back_versions[i])) == key;
     }
-    shares_give(out);
+    return rejects;
 }
 
-void lineup_visit_silos(const struct registry *registry, const struct image *record, const struct build *build,
-                        silo_visitor visit, void *data)
+static void type_read_record(struct lineup *out, const struct registry *registry, const struct image *record)
 {
-    const qvt_slice name = image_key(record);
-    if (image_kind(record) == RECORD_KIND_SERVICE) {
-        const struct version_set *first =
-            build->record != NULL && build_record_of(build)->unnamed
-                ? version_family_first(&registry->index, qvt_slice_make(NULL, 0), build->key)
-                : version_family_first(&registry->index, name, 0);
-        for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
-            if (set->build_key == build->key) {
-                version_set_visit_silos(set, visit, data);
-            }
-        }
-        return;
-    }
+    type_read_lineup(out, registry, image_message(record), registry_open_rollout(registry, record));
+}
+
+static qvt_slice type_build_name(const struct build *build)
+{
+    return build->name;
+}
+
+static bool type_has_silos(const struct registry *registry, qvt_slice name)
+{
+    return version_index_type(&registry->index, name) != NULL;
+}
+
+static void type_visit_silos(const struct registry *registry, qvt_slice name, const struct build *build,
+                             silo_visitor visit, void *data)
+{
     const struct actor_type *type = version_index_type(&registry->index, name);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if (version_key(name, &type->sets[i].version->semver) == build->key &&
@@ -508,19 +525,41 @@ void lineup_visit_silos(const struct registry *registry, const struct image *rec
     }
 }
 
-bool registry_rollout_lineup(struct lineup *out, const struct registry *registry, const rollout_message *rollout,
-                             size_t index, uint64_t *target, uint64_t *from)
+const struct owner_kind OWNER_TYPE = {
+    .record_kind = RECORD_KIND_ACTOR_TYPE,
+    .noun = "actor type",
+    .build_noun = "version",
+    .label = "actor_type",
+    .list_command = "versions",
+    .open_number = type_open_number,
+    .rejects = type_rejects,
+    .read_lineup = type_read_record,
+    .build_name = type_build_name,
+    .is_guarded = type_is_guarded,
+    .has_silos = type_has_silos,
+    .visit_silos = type_visit_silos,
+};
+
+/* ---- any owner ---- */
+
+const rollout_message *registry_open_rollout(const struct registry *registry, const struct image *record)
 {
-    const rollout_type_message *type = rollout->actor_types[index];
-    const bool is_service = rollout_has_service(rollout);
-    const qvt_slice name = qvt_slice_text(rollout_words(rollout, type).owner);
-    const struct record *record =
-        records_find(registry, is_service ? RECORD_KIND_SERVICE : RECORD_KIND_ACTOR_TYPE, name);
-    *target =
-        is_service ? rollout->target_build->key : version_text_key(name, qvt_slice_text(rollout_target(rollout, type)));
-    *from = is_service ? rollout->from_build->key : version_text_key(name, qvt_slice_text(type->from_version));
+    const uint64_t number = owner_of_record(record).kind->open_number(record);
+    const struct image *image = number == 0 ? NULL : registry_rollout(registry, number);
+    return image != NULL && rollout_is_open(rollout_state_of(image)) ? image_message(image) : NULL;
+}
+
+void registry_read_lineup(struct lineup *out, const struct registry *registry, const struct image *record)
+{
+    owner_of_record(record).kind->read_lineup(out, registry, record);
+    shares_give(out);
+}
+
+bool registry_owner_lineup(struct lineup *out, const struct registry *registry, struct owner owner)
+{
+    const struct image *record = registry_owner_record(registry, owner);
     if (record != NULL) {
-        registry_read_lineup(out, registry, record->image);
+        registry_read_lineup(out, registry, record);
     }
     return record != NULL;
 }
@@ -529,12 +568,12 @@ struct rollback_outlook registry_rollback_outlook(const struct registry *registr
 {
     struct rollback_outlook outlook = {false, false};
     struct lineup lineup;
-    uint64_t target, from;
-    for (size_t i = 0; i < (rollout_has_service(rollout) ? 1 : rollout->n_actor_types); i++) {
-        if (registry_rollout_lineup(&lineup, registry, rollout, i, &target, &from)) {
-            const struct build *build = lineup_find(&lineup, target);
-            outlook.has_proven_silos = outlook.has_proven_silos || lineup_has_proven_silos(&lineup, target);
-            outlook.has_actors = outlook.has_actors || (build != NULL && build->basis_points > 0);
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
+        const struct transition transition = rollout_transition(rollout, i);
+        if (registry_owner_lineup(&lineup, registry, transition.owner)) {
+            const struct build *build = lineup_find(&lineup, transition.target);
+            outlook.has_proven_silos |= lineup_has_proven_silos(&lineup, transition.target);
+            outlook.has_actors |= build != NULL && build->basis_points > 0;
         }
     }
     return outlook;

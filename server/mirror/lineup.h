@@ -61,12 +61,6 @@ uint64_t version_key(qvt_slice actor_type, const struct semver *version);
 /* 0: the text is no version. */
 uint64_t version_text_key(qvt_slice actor_type, qvt_slice version);
 
-/* The key of the rollout's target for this service or actor type; 0: the rollout is about others. */
-uint64_t rollout_target_key(const rollout_message *rollout, struct change_key owner);
-
-/* Whether the record of a service or an actor type lists the build or version with this key as rejected. */
-bool record_rejects(const struct image *owner, uint64_t key);
-
 /* The version that is current, also if another one carries its actors. */
 static inline char *type_state_current(const type_state_message *state)
 {
@@ -91,30 +85,23 @@ uint32_t type_kept_size(const type_state_message *state, const rollout_message *
 /* Lets the size follow the silos. */
 void type_follow_size(struct lineup *lineup, bool is_guarded);
 
-/* ---- both ---- */
+/* ---- any owner ---- */
 
-/* The open rollout of a service or of a type's state; NULL: it has none. */
+/* The open rollout that an owner's record names; NULL: it has none. */
 const rollout_message *registry_open_rollout(const struct registry *registry, const struct image *record);
 
-/* The lineup of a service or of a type's state as the mirror shows it, with its shares. record: of one of these two kinds. */
+/* The lineup of an owner's record as the mirror shows it, with its shares. */
 void registry_read_lineup(struct lineup *out, const struct registry *registry, const struct image *record);
 
-/* Visits the silos of a build of that record's lineup. */
-void lineup_visit_silos(const struct registry *registry, const struct image *record, const struct build *build,
-                        silo_visitor visit, void *data);
+/* The same by the owner's name. False: it has no record. */
+bool registry_owner_lineup(struct lineup *out, const struct registry *registry, struct owner owner);
 
 /* Applies what has happened to a rollout: it has begun or gone on, or it has ended. The lineup has the build `target`.
  * from: the key of the build that was current before it. */
 void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, uint64_t target, uint64_t from,
                            int64_t now_us);
 
-/* The lineup of the rollout's service, or of its type with this index, as the mirror shows it. *target and *from are as for
- * lineup_follow_rollout. False: there is no such record. */
-bool registry_rollout_lineup(struct lineup *out, const struct registry *registry, const rollout_message *rollout,
-                             size_t index, uint64_t *target, uint64_t *from);
-
-/* Whether the target has actors, and whether proven silos could take them, in the service or in some type of the
- * rollout. */
+/* Whether the target has actors, and whether proven silos could take them, for some owner of the rollout. */
 struct rollback_outlook {
     bool has_proven_silos; /* of other builds than the target */
     bool has_actors;       /* the target has a share */

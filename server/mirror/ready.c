@@ -102,9 +102,8 @@ struct candidate {
     struct lineup lineup;
     const struct build *build; /* NULL: the lineup is full */
     const rollout_message *open;
-    qvt_slice owner; /* the service or the actor type */
+    struct owner owner;
     qvt_slice name;
-    bool is_service;
 };
 
 static qvt_status judge_readiness(struct check *check, const struct candidate *candidate, enum readiness *out)
@@ -121,7 +120,8 @@ static qvt_status judge_readiness(struct check *check, const struct candidate *c
 static void describe_start(char out[WORDS_MAX], const struct candidate *candidate, const char *fact)
 {
     utf8_format(out, WORDS_MAX, "%s; `qvtctl rollout start %s %s%s` gives it a rollout", fact,
-                UTF8_WORD(candidate->owner), UTF8_WORD(candidate->name), candidate->open != NULL ? " --replace" : "");
+                UTF8_WORD(candidate->owner.name), UTF8_WORD(candidate->name),
+                candidate->open != NULL ? " --replace" : "");
 }
 
 static void describe_refusal(char out[WORDS_MAX], const struct check *check, const struct candidate *candidate,
@@ -138,7 +138,7 @@ static void describe_refusal(char out[WORDS_MAX], const struct check *check, con
                     readiness == READINESS_NO_PLACE ? check->hold : "keeps the current silos until it is complete");
     } else if (number != 0 && !was_replaced) {
         utf8_format(out, WORDS_MAX, "is neither the current %s nor the target of rollout %" PRIu64 ", which is open",
-                    candidate->is_service ? "build" : "version", number);
+                    candidate->owner.kind->build_noun, number);
     } else {
         describe_start(out, candidate, was_replaced ? "was replaced by a later release" : "has no rollout");
     }
@@ -151,8 +151,8 @@ static qvt_status refuse_as_not_ready(const struct check *check, const struct ca
     char why[WORDS_MAX];
     describe_refusal(why, check, candidate, readiness);
     (void)qvt_error_set(error, QVT_FAILED_PRECONDITION, "NOT_READY", "%s \"%s\" at %s %s %s",
-                        candidate->is_service ? "service" : "actor type", UTF8_SHORT(candidate->owner),
-                        candidate->is_service ? "build" : "version", UTF8_SHORT(candidate->name), why);
+                        candidate->owner.kind->noun, UTF8_SHORT(candidate->owner.name),
+                        candidate->owner.kind->build_noun, UTF8_SHORT(candidate->name), why);
     if (readiness == READINESS_REJECTED ||
         (readiness == READINESS_UNTRIED && candidate->build != NULL && build_was_given_up(candidate->build))) {
         qvt_error_fact(error, "rolled_back", "%s", UTF8_SHORT(candidate->name));
@@ -166,8 +166,7 @@ static void read_candidate(struct candidate *out, const struct check *check, con
     lineup_set_clocks(&out->lineup, check->witness == NULL ? NULL : check->witness->clocks);
     out->build = lineup_find(&out->lineup, key);
     out->open = registry_open_rollout(check->registry, record);
-    out->owner = image_key(record);
-    out->is_service = image_kind(record) == RECORD_KIND_SERVICE;
+    out->owner = owner_of_record(record);
 }
 
 /* ---- services and types ---- */
@@ -201,7 +200,7 @@ static bool is_bystander(const struct check *check, const struct candidate *cand
                          : rollout_is_foreign_to(check->registry, candidate->open, check->silo);
     }
     return lineup_current(&candidate->lineup) == NULL ||
-           registry_rollout_policy(check->registry, candidate->owner).n_steps == 0 ||
+           registry_rollout_policy(check->registry, candidate->owner.name).n_steps == 0 ||
            !silo_may_succeed(check->registry, check->silo, &offer->shown, offer->state->current_version);
 }
 

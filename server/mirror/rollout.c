@@ -14,10 +14,8 @@
 #include "base/amount.h"
 #include "base/check.h"
 #include "base/utf8.h"
-#include "rules/build_key.h"
 #include "rules/error_field.h"
 #include "server/mirror/rollout_silos.h"
-#include "server/mirror/service.h"
 #include "server/mirror/state.h"
 
 qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number)
@@ -55,27 +53,6 @@ const rollout_type_message *rollout_find_type(const rollout_message *rollout, qv
     return NULL;
 }
 
-bool rollout_has_type(const struct image *image, qvt_slice actor_type)
-{
-    return !rollout_has_service(image_message(image)) && rollout_find_type(image_message(image), actor_type) != NULL;
-}
-
-struct rollout_words rollout_words(const rollout_message *rollout, const rollout_type_message *type)
-{
-    if (rollout_has_service(rollout)) {
-        return (struct rollout_words){rollout->service, "build", build_name(rollout->target_build),
-                                      build_name(rollout->from_build)};
-    }
-    return (struct rollout_words){type->actor_type, "version", rollout_target(rollout, type), type->from_version};
-}
-
-bool rollout_target_is(const rollout_message *rollout, const rollout_type_message *type, qvt_slice name)
-{
-    const build_message *build = rollout->target_build;
-    return build != NULL ? build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version), name)
-                         : version_order(name, rollout_target(rollout, type)) == 0;
-}
-
 enum proto_rollout_state rollout_state_of(const struct image *image)
 {
     const Quark__Version__V1__Rollout *rollout = image_message(image);
@@ -88,38 +65,15 @@ uint64_t rollout_last_number(const struct image *image)
     return rollout->rolled_back_as > rollout->number ? rollout->rolled_back_as : rollout->number;
 }
 
-static struct image *last_rollout_of(const struct registry *registry, uint32_t kind, qvt_slice name)
-{
-    const struct record *owner = records_find(registry, kind, name);
-    return owner == NULL || owner->last_rollout == 0 ? NULL : registry_rollout(registry, owner->last_rollout);
-}
-
-struct image *registry_last_rollout(const struct registry *registry, qvt_slice actor_type)
-{
-    return last_rollout_of(registry, RECORD_KIND_ACTOR_TYPE, actor_type);
-}
-
-struct image *registry_service_rollout(const struct registry *registry, qvt_slice service)
-{
-    return last_rollout_of(registry, RECORD_KIND_SERVICE, service);
-}
-
-static void note_owner(struct registry *registry, uint32_t kind, const char *name, uint64_t number)
-{
-    struct record *owner = records_find(registry, kind, qvt_slice_text(name));
-    if (owner != NULL && number > owner->last_rollout) {
-        owner->last_rollout = number;
-    }
-}
-
 void rollout_note_owners(struct registry *registry, const struct image *image)
 {
     const rollout_message *rollout = image_message(image);
-    if (rollout_has_service(rollout)) {
-        note_owner(registry, RECORD_KIND_SERVICE, rollout->service, rollout->number);
-    }
-    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        note_owner(registry, RECORD_KIND_ACTOR_TYPE, rollout->actor_types[i]->actor_type, rollout->number);
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
+        const struct owner owner = rollout_owner(rollout, i);
+        struct record *record = records_find(registry, owner.kind->record_kind, owner.name);
+        if (record != NULL && rollout->number > record->last_rollout) {
+            record->last_rollout = rollout->number;
+        }
     }
 }
 
@@ -136,12 +90,6 @@ struct image *registry_rollout(const struct registry *registry, uint64_t number)
     char key[ROLLOUT_KEY_MAX];
     const struct record *record = records_find(registry, RECORD_KIND_ROLLOUT, rollout_key(key, number));
     return record == NULL ? NULL : record->image;
-}
-
-qvt_status rollout_refuse_unknown(const char *name, bool is_service, qvt_error *error)
-{
-    return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "%s \"%s\" has no rollout",
-                         is_service ? "service" : "actor type", UTF8_SHORT_TEXT(name));
 }
 
 /* ---- the step that runs ---- */

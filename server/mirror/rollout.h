@@ -7,14 +7,12 @@
 #include "rules/crashes.h"
 #include "rules/rollout_plan.h"
 #include "rules/verdict.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/owner.h"
 #include "server/mirror/silo_notes.h"
 #include "server/record/message_time.h"
 
 #define ROLLOUT_KEY_MAX 21u
 
-typedef Quark__Version__V1__Rollout rollout_message;
-typedef Quark__Version__V1__RolloutType rollout_type_message;
 typedef Quark__Version__V1__ActorTypeState type_state_message;
 typedef Quark__Version__V1__StepState step_state_message;
 typedef Quark__Version__V1__Comparison comparison_message;
@@ -37,11 +35,6 @@ static inline bool type_state_is_open(const type_state_message *state)
     return state->rollout != 0 && state->rollout != PLACEMENT_OVERFLOW && !state->overflows;
 }
 
-static inline bool rollout_has_service(const rollout_message *rollout)
-{
-    return rollout->target_build != NULL;
-}
-
 /* A new type has no version before. All its actors belong to the target from the first step on. */
 static inline bool rollout_type_is_new(const rollout_type_message *type)
 {
@@ -57,37 +50,13 @@ static inline char *rollout_target(const rollout_message *rollout, const rollout
     return type->target_version[0] != '\0' ? type->target_version : rollout->target_version;
 }
 
-/* What a sentence about one of the rollout's types calls things. */
-struct rollout_words {
-    const char *owner; /* the service, or else the type */
-    const char *noun;  /* "build" or "version" */
-    const char *target;
-    const char *from;
-};
-
-struct rollout_words rollout_words(const rollout_message *rollout, const rollout_type_message *type);
-
-/* Whether somebody who gives this version or the name of this build means the target. */
-bool rollout_target_is(const rollout_message *rollout, const rollout_type_message *type, qvt_slice name);
-
-/* False for the rollout of a service. */
-bool rollout_has_type(const struct image *image, qvt_slice actor_type);
 enum proto_rollout_state rollout_state_of(const struct image *image);
 
 /* The highest number that the rollout took: its own, or that of its rollback. */
 uint64_t rollout_last_number(const struct image *image);
 
-/* The newest rollout of the actor type, borrowed until the next apply; NULL: it never had one. Those of services do not count. */
-struct image *registry_last_rollout(const struct registry *registry, qvt_slice actor_type);
-
-/* The same for a service. */
-struct image *registry_service_rollout(const struct registry *registry, qvt_slice service);
-
-/* The same for the rollout with this number. */
+/* The rollout with this number, borrowed until the next apply; NULL: there is none. */
 struct image *registry_rollout(const struct registry *registry, uint64_t number);
-
-/* NOT_FOUND ROLLOUT_NOT_FOUND. */
-QVT_MUST_CHECK qvt_status rollout_refuse_unknown(const char *name, bool is_service, qvt_error *error);
 
 /* ---- the step that runs ---- */
 

@@ -212,8 +212,7 @@ void rollout_read_types(const struct registry *registry, const rollout_message *
         const bool is_unheard =
             registry_counts(registry)->expiry_paused && target.silos.eligible < target.silos.offered;
         struct placement_rules rules;
-        (void)registry_policy_for(
-            registry, qvt_slice_text(rollout_has_service(rollout) ? rollout->service : type->actor_type), &rules);
+        (void)registry_policy_for(registry, rollout_owner(rollout, i).name, &rules);
         out[i] = (struct rollout_plan_type){
             .min_ready = rules.min_ready,
             .target = target.silos,
@@ -248,9 +247,8 @@ bool rollout_next_lacked_type(const struct registry *registry, const rollout_mes
                               struct silo_view_version *out)
 {
     struct lineup lineup;
-    uint64_t target, from;
     if (rest->data == NULL && rollout_has_service(rollout) &&
-        registry_rollout_lineup(&lineup, registry, rollout, 0, &target, &from) && lineup.count > 0 &&
+        registry_owner_lineup(&lineup, registry, rollout_owner(rollout, 0)) && lineup.count > 0 &&
         lineup.builds[0].sample != NULL) {
         *rest = ((const struct registry_silo *)lineup.builds[0].sample)->versions;
     }

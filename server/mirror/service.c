@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/utf8.h"
 #include "server/mirror/rollout.h"
 #include "server/mirror/state.h"
 
@@ -104,6 +103,16 @@ const build_message *build_record(const struct placement_build *build)
     return build->trust == PLACEMENT_UNLISTED ? NULL : build_service(build)->message->builds[build->trust];
 }
 
+const build_message *service_find_build(const service_message *service, uint64_t key)
+{
+    for (size_t i = 0; i < service->n_builds; i++) {
+        if (service->builds[i]->key == key) {
+            return service->builds[i];
+        }
+    }
+    return NULL;
+}
+
 enum proto_standing service_lasting_standing(const struct registry *registry, const service_message *service,
                                              const build_message *build)
 {
@@ -194,36 +203,4 @@ const struct registry_silo *registry_next_unrecorded(const struct registry *regi
         silo = set->build.service.len > 0 && set_follows_type(registry, set) ? find_running(set, NULL) : NULL;
     }
     return silo;
-}
-
-/* ---- names in commands ---- */
-
-qvt_status registry_service_meant(const struct registry *registry, qvt_slice name, const struct registry_service **out,
-                                  qvt_error *error)
-{
-    const struct registry_type_state *state = registry_type_state(registry, name);
-    const struct actor_type *type = version_index_type(&registry->index, name);
-    const struct registry_service *first = NULL, *other = NULL;
-    *out = registry_service(registry, name);
-    if (*out != NULL || (state != NULL && placement_has_rollout(&state->placement))) {
-        return QVT_OK;
-    }
-    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        const struct placement_build *build = set_build(registry, type->sets[i].set);
-        if (type->sets[i].set->silos.running == 0) {
-            continue;
-        }
-        if (build == NULL) {
-            return QVT_OK;
-        }
-        first = first != NULL ? first : build_service(build);
-        other = build_service(build) != first ? build_service(build) : other;
-    }
-    if (other != NULL) {
-        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "SEVERAL_SERVICES",
-                             "the services \"%s\" and \"%s\" both offer the actor type \"%s\": name the service",
-                             UTF8_SHORT(first->name), UTF8_SHORT(other->name), UTF8_SHORT(name));
-    }
-    *out = first;
-    return QVT_OK;
 }

@@ -40,6 +40,9 @@ static inline const struct registry_service *build_service(const struct placemen
 /* The record of such a build; NULL: it is not listed. */
 const build_message *build_record(const struct placement_build *build);
 
+/* NULL: the service does not list the key. */
+const build_message *service_find_build(const service_message *service, uint64_t key);
+
 /* The standing that a build of the service would keep if the open rollout were lost. A frozen target is rejected then. */
 enum proto_standing service_lasting_standing(const struct registry *registry, const service_message *service,
                                              const build_message *build);
@@ -67,10 +70,5 @@ int64_t service_damped_until_us(const struct registry *registry, const service_m
 
 /* Returns one living silo for each service that has no record, and then NULL. Start with *cursor 0. */
 const struct registry_silo *registry_next_unrecorded(const struct registry *registry, size_t *cursor);
-
-/* The service that a command means by this name: its own, or that of an actor type that only this service offers. *out NULL: the command
- * means an actor type. FAILED_PRECONDITION, reason SEVERAL_SERVICES: several services offer the type. */
-QVT_MUST_CHECK qvt_status registry_service_meant(const struct registry *registry, qvt_slice name,
-                                                 const struct registry_service **out, qvt_error *error);
 
 #endif

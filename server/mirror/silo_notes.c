@@ -8,7 +8,7 @@ static bool takes_part(const struct registry *registry, const rollout_message *r
                        const struct registry_silo *silo)
 {
     const struct placement_build *build = registry_silo_build(registry, silo);
-    if (rollout->service[0] != '\0') {
+    if (rollout_has_service(rollout)) {
         return build != NULL && qvt_slice_equal(build_service(build)->name, qvt_slice_text(rollout->service));
     }
     for (size_t i = 0; i < rollout->n_actor_types && (build == NULL || build->is_unnamed); i++) {

@@ -245,8 +245,8 @@ QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const str
 /* Whether the caller may name the services and actor types of a registration or of a command for a rollout. PERMISSION_DENIED. */
 QVT_MUST_CHECK qvt_status draft_check_caller(const struct draft *draft, const struct command *command);
 
-/* Whether the caller may start and control the rollouts of the service. PERMISSION_DENIED. */
-QVT_MUST_CHECK qvt_status draft_check_deployer(const struct draft *draft, qvt_slice service);
+/* Whether the caller may start and control the rollouts of the owner. PERMISSION_DENIED. */
+QVT_MUST_CHECK qvt_status draft_check_deployer(const struct draft *draft, struct owner owner);
 
 /* ---- crashes.c ---- */
 

@@ -16,7 +16,7 @@ static qvt_slice team_in(const struct registry_silo *silo, qvt_slice service)
 
 /* Returns the team in the service's record, or else that of a living silo of the service. Empty: the service belongs to
  * nobody. */
-static qvt_slice find_owner(const struct batch *batch, qvt_slice service)
+static qvt_slice find_team(const struct batch *batch, qvt_slice service)
 {
     const struct image *image = batch_image(batch, RECORD_KIND_SERVICE, service);
     qvt_slice team = qvt_slice_text(image == NULL ? "" : ((const service_message *)image_message(image))->team);
@@ -37,13 +37,13 @@ static qvt_status check_team(const struct draft *draft, qvt_slice service)
     if (service.len == 0 || draft->batch->format < RECORD_FORMAT_SERVICES) {
         return QVT_OK;
     }
-    const qvt_slice owner = find_owner(draft->batch, service);
-    if (owner.len == 0 || qvt_slice_equal(owner, qvt_slice_text(draft->caller->name))) {
+    const qvt_slice team = find_team(draft->batch, service);
+    if (team.len == 0 || qvt_slice_equal(team, qvt_slice_text(draft->caller->name))) {
         return QVT_OK;
     }
     return qvt_error_set(draft->error, QVT_PERMISSION_DENIED, "SERVICE_NOT_ALLOWED",
                          "the service \"%s\" belongs to the team \"%s\", so silos of \"%s\" need another name",
-                         UTF8_SHORT(service), UTF8_SHORT(owner), draft->caller->name);
+                         UTF8_SHORT(service), UTF8_SHORT(team), draft->caller->name);
 }
 
 /* ---- deployers ---- */
@@ -54,7 +54,7 @@ static bool fits_all_types(const struct draft *draft, qvt_slice service)
 {
     const struct registry *registry = draft->batch->registry;
     const struct version_set *first = version_family_first(&registry->index, service, 0);
-    const struct image *last = registry_service_rollout(registry, service);
+    const struct image *last = registry_last_rollout(registry, owner_service(service));
     const rollout_message *rollout = last == NULL ? NULL : image_message(last);
     bool fits = first != NULL || rollout != NULL || caller_fits_type(draft->caller, ROLE_DEPLOYER, service);
     for (const struct version_set *set = first; fits && set != NULL; set = version_family_next(first, set)) {
@@ -69,27 +69,28 @@ static bool fits_all_types(const struct draft *draft, qvt_slice service)
     return fits;
 }
 
-qvt_status draft_check_deployer(const struct draft *draft, qvt_slice service)
+qvt_status draft_check_deployer(const struct draft *draft, struct owner owner)
 {
-    if (caller_deploys_service(draft->caller, service) || fits_all_types(draft, service)) {
+    if (owner.kind == &OWNER_TYPE) {
+        return caller_fits_type(draft->caller, ROLE_DEPLOYER, owner.name)
+                   ? QVT_OK
+                   : credential_refuse_rollout(draft->caller->name, owner.name, draft->error);
+    }
+    if (caller_deploys_service(draft->caller, owner.name) || fits_all_types(draft, owner.name)) {
         return QVT_OK;
     }
     return qvt_error_set(draft->error, QVT_PERMISSION_DENIED, "SERVICE_NOT_ALLOWED",
                          "\"%s\" may not start or control a rollout of the service \"%s\": its services= must fit the "
                          "name, or its types= all types of the service",
-                         draft->caller->name, UTF8_SHORT(service));
+                         draft->caller->name, UTF8_SHORT(owner.name));
 }
 
-static qvt_status check_rollout_name(const struct draft *draft, const char *text)
+/* If several services offer a type with this name, the name counts as that type. The command itself refuses it later. */
+static qvt_status check_rollout_name(const struct draft *draft, const char *name)
 {
-    const qvt_slice name = qvt_slice_text(text);
-    const struct registry_service *service = NULL;
-    if (registry_service_meant(draft->batch->registry, name, &service, NULL) == QVT_OK && service != NULL) {
-        return draft_check_deployer(draft, service->name);
-    }
-    return caller_fits_type(draft->caller, ROLE_DEPLOYER, name)
-               ? QVT_OK
-               : credential_refuse_rollout(draft->caller->name, name, draft->error);
+    struct owner owner;
+    (void)!registry_resolve_owner(draft->batch->registry, qvt_slice_text(name), &owner, NULL);
+    return draft_check_deployer(draft, owner);
 }
 
 qvt_status draft_check_caller(const struct draft *draft, const struct command *command)

@@ -24,6 +24,12 @@ const type_state_message *draft_type_state(const struct draft *draft, qvt_slice 
     return state == NULL ? &draft->batch->no_state : state;
 }
 
+uint64_t draft_open_number(const struct draft *draft, struct owner owner)
+{
+    const struct image *record = draft_image(draft, owner.kind->record_kind, owner.name);
+    return record == NULL ? 0 : owner.kind->open_number(record);
+}
+
 static void begin_edit(struct lineup_edit *edit, struct draft *draft, uint64_t rollout)
 {
     char key[ROLLOUT_KEY_MAX];
@@ -55,7 +61,7 @@ static void recall_silos(struct lineup_edit *edit)
 void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const service_message *service)
 {
     begin_edit(edit, draft, service->rollout);
-    edit->is_service = true;
+    edit->owner = owner_service(qvt_slice_text(service->name));
     edit->service = *service;
     service_read_lineup(&edit->lineup, draft->batch->registry, &edit->service, edit->open, draft->moves);
     lineup_set_clocks(&edit->lineup, draft->witness == NULL ? NULL : draft->witness->clocks);
@@ -67,7 +73,7 @@ void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const se
 void lineup_edit_type(struct lineup_edit *edit, struct draft *draft, const type_state_message *state)
 {
     begin_edit(edit, draft, type_state_is_open(state) ? state->rollout : 0);
-    edit->is_service = false;
+    edit->owner = owner_type(qvt_slice_text(state->actor_type));
     edit->state = *state;
     type_read_lineup(&edit->lineup, draft->batch->registry, &edit->state, edit->open);
     lineup_set_clocks(&edit->lineup, draft->witness == NULL ? NULL : draft->witness->clocks);
@@ -83,7 +89,7 @@ static void pass_over_waiting(struct lineup_edit *edit)
     const struct build *target = lineup_target(lineup);
     for (struct build *build = lineup->builds; target != NULL && build < lineup->builds + lineup->count; build++) {
         if (build != target && build->standing == STANDING_UNTRIED && build->left_us == 0 && build->silos.living > 0 &&
-            (edit->is_service || version_compare_texts(build->name, target->name) < 0)) {
+            (edit->owner.kind == &OWNER_SERVICE || version_compare_texts(build->name, target->name) < 0)) {
             build_leave(build, edit->draft->now_us);
         }
     }
@@ -275,6 +281,7 @@ qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, 
 qvt_status lineup_edit_put(struct lineup_edit *edit, enum lineup_put when)
 {
     const bool is_older = edit->draft->batch->format < RECORD_FORMAT_SERVICES;
-    return edit->is_service ? put_service(edit, when)
-                            : lineup_edit_put_type(edit, when, is_older ? TYPE_REACH_STEPS : TYPE_REACH_ALL);
+    return edit->owner.kind == &OWNER_SERVICE
+               ? put_service(edit, when)
+               : lineup_edit_put_type(edit, when, is_older ? TYPE_REACH_STEPS : TYPE_REACH_ALL);
 }

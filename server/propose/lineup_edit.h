@@ -14,8 +14,8 @@ struct lineup_edit {
     const rollout_message *open;     /* NULL: no rollout is open */
     const rollout_message *given_up; /* the rollout that this edit undoes or replaces; NULL: none */
     uint64_t given_up_target;
-    bool is_service;
-    service_message service; /* the other members of the record, which the owner of the edit may change */
+    struct owner owner;
+    service_message service; /* the other members of the record, which the caller may change */
     type_state_message state;
 };
 
@@ -24,6 +24,9 @@ const service_message *draft_service(const struct draft *draft, qvt_slice name);
 
 /* The state of the type, also after the draft's own puts. A type without a state gets one whose fields are empty. */
 const type_state_message *draft_type_state(const struct draft *draft, qvt_slice actor_type);
+
+/* The number of the owner's open rollout, also after the draft's own puts. 0: none is open. */
+uint64_t draft_open_number(const struct draft *draft, struct owner owner);
 
 /* The lineup of a service counts the silos as the draft leaves them. That of a type counts those of the mirror. */
 void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const service_message *service);

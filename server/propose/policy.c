@@ -35,8 +35,6 @@ static qvt_status validate_range(const char *text, qvt_error *error)
 
 static qvt_status validate_ramp(const Quark__Version__V1__Ramp *ramp, qvt_error *error)
 {
-    struct semver target;
-    const char *why;
     if (ramp == NULL) {
         return QVT_OK;
     }
@@ -44,11 +42,7 @@ static qvt_status validate_ramp(const Quark__Version__V1__Ramp *ramp, qvt_error 
         return qvt_error_field(error, "policy.ramp.basis_points", "%s: a share is at most 100%%",
                                AMOUNT_PERCENT(ramp->basis_points));
     }
-    if (semver_parse(&target, qvt_slice_text(ramp->target_version), &why) != QVT_OK) {
-        return qvt_error_field(error, "policy.ramp.target_version", "\"%s\" is no version: %s",
-                               UTF8_SHORT_TEXT(ramp->target_version), why);
-    }
-    return QVT_OK;
+    return validate_version(ramp->target_version, "policy.ramp.target_version", error);
 }
 
 qvt_status policy_check(const policy_message *policy, qvt_error *error)

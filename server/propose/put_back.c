@@ -350,13 +350,13 @@ static qvt_status keep_joined_types(struct draft *draft, rollout_message *rollou
 }
 
 /* The last rollout of the service or the actor type, if it has the target of this rejection and is open or complete. */
-static struct image *find_retry(const struct draft *draft, const rollout_message *rejection, struct change_key owner)
+static struct image *find_retry(const struct draft *draft, const rollout_message *rejection, struct owner owner)
 {
-    struct image *last = owner.kind == RECORD_KIND_SERVICE ? batch_service_rollout(draft->batch, owner.key)
-                                                           : batch_last_rollout(draft->batch, owner.key);
-    const bool is_retry = last != NULL && rollout_state_of(last) != ROLLOUT_STATE_ROLLED_BACK &&
-                          rollout_state_of(last) != ROLLOUT_STATE_REPLACED &&
-                          rollout_target_key(image_message(last), owner) == rollout_target_key(rejection, owner);
+    struct image *last = batch_last_rollout(draft->batch, owner);
+    const bool is_retry =
+        last != NULL && rollout_state_of(last) != ROLLOUT_STATE_ROLLED_BACK &&
+        rollout_state_of(last) != ROLLOUT_STATE_REPLACED &&
+        rollout_find_transition(image_message(last), owner).target == rollout_find_transition(rejection, owner).target;
     return is_retry && draft_own_image(draft, RECORD_KIND_ROLLOUT, image_key(last)) == NULL ? last : NULL;
 }
 
@@ -391,11 +391,11 @@ static qvt_status roll_back_retry(struct draft *draft, struct image *retry, cons
 }
 
 /* Lets the service or the actor type reject the rollout's target again, if its record does not do that yet. */
-static qvt_status put_rejection(struct draft *draft, const rollout_message *rollout, struct change_key owner,
+static qvt_status put_rejection(struct draft *draft, const rollout_message *rollout, struct owner owner,
                                 struct rollout_numbers *numbers)
 {
-    const struct image *stored = draft_image(draft, owner.kind, owner.key);
-    if (stored == NULL || record_rejects(stored, rollout_target_key(rollout, owner))) {
+    const struct image *stored = draft_image(draft, owner.kind->record_kind, owner.name);
+    if (stored == NULL || owner.kind->rejects(stored, rollout_find_transition(rollout, owner).target)) {
         return QVT_OK;
     }
     struct image *retry = find_retry(draft, rollout, owner);
@@ -405,7 +405,7 @@ static qvt_status put_rejection(struct draft *draft, const rollout_message *roll
     }
     return rollout_has_service(rollout)
                ? service_follow_rollout(draft, rollout, LINEUP_PUT_ALWAYS)
-               : type_follow_rollout(draft, rollout, rollout_find_type(rollout, owner.key), LINEUP_PUT_ALWAYS);
+               : type_follow_rollout(draft, rollout, rollout_find_type(rollout, owner.name), LINEUP_PUT_ALWAYS);
 }
 
 /* Puts the rollout's service, or the states of its types. */
@@ -421,8 +421,7 @@ static qvt_status put_owners(struct draft *draft, const struct lost_rollout *los
         QVT_TRY(put_type_state(draft, lost, rollout, rollout->actor_types[i]));
     }
     while ((owner = table_next(&lost->rejections.table, &cursor)) != NULL) {
-        qvt_status status =
-            put_rejection(draft, rollout, (struct change_key){image_kind(owner), image_key(owner)}, numbers);
+        qvt_status status = put_rejection(draft, rollout, owner_of_record(owner), numbers);
         /* A type with too many versions must not keep the other decisions from coming back. */
         QVT_TRY(status == QVT_RESOURCE_EXHAUSTED ? QVT_OK : status);
     }
@@ -445,12 +444,10 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
         QVT_TRY(keep_joined_types(draft, rollout, image_message(stored)));
     }
     number_rollout(rollout, stored, numbers);
-    const service_message *service = draft_service(draft, qvt_slice_text(rollout->service));
-    bool is_followed =
-        lost->is_followed || (service != NULL && service->rollout != 0 && service->rollout != rollout->number);
-    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        const type_state_message *state = draft_type_state(draft, qvt_slice_text(rollout->actor_types[i]->actor_type));
-        is_followed = is_followed || is_in_another_rollout(state, rollout->number);
+    bool is_followed = lost->is_followed;
+    for (size_t i = 0; !is_followed && i < rollout_owner_count(rollout); i++) {
+        const uint64_t open = draft_open_number(draft, rollout_owner(rollout, i));
+        is_followed = open != 0 && open != rollout->number;
     }
     if (is_followed && rollout_is_open(phase)) {
         return QVT_OK;

@@ -97,7 +97,8 @@ static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *e
         const Quark__Version__V1__RolloutType *type = rollout->actor_types[i];
         qvt_slice actor_type = qvt_slice_text(type->actor_type);
         const type_state_message *state = draft_type_state(edit->draft, actor_type);
-        if (!rollout_has_service(rollout) && batch_last_rollout(edit->draft->batch, actor_type) != edit->before) {
+        if (!rollout_has_service(rollout) &&
+            batch_last_rollout(edit->draft->batch, rollout_owner(rollout, i)) != edit->before) {
             return qvt_error_set(error, QVT_FAILED_PRECONDITION, "ROLLOUT_CLOSED",
                                  "actor type \"%s\" has had another rollout since rollout %" PRIu64
                                  "; to go back, start a rollout to the version before",
@@ -218,8 +219,8 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
         const struct rollout_words words = rollout_words(rollout, rollout->actor_types[type]);
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "OTHER_TARGET",
                              "the last rollout of %s \"%s\" is number %" PRIu64 ", and its target is %s, not %s",
-                             rollout_has_service(rollout) ? "service" : "actor type", UTF8_SHORT_TEXT(words.owner),
-                             rollout->number, words.target, UTF8_SHORT_TEXT(request->version));
+                             rollout_owner(rollout, type).kind->noun, UTF8_SHORT_TEXT(words.owner), rollout->number,
+                             words.target, UTF8_SHORT_TEXT(request->version));
     }
     if (action == ACTION(ROLL_BACK) && rollout->replaced_by == 0) {
         return roll_back_by_hand(edit, request, out);
@@ -251,20 +252,19 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
 
 /* A service and an actor type with the same name may both have an open rollout. The request's version then tells which one it
  * means. */
-static bool names_target_of_type(const struct registry *registry, const control_request *request,
-                                 const struct registry_service *service)
+static bool names_target_of_type(const struct registry *registry, const control_request *request, struct owner owner)
 {
     const qvt_slice version = qvt_slice_text(request->version);
-    const struct registry_type_state *state = registry_type_state(registry, service->name);
-    const rollout_message *own = registry_open_rollout(registry, service->image);
+    const struct registry_type_state *state = registry_type_state(registry, owner.name);
+    const rollout_message *own = registry_open_rollout(registry, registry_owner_record(registry, owner));
     return state != NULL && placement_has_rollout(&state->placement) &&
            qvt_slice_equal(state->target_version, version) &&
            (own == NULL || !rollout_target_is(own, own->actor_types[0], version));
 }
 
-/* Validates the request. *service is the service that it means, or NULL if it is about an actor type. */
-static qvt_status check_control(const struct registry *registry, const control_request *request,
-                                const struct registry_service **service, qvt_error *error)
+/* Validates the request. *owner is the service or the actor type that it means. */
+static qvt_status check_control(const struct registry *registry, const control_request *request, struct owner *owner,
+                                qvt_error *error)
 {
     int action = (int)request->action;
     QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
@@ -276,32 +276,28 @@ static qvt_status check_control(const struct registry *registry, const control_r
     if (action == ACTION(FREEZE) && request->why[0] == '\0') {
         return qvt_error_field(error, "why", "missing: a freeze needs a reason");
     }
-    QVT_TRY(registry_service_meant(registry, qvt_slice_text(request->actor_type), service, error));
-    if (*service != NULL && names_target_of_type(registry, request, *service)) {
-        *service = NULL;
+    QVT_TRY(registry_resolve_owner(registry, qvt_slice_text(request->actor_type), owner, error));
+    if (owner->kind == &OWNER_SERVICE && names_target_of_type(registry, request, *owner)) {
+        *owner = owner_type(qvt_slice_text(request->actor_type));
     }
-    return request->version[0] == '\0' || *service != NULL ? QVT_OK
-                                                           : rollout_check_version(request->version, "version", error);
+    return owner_check_build_name(*owner, request->version, "version", error);
 }
 
 qvt_status propose_control_rollout(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const control_request *request = command->control_rollout;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
-    qvt_slice actor_type = qvt_slice_text(request->actor_type);
     const int action = rollout_real_action((int)request->action);
     struct rollout_draft edit;
-    const struct registry_service *service = NULL;
-    QVT_TRY(check_control(draft->batch->registry, request, &service, draft->error));
+    struct owner owner;
+    QVT_TRY(check_control(draft->batch->registry, request, &owner, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {
         return QVT_OK;
     }
-    struct image *image = service != NULL ? batch_service_rollout(draft->batch, service->name)
-                                          : batch_last_rollout(draft->batch, actor_type);
+    struct image *image = batch_last_rollout(draft->batch, owner);
     if (image == NULL) {
-        return rollout_refuse_unknown(service != NULL ? service->message->name : request->actor_type, service != NULL,
-                                      draft->error);
+        return owner_refuse_no_rollout(owner, draft->error);
     }
     QVT_TRY(rollout_check_caller(draft, image_message(image)));
     if (command->ends_freeze != NULL) {

@@ -25,34 +25,20 @@ struct image *batch_rollout(const struct batch *batch, uint64_t number)
     return batch_image(batch, RECORD_KIND_ROLLOUT, rollout_key(key, number));
 }
 
-static struct image *find_last(const struct batch *batch, struct image *last, qvt_slice name,
-                               bool (*belongs_to)(const struct image *, qvt_slice))
+struct image *batch_last_rollout(const struct batch *batch, struct owner owner)
 {
+    struct image *last = registry_last_rollout(batch->registry, owner);
     last = last == NULL ? NULL : batch_image(batch, RECORD_KIND_ROLLOUT, image_key(last));
     size_t cursor = 0;
     const struct overlay *overlay;
     while (batch->has_rollouts && (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        if (overlay->name.kind == RECORD_KIND_ROLLOUT && overlay->image != NULL && belongs_to(overlay->image, name) &&
+        if (overlay->name.kind == RECORD_KIND_ROLLOUT && overlay->image != NULL &&
+            rollout_has_owner(image_message(overlay->image), owner) &&
             (last == NULL || qvt_slice_compare(overlay->name.key, image_key(last)) > 0)) {
             last = overlay->image;
         }
     }
     return last;
-}
-
-struct image *batch_last_rollout(const struct batch *batch, qvt_slice actor_type)
-{
-    return find_last(batch, registry_last_rollout(batch->registry, actor_type), actor_type, rollout_has_type);
-}
-
-static bool is_of_service(const struct image *image, qvt_slice service)
-{
-    return qvt_slice_equal(qvt_slice_text(((const rollout_message *)image_message(image))->service), service);
-}
-
-struct image *batch_service_rollout(const struct batch *batch, qvt_slice service)
-{
-    return find_last(batch, registry_service_rollout(batch->registry, service), service, is_of_service);
 }
 
 rollout_policy_message batch_rollout_policy(const struct batch *batch, qvt_slice name)
@@ -369,29 +355,17 @@ static const struct image *next_closed(const struct rollout_draft *edit, qvt_sli
     return NULL;
 }
 
-static bool is_last_of_owner(const struct registry *registry, const struct image *image)
+/* Whether the rollout is the last one of some owner. With needs_silos, some owner must also have a silo on record. */
+static bool may_be_rolled_back(const struct registry *registry, const struct image *image, bool needs_silos)
 {
     const rollout_message *rollout = image_message(image);
-    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        if (registry_last_rollout(registry, qvt_slice_text(rollout->actor_types[i]->actor_type)) == image) {
-            return true;
-        }
+    bool is_last = false, has_silos = !needs_silos;
+    for (size_t i = 0; !(is_last && has_silos) && i < rollout_owner_count(rollout); i++) {
+        const struct owner owner = rollout_owner(rollout, i);
+        is_last = is_last || registry_last_rollout(registry, owner) == image;
+        has_silos = has_silos || owner.kind->has_silos(registry, owner.name);
     }
-    return registry_service_rollout(registry, qvt_slice_text(rollout->service)) == image;
-}
-
-/* Whether some silo of the rollout's service, or with one of its types, is on record. */
-static bool has_silos(const struct registry *registry, const rollout_message *rollout)
-{
-    if (rollout_has_service(rollout)) {
-        return version_family_first(&registry->index, qvt_slice_text(rollout->service), 0) != NULL;
-    }
-    for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        if (version_index_type(&registry->index, qvt_slice_text(rollout->actor_types[i]->actor_type)) != NULL) {
-            return true;
-        }
-    }
-    return false;
+    return is_last && has_silos;
 }
 
 /* Deletes the oldest closed rollouts while they are too many or too large. The last one of each service and type stays,
@@ -411,10 +385,7 @@ static qvt_status purge_closed(struct rollout_draft *edit)
     for (const struct image *old = next_closed(edit, start);
          old != NULL && (closed > registry->limits.closed_rollouts || bytes > most_bytes);
          old = next_closed(edit, image_key(old))) {
-        const bool stays =
-            rollout_last_number(old) == newest ||
-            (is_last_of_owner(registry, old) && (bytes <= most_bytes || has_silos(registry, image_message(old))));
-        if (!stays) {
+        if (rollout_last_number(old) != newest && !may_be_rolled_back(registry, old, bytes > most_bytes)) {
             QVT_TRY(draft_delete(edit->draft, RECORD_KIND_ROLLOUT, image_key(old)));
         }
         closed--;
@@ -439,9 +410,9 @@ static qvt_status put_replaced(struct rollout_draft *edit, const rollout_message
     rollout_draft_set_state(edit, ROLLOUT_STATE_REPLACED);
     edit->rollout->replaced_by = next->number;
     QVT_TRY(put_records(edit, false));
-    const struct rollout_words words = rollout_words(next, next->actor_types[0]);
+    const struct rollout_words words = rollout_words(next, NULL);
     (void)utf8_format(why, sizeof why, "rollout %" PRIu64 " to %s %s took its place", next->number, words.noun,
-                      rollout_has_service(next) ? words.target : next->target_version);
+                      words.target);
     return audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_REPLACED, find_put(edit), why);
 }
 
@@ -494,14 +465,8 @@ qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *met
 
 qvt_status rollout_check_caller(const struct draft *draft, const rollout_message *rollout)
 {
-    if (rollout_has_service(rollout)) {
-        return draft_check_deployer(draft, qvt_slice_text(rollout->service));
-    }
-    for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        if (!caller_fits_type(draft->caller, ROLE_DEPLOYER, actor_type)) {
-            return credential_refuse_rollout(draft->caller->name, actor_type, draft->error);
-        }
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
+        QVT_TRY(draft_check_deployer(draft, rollout_owner(rollout, i)));
     }
     return QVT_OK;
 }

@@ -28,11 +28,8 @@ struct rollout_draft {
 /* NULL: there is no such rollout. */
 struct image *batch_rollout(const struct batch *batch, uint64_t number);
 
-/* The newest rollout of the type; NULL: it never had one. */
-struct image *batch_last_rollout(const struct batch *batch, qvt_slice actor_type);
-
-/* The same for a service. */
-struct image *batch_service_rollout(const struct batch *batch, qvt_slice service);
+/* The newest rollout of the owner; NULL: it never had one. */
+struct image *batch_last_rollout(const struct batch *batch, struct owner owner);
 
 /* As rollout_policy_in_force, for the service or actor type with this name. */
 rollout_policy_message batch_rollout_policy(const struct batch *batch, qvt_slice name);
@@ -118,14 +115,10 @@ void rollout_complete_by_policy(rollout_message *asked, const rollout_policy_mes
 /* The crashes of the build's last rollout count in the one that starts. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_carry_crashes(struct rollout_draft *edit, const struct build *build);
 
-/* FAILED_PRECONDITION ROLLOUT_OPEN or PERMISSION_DENIED, unless the request may replace the open rollout. type: the one that is in the
- * way; NULL for a service. is_current: the request's target is current. */
+/* FAILED_PRECONDITION ROLLOUT_OPEN or PERMISSION_DENIED, unless the request may replace the open rollout. owner: the one
+ * that both have. is_current: the request's target is current. */
 QVT_MUST_CHECK qvt_status rollout_check_replacement(const struct draft *draft, const start_request *request,
-                                                    const rollout_message *open, const rollout_type_message *type,
-                                                    bool is_current);
-
-/* INVALID_ARGUMENT: the text is empty, or no version. */
-QVT_MUST_CHECK qvt_status rollout_check_version(const char *text, const char *field, qvt_error *error);
+                                                    const rollout_message *open, struct owner owner, bool is_current);
 
 /* Makes a rollout in its first step, with the steps and options of `asked`, but without types. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked);

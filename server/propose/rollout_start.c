@@ -31,19 +31,6 @@ struct rollout_path rollout_path(const char *root, const char *list, size_t inde
     return path;
 }
 
-qvt_status rollout_check_version(const char *text, const char *field, qvt_error *error)
-{
-    struct semver version;
-    const char *why;
-    if (text[0] == '\0') {
-        return qvt_error_field(error, field, "missing");
-    }
-    if (semver_parse(&version, qvt_slice_text(text), &why) != QVT_OK) {
-        return qvt_error_field(error, field, "\"%s\" is no version: %s", UTF8_SHORT_TEXT(text), why);
-    }
-    return QVT_OK;
-}
-
 static qvt_status check_types(const struct registry_limits *limits, const rollout_message *rollout, qvt_error *error)
 {
     if (rollout->n_actor_types == 0) {
@@ -63,11 +50,11 @@ static qvt_status check_types(const struct registry_limits *limits, const rollou
         }
         if (type->from_version[0] != '\0') {
             path = rollout_path("rollout", "actor_types", i, "from_version");
-            QVT_TRY(rollout_check_version(type->from_version, path.text, error));
+            QVT_TRY(validate_version(type->from_version, path.text, error));
         }
         if (type->target_version[0] != '\0') {
             path = rollout_path("rollout", "actor_types", i, "target_version");
-            QVT_TRY(rollout_check_version(type->target_version, path.text, error));
+            QVT_TRY(validate_version(type->target_version, path.text, error));
         }
     }
     return QVT_OK;
@@ -134,24 +121,25 @@ qvt_status policy_check_steps(const Quark__Version__V1__Policy *whole, qvt_error
     return check_steps("policy.rollout", &rollout, error);
 }
 
-/* Validates the request. *service is the service that it means, or NULL if it is about actor types. */
-static qvt_status check_request(const struct registry *registry, const start_request *request,
-                                const struct registry_service **service, qvt_error *error)
+/* Validates the request. *owner is the service or the actor type that its first name means. */
+static qvt_status check_request(const struct registry *registry, const start_request *request, struct owner *owner,
+                                qvt_error *error)
 {
     const rollout_message *rollout = request->rollout;
     if (rollout == NULL) {
         return qvt_error_field(error, "rollout", "missing");
     }
     if (rollout->n_actor_types > 0) {
-        QVT_TRY(registry_service_meant(registry, qvt_slice_text(rollout->actor_types[0]->actor_type), service, error));
+        QVT_TRY(registry_resolve_owner(registry, qvt_slice_text(rollout->actor_types[0]->actor_type), owner, error));
     }
-    if (*service == NULL || rollout->target_version[0] == '\0') {
-        QVT_TRY(rollout_check_version(rollout->target_version, "rollout.target_version", error));
+    if (rollout->target_version[0] == '\0') {
+        return qvt_error_field(error, "rollout.target_version", "missing");
     }
-    if (*service != NULL && rollout->n_actor_types > 1) {
+    QVT_TRY(owner_check_build_name(*owner, rollout->target_version, "rollout.target_version", error));
+    if (owner->kind == &OWNER_SERVICE && rollout->n_actor_types > 1) {
         return qvt_error_field(error, "rollout.actor_types",
                                "name only the service \"%s\": its rollout takes all types of the build",
-                               UTF8_SHORT((*service)->name));
+                               UTF8_SHORT(owner->name));
     }
     QVT_TRY(check_types(&registry->limits, rollout, error));
     QVT_TRY(rollout_check_tolerance(rollout->tolerate, "rollout", error));
@@ -379,14 +367,14 @@ qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct reg
 /* ---- StartRollout ---- */
 
 qvt_status rollout_check_replacement(const struct draft *draft, const start_request *request,
-                                     const rollout_message *open, const rollout_type_message *type, bool is_current)
+                                     const rollout_message *open, struct owner owner, bool is_current)
 {
-    const struct rollout_words words = rollout_words(open, type);
+    const struct rollout_words words = rollout_words(open, rollout_find_type(open, owner.name));
     if (!is_current && !open->one_way && request->replace) {
         return rollout_check_caller(draft, open);
     }
     (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "ROLLOUT_OPEN",
-                        "%s \"%s\" is in rollout %" PRIu64 " to %s %s: %s", type == NULL ? "service" : "actor type",
+                        "%s \"%s\" is in rollout %" PRIu64 " to %s %s: %s", owner.kind->noun,
                         UTF8_SHORT_TEXT(words.owner), open->number, words.noun, words.target,
                         is_current      ? "to keep the current version, roll it back"
                         : open->one_way ? "it is one-way, so it cannot be replaced; let it end, or roll it back"
@@ -428,12 +416,13 @@ static qvt_status make_one_way(struct rollout_draft *edit, struct image *image, 
     return rollout_draft_commit(edit, goes_on ? CHANGE_EVENT_ROLLOUT_RESUMED : CHANGE_EVENT_ROLLOUT_EXTENDED, out);
 }
 
-static qvt_status start_or_repeat(struct rollout_draft *edit, const start_request *request,
-                                  const struct registry_service *service, struct proposal *out)
+static qvt_status start_or_repeat(struct rollout_draft *edit, const start_request *request, struct owner owner,
+                                  struct proposal *out)
 {
     struct image *found = NULL;
-    QVT_TRY(service != NULL ? service_start_asked(edit, service->name, request, &found)
-                            : type_start_asked(edit, request, &found));
+    QVT_TRY(owner.kind == &OWNER_SERVICE && draft_service(edit->draft, owner.name) != NULL
+                ? service_start_asked(edit, owner.name, request, &found)
+                : type_start_asked(edit, request, &found));
     if (edit->rollout != NULL) {
         QVT_TRY(rollout_check_caller(edit->draft, edit->rollout));
         return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_STARTED, out);
@@ -451,16 +440,14 @@ qvt_status propose_start_rollout(struct draft *draft, const struct command *comm
     const start_request *request = command->start_rollout;
     const struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
     struct rollout_draft edit;
-    const struct registry_service *service = NULL;
-    QVT_TRY(check_request(draft->batch->registry, request, &service, draft->error));
+    struct owner owner = {.kind = &OWNER_TYPE};
+    QVT_TRY(check_request(draft->batch->registry, request, &owner, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {
         return QVT_OK;
     }
     rollout_draft_init(&edit, draft);
-    qvt_status status = start_or_repeat(
-        &edit, request,
-        draft_service(draft, service == NULL ? qvt_slice_make(NULL, 0) : service->name) == NULL ? NULL : service, out);
+    qvt_status status = start_or_repeat(&edit, request, owner, out);
     rollout_draft_deinit(&edit);
     return status;
 }

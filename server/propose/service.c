@@ -138,7 +138,7 @@ static qvt_status follow_history(struct lineup_edit *edit, const struct registry
     }
     *is_put = !lineup->is_settling && is_young && silo != NULL && silo->started_at_us < created_us &&
               silo->registered_at_us >= created_us && batch_silo(draft->batch, silo->id) == NULL &&
-              batch_service_rollout(draft->batch, qvt_slice_text(edit->service.name)) == NULL;
+              batch_last_rollout(draft->batch, owner_service(qvt_slice_text(edit->service.name))) == NULL;
     for (uint32_t i = 0; *is_put && i < lineup->count; i++) {
         lineup->builds[i].standing = STANDING_PROVEN;
     }
@@ -236,7 +236,7 @@ static qvt_status begin_rollout(struct rollout_draft *edit, const struct lineup_
     }
     return target->sample != NULL
                ? add_types(edit, target->sample, service->lineup.builds[0].sample)
-               : add_types_again(edit, image_message(batch_service_rollout(edit->draft->batch, name)));
+               : add_types_again(edit, image_message(batch_last_rollout(edit->draft->batch, owner_service(name))));
 }
 
 static qvt_status start_by_itself(struct lineup_edit *service, const struct build *target)
@@ -278,7 +278,7 @@ qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const
                                struct image **found)
 {
     struct draft *draft = edit->draft;
-    struct image *last = batch_service_rollout(draft->batch, name);
+    struct image *last = batch_last_rollout(draft->batch, owner_service(name));
     const char *asked = request->rollout->target_version;
     struct lineup_edit service;
     lineup_edit_service(&service, draft, draft_service(draft, name));
@@ -305,7 +305,7 @@ qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const
             UTF8_SHORT_TEXT(asked));
     }
     if (service.open != NULL) {
-        QVT_TRY(rollout_check_replacement(draft, request, service.open, NULL, is_current));
+        QVT_TRY(rollout_check_replacement(draft, request, service.open, owner_service(name), is_current));
     }
     return begin_rollout(edit, &service, build, *request->rollout);
 }

@@ -137,17 +137,6 @@ static qvt_status restore_type(struct restore *restore, const record_message *re
     return QVT_OK;
 }
 
-/* NULL: the service does not list the key. */
-static const build_message *find_build(const service_message *service, uint64_t key)
-{
-    for (size_t i = 0; i < service->n_builds; i++) {
-        if (service->builds[i]->key == key) {
-            return service->builds[i];
-        }
-    }
-    return NULL;
-}
-
 static qvt_status check_service(const record_message *record, qvt_error *error)
 {
     static const char BUILDS[] = "snapshot.records.record.service.builds";
@@ -160,7 +149,7 @@ static qvt_status check_service(const record_message *record, qvt_error *error)
     }
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *build = service->builds[i];
-        if (build->key == 0 || find_build(service, build->key) != build) {
+        if (build->key == 0 || service_find_build(service, build->key) != build) {
             return qvt_error_field(error, BUILDS, "key %" PRIu64 ": each build needs a key of its own", build->key);
         }
     }
@@ -174,7 +163,7 @@ static bool is_as_asked(const struct registry *registry, const service_message *
                    known->builds[0]->key == asked->builds[0]->key;
     for (size_t i = 1; is_same && i < asked->n_builds; i++) {
         const enum proto_standing standing = (enum proto_standing)asked->builds[i]->standing;
-        const build_message *build = find_build(known, asked->builds[i]->key);
+        const build_message *build = service_find_build(known, asked->builds[i]->key);
         is_same = standing == STANDING_UNTRIED ||
                   (build != NULL && service_lasting_standing(registry, known, build) == standing);
     }
@@ -196,7 +185,8 @@ static qvt_status put_service(struct draft *draft, const record_message *record,
     service.builds = memcpy(builds, asked->builds, asked->n_builds * sizeof(build_message *));
     service.n_builds = asked->n_builds;
     for (size_t i = 0; known != NULL && i < known->n_builds && service.n_builds < LINEUP_BUILDS_MAX; i++) {
-        if ((int)known->builds[i]->standing == STANDING_REJECTED && find_build(asked, known->builds[i]->key) == NULL) {
+        if ((int)known->builds[i]->standing == STANDING_REJECTED &&
+            service_find_build(asked, known->builds[i]->key) == NULL) {
             builds[service.n_builds++] = known->builds[i];
         }
     }

@@ -250,7 +250,8 @@ static bool is_fix_for(struct release *release, const struct image *rollout)
     qvt_slice versions = release->silo->versions;
     struct silo_view_version offer;
     while (rollout != NULL && silo_view_next_version(&versions, &offer)) {
-        if (starts_rollout(release, &offer) && rollout_has_type(rollout, offer.actor_type)) {
+        if (starts_rollout(release, &offer) &&
+            rollout_has_owner(image_message(rollout), owner_type(offer.actor_type))) {
             return true;
         }
     }
@@ -267,7 +268,7 @@ static bool undoes_rollback(struct release *release)
         const type_state_message *state = draft_type_state(release->draft, offer.actor_type);
         if (type_state_has_rolled_back(state, offer.text) &&
             version_order(offer.text, type_state_current(state)) != 0 &&
-            !is_fix_for(release, batch_last_rollout(release->draft->batch, offer.actor_type))) {
+            !is_fix_for(release, batch_last_rollout(release->draft->batch, owner_type(offer.actor_type)))) {
             return true;
         }
     }

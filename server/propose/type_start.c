@@ -33,8 +33,7 @@ static qvt_status replace_open(struct rollout_draft *edit, const start_request *
                                const type_state_message *state, qvt_slice target)
 {
     const rollout_message *open = image_message(batch_rollout(edit->draft->batch, state->rollout));
-    QVT_TRY(rollout_check_replacement(edit->draft, request, open,
-                                      rollout_find_type(open, qvt_slice_text(state->actor_type)),
+    QVT_TRY(rollout_check_replacement(edit->draft, request, open, owner_type(qvt_slice_text(state->actor_type)),
                                       version_order(target, type_state_current(state)) == 0));
     return rollout_draft_will_replace(edit, open->number);
 }
@@ -126,7 +125,7 @@ static bool is_repeated(const struct rollout_draft *edit, const rollout_message 
         const struct silo_view_version offer = offer_of(asked, type);
         const type_state_message *state = state_of(edit, type);
         if (has_target(state, offer.text)) {
-            struct image *last = *found != NULL ? NULL : batch_last_rollout(batch, offer.actor_type);
+            struct image *last = *found != NULL ? NULL : batch_last_rollout(batch, owner_type(offer.actor_type));
             const rollout_message *rollout = last == NULL ? NULL : image_message(last);
             bool is_it =
                 rollout != NULL &&
@@ -170,9 +169,7 @@ static qvt_status check_companions(const struct rollout_draft *edit, const rollo
         qvt_slice versions = silo->versions;
         qvt_slice actor_type;
         while (silo_view_next_type(&versions, &actor_type)) {
-            if (!caller_fits_type(draft->caller, ROLE_DEPLOYER, actor_type)) {
-                return credential_refuse_rollout(draft->caller->name, actor_type, draft->error);
-            }
+            QVT_TRY(draft_check_deployer(draft, owner_type(actor_type)));
         }
     }
     return QVT_OK;

@@ -139,25 +139,15 @@ qvt_status propose_state_floor(struct draft *draft, const struct command *comman
 
 #define FIELD "snapshot.records.record.actor_type."
 
-static qvt_status check_version(const char *text, const char *field, qvt_error *error)
-{
-    struct semver version;
-    const char *why;
-    if (semver_parse(&version, qvt_slice_text(text), &why) != QVT_OK) {
-        return qvt_error_field(error, field, "\"%s\" is no version: %s", UTF8_SHORT_TEXT(text), why);
-    }
-    return QVT_OK;
-}
-
 static qvt_status check_state(const type_state_message *state, qvt_error *error)
 {
     if (state->current_version[0] != '\0') {
-        QVT_TRY(check_version(state->current_version, FIELD "current_version", error));
+        QVT_TRY(validate_version(state->current_version, FIELD "current_version", error));
     }
     QVT_TRY(validate_count(state->n_rolled_back_versions, ROLLED_BACK_MAX, "versions", FIELD "rolled_back_versions",
                            error));
     for (size_t i = 0; i < state->n_rolled_back_versions; i++) {
-        QVT_TRY(check_version(state->rolled_back_versions[i], FIELD "rolled_back_versions", error));
+        QVT_TRY(validate_version(state->rolled_back_versions[i], FIELD "rolled_back_versions", error));
     }
     return QVT_OK;
 }

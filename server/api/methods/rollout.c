@@ -110,60 +110,52 @@ static qvt_status add_progress(struct read *read, const rollout_message *rollout
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
 
-/* Whether the rollout is of the service or has the type that the request names, and has the target that it names. */
-static bool is_asked_for(const rollout_message *rollout, const get_request *request,
-                         const struct registry_service *service)
+/* Whether the rollout fits the owner, the number and the target that the request names. Beside a number, the name may be that of
+ * the service or of any of its types. */
+static bool is_asked_for(const rollout_message *rollout, const get_request *request, struct owner owner)
 {
     const rollout_type_message *named = rollout_find_type(rollout, qvt_slice_text(request->actor_type));
-    const char *name = service != NULL ? service->message->name : request->actor_type;
-    const bool fits = name[0] == '\0' || strcmp(rollout->service, name) == 0 ||
-                      (named != NULL && (request->number != 0 || (service == NULL && !rollout_has_service(rollout))));
+    const bool fits = owner.name.len == 0 || rollout_has_owner(rollout, owner) ||
+                      rollout_has_owner(rollout, owner_service(owner.name)) || (named != NULL && request->number != 0);
     return fits && (request->number == 0 || request->number == rollout->number) &&
            (request->version[0] == '\0' || rollout_target_is(rollout, named != NULL ? named : rollout->actor_types[0],
                                                              qvt_slice_text(request->version)));
 }
 
-static qvt_status refuse_missing(const get_request *request, const struct registry_service *service, qvt_error *error)
+static qvt_status refuse_missing(const get_request *request, struct owner owner, qvt_error *error)
 {
-    const char *name = service != NULL ? service->message->name : request->actor_type;
     if (request->number != 0) {
         bool is_plain = request->actor_type[0] == '\0' && request->version[0] == '\0';
         return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "there is no rollout %" PRIu64 "%s",
                              request->number, is_plain ? "" : " with this actor type and version");
     }
     if (request->version[0] != '\0') {
-        return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND",
-                             service != NULL ? "service \"%s\" has no rollout to build %s"
-                                             : "actor type \"%s\" has no rollout to version %s",
-                             UTF8_SHORT_TEXT(name), UTF8_SHORT_TEXT(request->version));
+        return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "%s \"%s\" has no rollout to %s %s",
+                             owner.kind->noun, UTF8_SHORT(owner.name), owner.kind->build_noun,
+                             UTF8_SHORT_TEXT(request->version));
     }
-    return rollout_refuse_unknown(name, service != NULL, error);
+    return owner_refuse_no_rollout(owner, error);
 }
 
 /* The newest rollout that fits everything that the request names. */
 static qvt_status find_rollout(const struct registry *registry, const get_request *request, struct image **out,
                                qvt_error *error)
 {
-    struct semver version;
-    const char *why;
-    const struct registry_service *service = NULL;
+    struct owner owner = owner_type(qvt_slice_text(request->actor_type));
     if (request->number == 0 || request->actor_type[0] != '\0') {
         QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
     }
     const struct image *numbered = registry_rollout(registry, request->number);
     if (request->number == 0) {
-        QVT_TRY(registry_service_meant(registry, qvt_slice_text(request->actor_type), &service, error));
+        QVT_TRY(registry_resolve_owner(registry, owner.name, &owner, error));
     }
-    if (request->version[0] != '\0' && service == NULL &&
-        (numbered == NULL || !rollout_has_service(image_message(numbered))) &&
-        semver_parse(&version, qvt_slice_text(request->version), &why) != QVT_OK) {
-        return qvt_error_field(error, "version", "\"%s\" is no version: %s", UTF8_SHORT_TEXT(request->version), why);
-    }
+    QVT_TRY(owner_check_build_name(numbered != NULL ? rollout_owner(image_message(numbered), 0) : owner,
+                                   request->version, "version", error));
     struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        *out = is_asked_for(image_message(image), request, service) ? image : *out;
+        *out = is_asked_for(image_message(image), request, owner) ? image : *out;
     }
-    return *out != NULL ? QVT_OK : refuse_missing(request, service, error);
+    return *out != NULL ? QVT_OK : refuse_missing(request, owner, error);
 }
 
 static qvt_status get_rollout(struct read *read, const void *message, qvt_error *error)

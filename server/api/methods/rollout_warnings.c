@@ -173,27 +173,21 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
 
 /* ---- silos ---- */
 
-static void warn_of_from(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                         const rollout_message *rollout, size_t index, const void *cluster)
+static void warn_of_owner(struct encoder *encoder, uint32_t field, const struct registry *registry,
+                          const rollout_message *rollout, size_t index, const void *cluster)
 {
-    const struct registry_type_state *state =
-        registry_type_state(registry, qvt_slice_text(rollout->actor_types[index]->actor_type));
-    if (state != NULL) {
+    const struct image *record =
+        index < rollout_owner_count(rollout) ? registry_owner_record(registry, rollout_owner(rollout, index)) : NULL;
+    if (record != NULL) {
         struct problems problems = problems_as_warnings(cluster, encoder, field);
-        problems_of_lineup(&problems, state->image);
+        problems_of_lineup(&problems, record);
     }
 }
 
 void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
                            const rollout_message *rollout)
 {
-    struct problems problems = problems_as_warnings(cluster, encoder, field);
-    const struct registry_service *service = registry_service(problems.registry, qvt_slice_text(rollout->service));
-    if (service != NULL) {
-        problems_of_lineup(&problems, service->image);
-    } else {
-        warn_of_each(encoder, field, problems.registry, rollout, warn_of_from, cluster);
-    }
+    warn_of_each(encoder, field, replica_registry(cluster->replica), rollout, warn_of_owner, cluster);
 }
 
 static void warn_of_target(struct encoder *encoder, uint32_t field, const struct registry *registry,

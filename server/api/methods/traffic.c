@@ -79,17 +79,6 @@ static void encode_type(struct encoder *encoder, const struct traffic *traffic, 
 
 /* ---- a rollout ---- */
 
-/* The version that the types had before. Empty if they had different ones. */
-static const char *name_current(const rollout_message *rollout)
-{
-    for (size_t i = 1; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        if (strcmp(rollout->actor_types[i]->from_version, rollout->actor_types[0]->from_version) != 0) {
-            return "";
-        }
-    }
-    return rollout_words(rollout, rollout->actor_types[0]).from;
-}
-
 static qvt_status encode_rollout(struct read *read, const get_request *request, qvt_error *error)
 {
     const struct image *image = registry_rollout(read->registry, request->rollout);
@@ -109,12 +98,9 @@ static qvt_status encode_rollout(struct read *read, const get_request *request, 
     if (recordings_read(recordings, rollout, type, kind, &calls)) {
         struct encoder *encoder = &read->encoder;
         encode_period(encoder, recordings->traffic, calls.period, calls.target.interval_us, calls.is_incomplete);
-        encode_series(encoder,
-                      type == NULL && !rollout_has_service(rollout) ? rollout->target_version
-                                                                    : rollout_words(rollout, type).target,
-                      &calls.target, calls.period.end_us);
-        encode_series(encoder, type == NULL ? name_current(rollout) : rollout_words(rollout, type).from, &calls.current,
-                      calls.period.end_us);
+        const struct rollout_words words = rollout_words(rollout, type);
+        encode_series(encoder, words.target, &calls.target, calls.period.end_us);
+        encode_series(encoder, words.from, &calls.current, calls.period.end_us);
     }
     return QVT_OK;
 }

@@ -16,8 +16,7 @@ struct subject {
     struct problems *problems;
     const struct image *record;
     qvt_slice name;
-    bool is_service;
-    const char *noun;
+    const struct owner_kind *kind;
     struct lineup lineup;
 };
 
@@ -27,12 +26,7 @@ static struct problem begin_problem(const struct subject *subject, enum proto_pr
     return (struct problem){.kind = kind,
                             .severity = severity,
                             .subject = subject->name,
-                            .details = {subject->is_service ? "services" : "versions", .arguments = {subject->name}}};
-}
-
-static qvt_slice name_build(const struct subject *subject, const struct build *build)
-{
-    return loads_build_name(build, subject->is_service);
+                            .details = {subject->kind->list_command, .arguments = {subject->name}}};
 }
 
 /* ---- builds that are not proven ---- */
@@ -70,7 +64,7 @@ static void count_silo_to_drain(void *data, const struct registry_silo *silo)
 {
     const struct subject *subject = ((const struct census *)data)->subject;
     if (silo->scheduling != SCHEDULING_DRAINING &&
-        (subject->is_service || !has_earlier_rollback(subject->problems->registry, silo, subject->name))) {
+        (subject->kind == &OWNER_SERVICE || !has_earlier_rollback(subject->problems->registry, silo, subject->name))) {
         count_silo(data, silo);
     }
 }
@@ -103,28 +97,28 @@ static void find_unproven(const struct subject *subject)
 {
     const struct lineup *lineup = &subject->lineup;
     const struct registry *registry = subject->problems->registry;
+    const char *noun = subject->kind->build_noun;
     const struct build *worst = find_worst(lineup);
     if (worst == NULL || lineup_current(lineup) == NULL ||
-        !(subject->is_service || worst->standing == STANDING_REJECTED ||
-          type_is_guarded(registry, subject->name, lineup))) {
+        !(worst->standing == STANDING_REJECTED || subject->kind->is_guarded(registry, subject->name, lineup))) {
         return;
     }
     const uint32_t missing = shares_silos_missing(lineup), share = shares_unproven(lineup);
     struct problem problem = begin_problem(subject, PROBLEM_KIND_UNPROVEN_BUILD_SERVES, SEVERITY_CRITICAL);
     struct census census = {.subject = subject};
     char others[64] = "", actors[96];
-    lineup_visit_silos(registry, subject->record, worst, count_silo, &census);
+    subject->kind->visit_silos(registry, subject->name, worst, count_silo, &census);
     problem.silos = census.silos;
     if (share > worst->basis_points) {
-        (void)utf8_format(others, sizeof others, "%ss that are not proven, such as ", subject->noun);
+        (void)utf8_format(others, sizeof others, "%ss that are not proven, such as ", noun);
     }
     problems_add(subject->problems, &problem,
                  "%g%% of the actors of \"%s\" stay on %sthe %s %s %s%s, because proven %ss have too few silos: "
                  "start %" PRIu32 " more of %s %s, and the tracker gives it these actors by itself",
                  (share > worst->basis_points ? share : worst->basis_points) / 100.0, UTF8_SHORT(subject->name), others,
-                 worst->standing == STANDING_REJECTED ? "rejected" : "untried", subject->noun,
-                 UTF8_SHORT(name_build(subject, worst)), describe_actors(actors, sizeof actors, &census), subject->noun,
-                 missing > 0 ? missing : 1, subject->noun, UTF8_SHORT(name_build(subject, lineup->builds)));
+                 worst->standing == STANDING_REJECTED ? "rejected" : "untried", noun,
+                 UTF8_SHORT(subject->kind->build_name(worst)), describe_actors(actors, sizeof actors, &census), noun,
+                 missing > 0 ? missing : 1, noun, UTF8_SHORT(subject->kind->build_name(lineup->builds)));
 }
 
 /* While a rejected build has a share, the actors need its silos, so nobody should drain them. */
@@ -135,7 +129,7 @@ static void find_rejected_silos(const struct subject *subject, const struct buil
     if (build->standing != STANDING_REJECTED || build->basis_points > 0) {
         return;
     }
-    lineup_visit_silos(subject->problems->registry, subject->record, build, count_silo_to_drain, &census);
+    subject->kind->visit_silos(subject->problems->registry, subject->name, build, count_silo_to_drain, &census);
     if (census.silos.count == 0) {
         return;
     }
@@ -146,12 +140,12 @@ static void find_rejected_silos(const struct subject *subject, const struct buil
     problems_add(subject->problems, &problem,
                  "the rejected %s %s of \"%s\" has no share of the actors, but still runs%s; actors may stay there "
                  "until you drain or replace these silos",
-                 subject->noun, UTF8_SHORT(name_build(subject, build)), UTF8_SHORT(subject->name),
+                 subject->kind->build_noun, UTF8_SHORT(subject->kind->build_name(build)), UTF8_SHORT(subject->name),
                  describe_actors(actors, sizeof actors, &census));
 }
 
 /* Whether silos of the build are held, and nothing will let them in. Other untried versions of a type may be another deployment. */
-static bool is_left_held(const struct lineup *lineup, const struct build *build, bool is_service)
+static bool is_left_held(const struct lineup *lineup, const struct build *build, struct owner owner)
 {
     if (build->standing == STANDING_PROVEN || lineup_is_target(lineup, build) ||
         build->silos.living == build->silos.ready) {
@@ -161,23 +155,22 @@ static bool is_left_held(const struct lineup *lineup, const struct build *build,
         return true;
     }
     const bool is_irreplaceable = lineup->rollout.state == ROLLOUT_STATE_PAUSED || lineup->rollout.is_one_way;
-    return lineup_is_open(lineup) ? build->left_us == 0 && is_irreplaceable
-                                  : !build_starts(build, lineup) && (is_service || build_was_given_up(build));
+    return lineup_is_open(lineup)
+               ? build->left_us == 0 && is_irreplaceable
+               : !build_starts(build, lineup) && (owner.kind == &OWNER_SERVICE || build_was_given_up(build));
 }
 
 void problems_of_held(struct problems *problems, const rollout_message *rollout, bool counts_rejected)
 {
-    const bool is_service = rollout_has_service(rollout);
-    const struct rollout_words words = rollout_words(rollout, rollout->actor_types[0]);
+    const struct owner owner = rollout_owner(rollout, 0);
     const struct build *held = NULL;
     struct lineup lineup;
-    uint64_t target, from;
-    if (!(is_service || rollout->automatic) ||
-        !registry_rollout_lineup(&lineup, problems->registry, rollout, 0, &target, &from)) {
+    if ((owner.kind == &OWNER_TYPE && !rollout->automatic) ||
+        !registry_owner_lineup(&lineup, problems->registry, owner)) {
         return;
     }
     for (const struct build *build = lineup.builds; build < lineup.builds + lineup.count; build++) {
-        if ((counts_rejected || build->standing != STANDING_REJECTED) && is_left_held(&lineup, build, is_service) &&
+        if ((counts_rejected || build->standing != STANDING_REJECTED) && is_left_held(&lineup, build, owner) &&
             (held == NULL || build->started_us > held->started_us)) {
             held = build;
         }
@@ -185,8 +178,8 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
     if (held == NULL) {
         return;
     }
-    const qvt_slice owner = qvt_slice_text(words.owner), name = loads_build_name(held, is_service);
-    struct problem problem = {.kind = PROBLEM_KIND_BUILD_HELD, .severity = SEVERITY_WARNING, .subject = owner};
+    const qvt_slice name = owner.kind->build_name(held);
+    struct problem problem = {.kind = PROBLEM_KIND_BUILD_HELD, .severity = SEVERITY_WARNING, .subject = owner.name};
     const bool is_rejected = held->standing == STANDING_REJECTED;
     const char *way_out = "the open rollout is one-way, so complete it or roll it back first";
     if (held->lacks_states) {
@@ -194,11 +187,12 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
     } else if (!lineup.rollout.is_one_way) {
         way_out = is_rejected ? "replace them, or start a rollout only if it was good after all"
                               : "a rollout would let them in";
-        problem.command = (struct advice){"rollout start", .arguments = {owner, name},
+        problem.command = (struct advice){"rollout start", .arguments = {owner.name, name},
                                           .flag = lineup_is_open(&lineup) ? "--replace" : NULL};
     }
     problems_add(problems, &problem, "silos of the %s %s %s of \"%s\" fail the readiness check; %s",
-                 is_rejected ? "rejected" : "untried", words.noun, UTF8_SHORT(name), UTF8_SHORT(owner), way_out);
+                 is_rejected ? "rejected" : "untried", owner.kind->build_noun, UTF8_SHORT(name), UTF8_SHORT(owner.name),
+                 way_out);
 }
 
 /* ---- services ---- */
@@ -338,17 +332,16 @@ static void search_lineup(struct problems *problems, const struct image *record,
     subject.problems = problems;
     subject.record = record;
     subject.name = image_key(record);
-    subject.is_service = image_kind(record) == RECORD_KIND_SERVICE;
-    subject.noun = subject.is_service ? "build" : "version";
+    subject.kind = owner_of_record(record).kind;
     loads_read_lineup(&subject.lineup, problems->cluster, record);
     find_unproven(&subject);
     for (uint32_t i = 0; i < subject.lineup.count; i++) {
         find_rejected_silos(&subject, &subject.lineup.builds[i]);
-        if (subject.is_service) {
+        if (subject.kind == &OWNER_SERVICE) {
             find_overload(&subject, &subject.lineup.builds[i]);
         }
     }
-    if (subject.is_service) {
+    if (subject.kind == &OWNER_SERVICE) {
         find_damping(&subject);
         find_left_over(&subject);
     } else if (!skips_unused || subject.lineup.size > 0) {

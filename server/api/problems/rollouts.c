@@ -200,21 +200,13 @@ static void search_rollout(struct problems *problems, const rollout_message *rol
     problems_of_held(problems, rollout, false);
 }
 
-/* Whether no later rollout of the same service or first type has followed. */
-static bool is_last_of_owner(const struct registry *registry, const struct image *image)
-{
-    const rollout_message *rollout = image_message(image);
-    return image == (rollout_has_service(rollout)
-                         ? registry_service_rollout(registry, qvt_slice_text(rollout->service))
-                         : registry_last_rollout(registry, qvt_slice_text(rollout->actor_types[0]->actor_type)));
-}
-
 void problems_of_rollouts(struct problems *problems)
 {
     const struct registry *registry = problems->registry;
     const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        if (rollout_is_open(rollout_state_of(image)) || is_last_of_owner(registry, image)) {
+        if (rollout_is_open(rollout_state_of(image)) ||
+            image == registry_last_rollout(registry, rollout_owner(image_message(image), 0))) {
             search_rollout(problems, image_message(image));
         }
     }

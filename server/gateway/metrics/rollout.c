@@ -177,10 +177,8 @@ static void write_unproven(struct prometheus *prometheus, const struct unproven_
     prometheus_family(prometheus, "qvt_unproven_share_ratio", PROMETHEUS_GAUGE,
                       "The share of the actors that stay on untried or rejected builds, beyond the share of a step.");
     for (size_t i = 0; i < count; i++) {
-        prometheus_ratio(
-            prometheus,
-            PROMETHEUS_LABELS({"cluster", all[i].cluster}, {all[i].is_service ? "service" : "actor_type", all[i].name}),
-            all[i].basis_points);
+        prometheus_ratio(prometheus, PROMETHEUS_LABELS({"cluster", all[i].cluster}, {all[i].label, all[i].name}),
+                         all[i].basis_points);
     }
 }
 

@@ -206,7 +206,8 @@ static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(voi
 static const rollout_message *last_rollout(void)
 {
     const struct cluster *cluster = cluster_find(fixture.api, "default");
-    return image_message(registry_last_rollout(replica_registry(cluster->replica), qvt_slice_text("Order")));
+    return image_message(
+        registry_last_rollout(replica_registry(cluster->replica), owner_type(qvt_slice_text("Order"))));
 }
 
 static bool is(enum proto_rollout_state state, uint32_t step)

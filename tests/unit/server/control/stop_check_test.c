@@ -343,7 +343,7 @@ static void after_a_rollback_only_good_versions_replace_the_current_one(void)
 
 static void pass_step(void)
 {
-    const struct image *image = registry_last_rollout(asking.scene.registry, qvt_slice_text("Order"));
+    const struct image *image = registry_last_rollout(asking.scene.registry, owner_type(qvt_slice_text("Order")));
     Quark__Version__V1__Rollout rollout = *(const Quark__Version__V1__Rollout *)image_message(image);
     Quark__Version__V1__StepState step;
     char key[ROLLOUT_KEY_MAX];

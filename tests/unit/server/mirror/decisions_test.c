@@ -219,7 +219,8 @@ static void begin_with_approvals(struct scene *scene)
 
 static bool lacks_approval(const struct scene *store)
 {
-    return rollout_lacks_approval(image_message(registry_last_rollout(store->registry, qvt_slice_text("Order"))));
+    return rollout_lacks_approval(
+        image_message(registry_last_rollout(store->registry, owner_type(qvt_slice_text("Order")))));
 }
 
 static void an_approval_comes_back_only_for_its_own_step(void)
@@ -499,7 +500,8 @@ static void a_crash_counts_once_if_it_comes_back_with_its_rollout(void)
     meet(&tracker, &store, false);
     for (uint8_t crashes = 1; crashes <= 2; crashes++) {
         CU_ASSERT_EQUAL(scene_register(later(&store), "new", (uint8_t)(2 + crashes), "Order=2.0.0"), QVT_OK);
-        const rollout_message *rollout = image_message(registry_last_rollout(store.registry, qvt_slice_text("Order")));
+        const rollout_message *rollout =
+            image_message(registry_last_rollout(store.registry, owner_type(qvt_slice_text("Order"))));
         CU_ASSERT_EQUAL(rollout->crashes->count, crashes);
     }
     scene_deinit(&store);

@@ -70,7 +70,7 @@ static void expect_builds(const char *expected)
 
 static const rollout_message *last_rollout(void)
 {
-    const struct image *image = registry_service_rollout(scene.registry, qvt_slice_text("orders"));
+    const struct image *image = registry_last_rollout(scene.registry, owner_service(qvt_slice_text("orders")));
     CU_ASSERT_PTR_NOT_NULL_FATAL(image);
     return image_message(image);
 }

@@ -126,7 +126,7 @@ static void an_unchanged_type_stays_out_when_the_old_silos_are_gone(void)
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_register_many(&scene, "old", 4, NEW_BUILD);
     add("new1", NEW_BUILD);
-    CU_ASSERT_PTR_NULL(registry_last_rollout(scene.registry, qvt_slice_text("Lib")));
+    CU_ASSERT_PTR_NULL(registry_last_rollout(scene.registry, owner_type(qvt_slice_text("Lib"))));
     scene_deinit(&scene);
 }
 
