@@ -12,6 +12,7 @@ qvt_library(qvt_propose
         homes.c
         lineup_edit.c
         liveness.c
+        owner.c
         policy.c
         policy_apply.c
         predecessors.c
@@ -22,6 +23,7 @@ qvt_library(qvt_propose
         rollout_notes.c
         rollout_start.c
         service.c
+        service_record.c
         silo.c
         snapshot.c
         type_rollout.c

@@ -9,10 +9,9 @@
 #include "base/message.h"
 #include "rules/address.h"
 #include "server/mirror/audit.h"
-#include "server/mirror/type_rollout.h"
 #include "server/mirror/rollout.h"
 #include "server/propose/audit.h"
-#include "server/propose/rollout_draft.h"
+#include "server/propose/owner.h"
 
 /* ---- silos ---- */
 
@@ -166,112 +165,6 @@ static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
 
 /* ---- rollouts ---- */
 
-static bool is_in_another_rollout(const type_state_message *state, uint64_t number)
-{
-    return type_state_is_open(state) && state->rollout != number;
-}
-
-static bool names_version(const type_state_message *state, qvt_slice version)
-{
-    bool is_named = version_order(version, type_state_current(state)) == 0 ||
-                    version_order(version, state->target_version) == 0 || type_state_has_rolled_back(state, version);
-    for (size_t i = 0; !is_named && i < state->n_versions; i++) {
-        is_named = version_order(version, state->versions[i]->build_id) == 0;
-    }
-    return is_named;
-}
-
-/* Adds the versions that the store rejects and that the tracker never knew. Another tracker may have put them back. */
-static void keep_rejected_versions(type_state_message *known, const type_state_message *stored,
-                                   char *list[ROLLED_BACK_MAX])
-{
-    size_t count = 0;
-    for (; count < known->n_rolled_back_versions && count < ROLLED_BACK_MAX; count++) {
-        list[count] = known->rolled_back_versions[count];
-    }
-    for (size_t i = 0; i < stored->n_rolled_back_versions && count < ROLLED_BACK_MAX; i++) {
-        if (!names_version(known, qvt_slice_text(stored->rolled_back_versions[i]))) {
-            list[count++] = stored->rolled_back_versions[i];
-        }
-    }
-    known->rolled_back_versions = list;
-    known->n_rolled_back_versions = count;
-}
-
-/* Puts the state of one of the rollout's types. If the rollout was not the last one of the type, the state only stops
- * naming it. `rollout` has the number under which it comes back. */
-static qvt_status put_type_state(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
-                                 const Quark__Version__V1__RolloutType *type)
-{
-    qvt_slice actor_type = qvt_slice_text(type->actor_type);
-    const type_state_message *stored = draft_type_state(draft, actor_type);
-    const struct image *known = images_find(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
-    enum proto_rollout_state phase = rollout_state_of(lost->image);
-    if (is_in_another_rollout(stored, rollout->number) ||
-        (known == NULL && (stored->rollout != rollout->number || rollout_is_open(phase)))) {
-        return QVT_OK;
-    }
-    type_state_message *state =
-        message_clone(&draft->batch->memory, known != NULL ? image_message(known) : &stored->base);
-    char *nothing = draft_text(draft, qvt_slice_make(NULL, 0));
-    if (state == NULL || nothing == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    if (rollout_is_open(phase)) {
-        state->rollout = rollout->number;
-    } else if (known == NULL) {
-        state->current_version = phase == ROLLOUT_STATE_COMPLETED ? rollout_target(rollout, type) : type->from_version;
-        state->target_version = state->short_version = nothing;
-        state->rollout = state->basis_points = 0;
-    }
-    char *rolled_back[ROLLED_BACK_MAX];
-    keep_rejected_versions(state, stored, rolled_back);
-    if (lost->keeps_floor) {
-        state->state_floor = stored->state_floor;
-    }
-    return draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
-}
-
-/* Does for the builds of a service what keep_rejected_versions does. */
-static void keep_rejected_builds(service_message *known, const service_message *stored,
-                                 build_message *list[LINEUP_BUILDS_MAX], build_message copies[LINEUP_BUILDS_MAX])
-{
-    for (size_t i = 0; stored != NULL && i < stored->n_builds && known->n_builds < LINEUP_BUILDS_MAX; i++) {
-        bool is_known = false;
-        for (size_t k = 0; k < known->n_builds; k++) {
-            is_known = is_known || known->builds[k]->key == stored->builds[i]->key;
-            list[k] = known->builds[k];
-        }
-        if (!is_known && (int)stored->builds[i]->standing == STANDING_REJECTED) {
-            build_message *build = list[known->n_builds] = &copies[known->n_builds];
-            *build = *stored->builds[i];
-            build->first_rank = build->slots = 0;
-            known->builds = list;
-            known->n_builds++;
-        }
-    }
-}
-
-/* Puts the record of the rollout's service. That is the known record, if the rollout is still the last one of the
- * service. Otherwise the store's record learns only that the rollout has ended. */
-static qvt_status put_service(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
-                              bool is_followed)
-{
-    const qvt_slice name = qvt_slice_text(rollout->service);
-    const service_message *stored = draft_service(draft, name);
-    const struct image *known = images_find(&lost->states, RECORD_KIND_SERVICE, name);
-    if (known != NULL && !is_followed) {
-        service_message service = *(const service_message *)image_message(known);
-        build_message *list[LINEUP_BUILDS_MAX], copies[LINEUP_BUILDS_MAX];
-        keep_rejected_builds(&service, stored, list, copies);
-        service.rollout = service.rollout == 0 ? 0 : rollout->number;
-        return draft_put_anew(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
-    }
-    const bool has_ended =
-        stored != NULL && stored->rollout == rollout->number && !rollout_is_open(rollout_state_of(lost->image));
-    return has_ended ? service_follow_rollout(draft, rollout, LINEUP_PUT_ALWAYS) : QVT_OK;
-}
-
 /* The highest number that a rollout has taken, and the highest that a rollout or a rollback has taken. */
 struct rollout_numbers {
     uint64_t last_rollout;
@@ -415,10 +308,10 @@ static qvt_status put_owners(struct draft *draft, const struct lost_rollout *los
     const struct image *owner;
     size_t cursor = 0;
     if (rollout_has_service(rollout)) {
-        QVT_TRY(put_service(draft, lost, rollout, is_followed));
+        QVT_TRY(service_put_back(draft, lost, rollout, is_followed));
     }
     for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        QVT_TRY(put_type_state(draft, lost, rollout, rollout->actor_types[i]));
+        QVT_TRY(type_put_back(draft, lost, rollout, rollout->actor_types[i]));
     }
     while ((owner = table_next(&lost->rejections.table, &cursor)) != NULL) {
         qvt_status status = put_rejection(draft, rollout, owner_of_record(owner), numbers);

@@ -240,55 +240,6 @@ qvt_status rollout_draft_will_replace(struct rollout_draft *edit, uint64_t numbe
 
 /* ---- the change ---- */
 
-/* Raises the type's state floor to what this version writes. Silos that cannot read that are then not offered any
- * more. */
-static void raise_floor(const struct draft *draft, type_state_message *state, qvt_slice version)
-{
-    struct semver current;
-    if (semver_read(&current, version)) {
-        uint32_t writes =
-            registry_version_facts(draft->batch->registry, qvt_slice_text(state->actor_type), &current).schema.writes;
-        state->state_floor = writes > state->state_floor ? writes : state->state_floor;
-    }
-}
-
-qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout, const rollout_type_message *type,
-                               enum lineup_put when)
-{
-    const qvt_slice actor_type = qvt_slice_text(type->actor_type), from = qvt_slice_text(type->from_version);
-    const qvt_slice target = qvt_slice_text(rollout_target(rollout, type));
-    type_state_message state = *draft_type_state(draft, actor_type);
-    struct lineup_edit edit;
-    if (rollout->replaced_by != 0 && state.rollout != rollout->number) {
-        return QVT_OK;
-    }
-    state.actor_type = type->actor_type;
-    state.size = state.size > 0 ? state.size : type->silos;
-    if (state.current_version[0] == '\0' && rollout_is_open((enum proto_rollout_state)rollout->state)) {
-        state.current_version = type->from_version;
-    }
-    if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED) {
-        raise_floor(draft, &state, target);
-    }
-    lineup_edit_type(&edit, draft, &state);
-    if (type_add_version(&edit.lineup, &state, edit.open, target, 0) == NULL ||
-        (from.len > 0 && type_add_version(&edit.lineup, &state, edit.open, from, 0) == NULL)) {
-        return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_SILOS",
-                             "silos offer more than %u versions of actor type \"%s\"", LINEUP_BUILDS_MAX,
-                             UTF8_SHORT(actor_type));
-    }
-    lineup_edit_follow(&edit, rollout, version_text_key(actor_type, target), version_text_key(actor_type, from));
-    return lineup_edit_put(&edit, when);
-}
-
-qvt_status owners_follow_rollout(struct draft *draft, const rollout_message *rollout, enum lineup_put when)
-{
-    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        QVT_TRY(type_follow_rollout(draft, rollout, rollout->actor_types[i], when));
-    }
-    return rollout_has_service(rollout) ? service_follow_rollout(draft, rollout, when) : QVT_OK;
-}
-
 /* Puts the rollout, and the service or the types that follow it. A note keeps the rollout's etag, and puts the others
  * only if their shares change. */
 static qvt_status put_records(struct rollout_draft *edit, bool is_note)

@@ -14,16 +14,14 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/mirror/service.h"
 #include "server/propose/audit.h"
-#include "server/propose/lineup_edit.h"
+#include "server/propose/owner.h"
 #include "server/record/silo_view.h"
 
 #define SECONDS_MAX INT64_C(253402300799) /* the end of the year 9999 */
 #define FLOOR_AHEAD_MAX_US UINT64_C(3600000000)
 
 typedef Quark__Version__V1__RestoreSnapshotRequest restore_request;
-typedef Quark__Version__V1__Record record_message;
 
 struct restore {
     struct draft *draft;
@@ -111,108 +109,29 @@ static qvt_status restore_policy(struct restore *restore, const record_message *
     return QVT_OK;
 }
 
-static qvt_status check_builds(build_message *const *builds, size_t count, const char *field, qvt_error *error)
-{
-    QVT_TRY(validate_count(count, LINEUP_BUILDS_MAX, "builds", field, error));
-    for (size_t i = 0; i < count; i++) {
-        QVT_TRY(validate_build_id(qvt_slice_text(builds[i]->build_id), field, error));
-        QVT_TRY(validate_build_id(qvt_slice_text(builds[i]->version), field, error));
-        if ((int)builds[i]->standing < STANDING_UNTRIED || (int)builds[i]->standing > STANDING_REJECTED) {
-            return qvt_error_field(error, field, "standing %d: UNTRIED, PROVEN or REJECTED", (int)builds[i]->standing);
-        }
-    }
-    return QVT_OK;
-}
-
 static qvt_status restore_type(struct restore *restore, const record_message *record, enum proto_restore_outcome *out)
 {
     struct draft *draft = restore->draft;
     qvt_slice key = qvt_slice_text(record->key);
     QVT_TRY(validate_actor_type(key, "snapshot.records.record.key", draft->error));
     const struct image *current = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, key);
-    QVT_TRY(check_builds(record->actor_type->versions, record->actor_type->n_versions,
-                         "snapshot.records.record.actor_type.versions", draft->error));
+    QVT_TRY(owner_check_builds(record->actor_type->versions, record->actor_type->n_versions,
+                               "snapshot.records.record.actor_type.versions", draft->error));
     QVT_TRY(type_state_put(draft, record->actor_type, record->key));
     *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
     return QVT_OK;
-}
-
-static qvt_status check_service(const record_message *record, qvt_error *error)
-{
-    static const char BUILDS[] = "snapshot.records.record.service.builds";
-    const service_message *service = record->service;
-    QVT_TRY(validate_service(qvt_slice_text(record->key), "snapshot.records.record.key", error));
-    QVT_TRY(validate_text(service->team, CREDENTIAL_NAME_MAX, "snapshot.records.record.service.team", error));
-    QVT_TRY(check_builds(service->builds, service->n_builds, BUILDS, error));
-    if (service->n_builds == 0 || (int)service->builds[0]->standing != STANDING_PROVEN) {
-        return qvt_error_field(error, BUILDS, "the first build is the current one, so it must be PROVEN");
-    }
-    for (size_t i = 0; i < service->n_builds; i++) {
-        const build_message *build = service->builds[i];
-        if (build->key == 0 || service_find_build(service, build->key) != build) {
-            return qvt_error_field(error, BUILDS, "key %" PRIu64 ": each build needs a key of its own", build->key);
-        }
-    }
-    return QVT_OK;
-}
-
-/* Whether the service has the snapshot's team and current build, and each build that the snapshot has proven or rejected is so. */
-static bool is_as_asked(const struct registry *registry, const service_message *known, const service_message *asked)
-{
-    bool is_same = !known->settling && strcmp(known->team, asked->team) == 0 && known->n_builds > 0 &&
-                   known->builds[0]->key == asked->builds[0]->key;
-    for (size_t i = 1; is_same && i < asked->n_builds; i++) {
-        const enum proto_standing standing = (enum proto_standing)asked->builds[i]->standing;
-        const build_message *build = service_find_build(known, asked->builds[i]->key);
-        is_same = standing == STANDING_UNTRIED ||
-                  (build != NULL && service_lasting_standing(registry, known, build) == standing);
-    }
-    return is_same;
-}
-
-/* Puts the service of the snapshot. A rejected build that the snapshot lacks stays rejected. `known` may be NULL. */
-static qvt_status put_service(struct draft *draft, const record_message *record, const service_message *known)
-{
-    const service_message *asked = record->service;
-    build_message *builds[LINEUP_BUILDS_MAX];
-    service_message service;
-    struct lineup_edit edit;
-    quark__version__v1__service__init(&service);
-    service.name = record->key;
-    service.team = asked->team;
-    service.created_at = asked->created_at;
-    service.slot_order = known == NULL ? 0 : known->slot_order;
-    service.builds = memcpy(builds, asked->builds, asked->n_builds * sizeof(build_message *));
-    service.n_builds = asked->n_builds;
-    for (size_t i = 0; known != NULL && i < known->n_builds && service.n_builds < LINEUP_BUILDS_MAX; i++) {
-        if ((int)known->builds[i]->standing == STANDING_REJECTED &&
-            service_find_build(asked, known->builds[i]->key) == NULL) {
-            builds[service.n_builds++] = known->builds[i];
-        }
-    }
-    lineup_edit_service(&edit, draft, &service);
-    return lineup_edit_put(&edit, LINEUP_PUT_ALWAYS);
 }
 
 static qvt_status restore_service(struct restore *restore, const record_message *record,
                                   enum proto_restore_outcome *out)
 {
     struct draft *draft = restore->draft;
-    QVT_TRY(check_service(record, draft->error));
+    const size_t puts = draft->change.put_count;
     const struct image *current = batch_image(draft->batch, RECORD_KIND_SERVICE, qvt_slice_text(record->key));
-    const service_message *known = current == NULL ? NULL : image_message(current);
-    if (known != NULL && is_as_asked(draft->batch->registry, known, record->service)) {
+    QVT_TRY(service_restore(draft, record));
+    if (draft->change.put_count == puts) {
         return QVT_OK;
     }
-    if (known != NULL && known->rollout != 0) {
-        (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "ROLLOUT_OPEN",
-                            "the snapshot would change the builds of service \"%s\", which is in rollout %" PRIu64
-                            ": let it end, or roll it back first",
-                            UTF8_SHORT_TEXT(record->key), known->rollout);
-        qvt_error_fact(draft->error, "rollout", "%" PRIu64, known->rollout);
-        return QVT_FAILED_PRECONDITION;
-    }
-    QVT_TRY(put_service(draft, record, known));
     *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
     return QVT_OK;
 }

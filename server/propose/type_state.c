@@ -1,17 +1,17 @@
-/* Changes the state of an actor type, apart from what a rollout does to it.
+/* Changes the state of an actor type.
  *
  * The tracker lets the size and the shares of a type follow its silos. It also picks another current version if no
  * silo offers the current one any more, and deletes the state of a retired type. An operator sets the state floor, and a
- * snapshot restores a whole state.
+ * snapshot restores a whole state. The state also follows its rollout, and comes back with a lost one.
  *
  * The tracker's commands are skipped without an error if the state has changed since. The others are refused if a
  * value is invalid or the etag does not match. */
 #include "base/check.h"
+#include "base/message.h"
 #include "base/utf8.h"
 #include "server/mirror/type_rollout.h"
 #include "server/propose/audit.h"
-#include "server/propose/batch_state.h"
-#include "server/propose/rollout_draft.h"
+#include "server/propose/owner.h"
 
 typedef Quark__Version__V1__SetStateFloorRequest floor_request;
 
@@ -130,6 +130,117 @@ qvt_status propose_state_floor(struct draft *draft, const struct command *comman
     struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, actor_type);
     quark__version__v1__actor_type_state__init(&none);
     return change_floor(draft, request, image, image == NULL ? &none : image_message(image), out);
+}
+
+/* ---- the state follows a rollout ---- */
+
+/* Raises the type's state floor to what this version writes. Silos that cannot read that are then not offered any
+ * more. */
+static void raise_floor(const struct draft *draft, type_state_message *state, qvt_slice version)
+{
+    struct semver current;
+    if (semver_read(&current, version)) {
+        uint32_t writes =
+            registry_version_facts(draft->batch->registry, qvt_slice_text(state->actor_type), &current).schema.writes;
+        state->state_floor = writes > state->state_floor ? writes : state->state_floor;
+    }
+}
+
+qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout, const rollout_type_message *type,
+                               enum lineup_put when)
+{
+    const qvt_slice actor_type = qvt_slice_text(type->actor_type), from = qvt_slice_text(type->from_version);
+    const qvt_slice target = qvt_slice_text(rollout_target(rollout, type));
+    type_state_message state = *draft_type_state(draft, actor_type);
+    struct lineup_edit edit;
+    if (rollout->replaced_by != 0 && state.rollout != rollout->number) {
+        return QVT_OK;
+    }
+    state.actor_type = type->actor_type;
+    state.size = state.size > 0 ? state.size : type->silos;
+    if (state.current_version[0] == '\0' && rollout_is_open((enum proto_rollout_state)rollout->state)) {
+        state.current_version = type->from_version;
+    }
+    if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED) {
+        raise_floor(draft, &state, target);
+    }
+    lineup_edit_type(&edit, draft, &state);
+    if (type_add_version(&edit.lineup, &state, edit.open, target, 0) == NULL ||
+        (from.len > 0 && type_add_version(&edit.lineup, &state, edit.open, from, 0) == NULL)) {
+        return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_SILOS",
+                             "silos offer more than %u versions of actor type \"%s\"", LINEUP_BUILDS_MAX,
+                             UTF8_SHORT(actor_type));
+    }
+    lineup_edit_follow(&edit, rollout, version_text_key(actor_type, target), version_text_key(actor_type, from));
+    return lineup_edit_put(&edit, when);
+}
+
+/* ---- a lost rollout comes back ---- */
+
+static bool is_in_another_rollout(const type_state_message *state, uint64_t number)
+{
+    return type_state_is_open(state) && state->rollout != number;
+}
+
+static bool names_version(const type_state_message *state, qvt_slice version)
+{
+    bool is_named = version_order(version, type_state_current(state)) == 0 ||
+                    version_order(version, state->target_version) == 0 || type_state_has_rolled_back(state, version);
+    for (size_t i = 0; !is_named && i < state->n_versions; i++) {
+        is_named = version_order(version, state->versions[i]->build_id) == 0;
+    }
+    return is_named;
+}
+
+/* Adds the versions that the store rejects and that the tracker never knew. Another tracker may have put them back. */
+static void keep_rejected_versions(type_state_message *known, const type_state_message *stored,
+                                   char *list[ROLLED_BACK_MAX])
+{
+    size_t count = 0;
+    for (; count < known->n_rolled_back_versions && count < ROLLED_BACK_MAX; count++) {
+        list[count] = known->rolled_back_versions[count];
+    }
+    for (size_t i = 0; i < stored->n_rolled_back_versions && count < ROLLED_BACK_MAX; i++) {
+        if (!names_version(known, qvt_slice_text(stored->rolled_back_versions[i]))) {
+            list[count++] = stored->rolled_back_versions[i];
+        }
+    }
+    known->rolled_back_versions = list;
+    known->n_rolled_back_versions = count;
+}
+
+/* Puts the state of one of the rollout's types. If the rollout was not the last one of the type, the state only stops
+ * naming it. `rollout` has the number under which it comes back. */
+qvt_status type_put_back(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
+                         const Quark__Version__V1__RolloutType *type)
+{
+    qvt_slice actor_type = qvt_slice_text(type->actor_type);
+    const type_state_message *stored = draft_type_state(draft, actor_type);
+    const struct image *known = images_find(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
+    enum proto_rollout_state phase = rollout_state_of(lost->image);
+    if (is_in_another_rollout(stored, rollout->number) ||
+        (known == NULL && (stored->rollout != rollout->number || rollout_is_open(phase)))) {
+        return QVT_OK;
+    }
+    type_state_message *state =
+        message_clone(&draft->batch->memory, known != NULL ? image_message(known) : &stored->base);
+    char *nothing = draft_text(draft, qvt_slice_make(NULL, 0));
+    if (state == NULL || nothing == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    if (rollout_is_open(phase)) {
+        state->rollout = rollout->number;
+    } else if (known == NULL) {
+        state->current_version = phase == ROLLOUT_STATE_COMPLETED ? rollout_target(rollout, type) : type->from_version;
+        state->target_version = state->short_version = nothing;
+        state->rollout = state->basis_points = 0;
+    }
+    char *rolled_back[ROLLED_BACK_MAX];
+    keep_rejected_versions(state, stored, rolled_back);
+    if (lost->keeps_floor) {
+        state->state_floor = stored->state_floor;
+    }
+    return draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
 }
 
 /* ---- snapshots ---- */

@@ -1,0 +1,200 @@
+/* Writes the record of a service when a rollout changes, when a lost rollout is put back, and when a snapshot is restored.
+ * service.c writes it when silos change.
+ *
+ * An older record never removes a rejection that it knows nothing about. A snapshot is refused if its record is invalid, or if it
+ * would change the standings while a rollout is open. */
+#include <inttypes.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/propose/owner.h"
+
+/* ---- the record follows a rollout ---- */
+
+/* Raises the state floor of each type to what this silo writes. Silos that cannot read that are then not offered any
+ * more. */
+static qvt_status raise_floors(struct draft *draft, const struct registry_silo *silo)
+{
+    qvt_slice versions = silo->versions;
+    struct silo_view_version offer;
+    while (silo_view_next_version(&versions, &offer)) {
+        type_state_message state = *draft_type_state(draft, offer.actor_type);
+        if (offer.has_schema && offer.schema.writes > state.state_floor) {
+            state.actor_type = draft_text(draft, offer.actor_type);
+            state.state_floor = offer.schema.writes;
+            if (state.actor_type == NULL) {
+                return QVT_NO_MEMORY;
+            }
+            QVT_TRY(draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer.actor_type,
+                                      &state.base));
+        }
+    }
+    return QVT_OK;
+}
+
+/* Whether the slots may get a new order. They may not while an unproven build has slots, because a new order would give
+ * it other actors. */
+static bool may_reorder(const service_message *service)
+{
+    for (size_t i = 0; i < service->n_builds; i++) {
+        if ((int)service->builds[i]->standing != STANDING_PROVEN && service->builds[i]->slots > 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+qvt_status service_follow_rollout(struct draft *draft, const rollout_message *rollout, enum lineup_put when)
+{
+    const service_message *record = draft_service(draft, qvt_slice_text(rollout->service));
+    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us), *times[SERVICE_REPLACEMENTS_KEPT];
+    struct lineup_edit edit;
+    if (record == NULL || (rollout->replaced_by != 0 && record->rollout != rollout->number)) {
+        return QVT_OK;
+    }
+    lineup_edit_service(&edit, draft, record);
+    const bool begins = rollout_is_open((enum proto_rollout_state)rollout->state) && record->rollout != rollout->number;
+    if (begins && edit.open != NULL && rollout->automatic) {
+        size_t kept =
+            record->n_replaced_at < SERVICE_REPLACEMENTS_KEPT ? record->n_replaced_at : SERVICE_REPLACEMENTS_KEPT - 1;
+        for (size_t i = 0; i < kept; i++) {
+            times[i] = record->replaced_at[record->n_replaced_at - kept + i];
+        }
+        times[kept] = &now;
+        edit.service.replaced_at = times;
+        edit.service.n_replaced_at = kept + 1;
+    }
+    edit.service.slot_order = begins && may_reorder(record) ? rollout->number : record->slot_order;
+    struct build *target = lineup_find(&edit.lineup, rollout->target_build->key);
+    if (target == NULL && (target = lineup_add(&edit.lineup, rollout->target_build->key,
+                                               qvt_slice_text(rollout->target_build->build_id))) != NULL) {
+        target->record = rollout->target_build;
+    }
+    if (target == NULL) {
+        return QVT_OK;
+    }
+    if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED && target->sample != NULL) {
+        QVT_TRY(raise_floors(draft, target->sample));
+    }
+    lineup_edit_follow(&edit, rollout, rollout->target_build->key, rollout->from_build->key);
+    return lineup_edit_put(&edit, when);
+}
+
+/* ---- a lost rollout comes back ---- */
+
+/* Does for the builds of a service what keep_rejected_versions does. */
+static void keep_rejected_builds(service_message *known, const service_message *stored,
+                                 build_message *list[LINEUP_BUILDS_MAX], build_message copies[LINEUP_BUILDS_MAX])
+{
+    for (size_t i = 0; stored != NULL && i < stored->n_builds && known->n_builds < LINEUP_BUILDS_MAX; i++) {
+        bool is_known = false;
+        for (size_t k = 0; k < known->n_builds; k++) {
+            is_known = is_known || known->builds[k]->key == stored->builds[i]->key;
+            list[k] = known->builds[k];
+        }
+        if (!is_known && (int)stored->builds[i]->standing == STANDING_REJECTED) {
+            build_message *build = list[known->n_builds] = &copies[known->n_builds];
+            *build = *stored->builds[i];
+            build->first_rank = build->slots = 0;
+            known->builds = list;
+            known->n_builds++;
+        }
+    }
+}
+
+/* Puts the record of the rollout's service. That is the known record, if the rollout is still the last one of the
+ * service. Otherwise the store's record learns only that the rollout has ended. */
+qvt_status service_put_back(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
+                            bool is_followed)
+{
+    const qvt_slice name = qvt_slice_text(rollout->service);
+    const service_message *stored = draft_service(draft, name);
+    const struct image *known = images_find(&lost->states, RECORD_KIND_SERVICE, name);
+    if (known != NULL && !is_followed) {
+        service_message service = *(const service_message *)image_message(known);
+        build_message *list[LINEUP_BUILDS_MAX], copies[LINEUP_BUILDS_MAX];
+        keep_rejected_builds(&service, stored, list, copies);
+        service.rollout = service.rollout == 0 ? 0 : rollout->number;
+        return draft_put_anew(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
+    }
+    const bool has_ended =
+        stored != NULL && stored->rollout == rollout->number && !rollout_is_open(rollout_state_of(lost->image));
+    return has_ended ? service_follow_rollout(draft, rollout, LINEUP_PUT_ALWAYS) : QVT_OK;
+}
+
+/* ---- snapshots ---- */
+
+static qvt_status check_service(const record_message *record, qvt_error *error)
+{
+    static const char BUILDS[] = "snapshot.records.record.service.builds";
+    const service_message *service = record->service;
+    QVT_TRY(validate_service(qvt_slice_text(record->key), "snapshot.records.record.key", error));
+    QVT_TRY(validate_text(service->team, CREDENTIAL_NAME_MAX, "snapshot.records.record.service.team", error));
+    QVT_TRY(owner_check_builds(service->builds, service->n_builds, BUILDS, error));
+    if (service->n_builds == 0 || (int)service->builds[0]->standing != STANDING_PROVEN) {
+        return qvt_error_field(error, BUILDS, "the first build is the current one, so it must be PROVEN");
+    }
+    for (size_t i = 0; i < service->n_builds; i++) {
+        const build_message *build = service->builds[i];
+        if (build->key == 0 || service_find_build(service, build->key) != build) {
+            return qvt_error_field(error, BUILDS, "key %" PRIu64 ": each build needs a key of its own", build->key);
+        }
+    }
+    return QVT_OK;
+}
+
+/* Whether the service has the snapshot's team and current build, and each build that the snapshot has proven or rejected is so. */
+static bool is_as_asked(const struct registry *registry, const service_message *known, const service_message *asked)
+{
+    bool is_same = !known->settling && strcmp(known->team, asked->team) == 0 && known->n_builds > 0 &&
+                   known->builds[0]->key == asked->builds[0]->key;
+    for (size_t i = 1; is_same && i < asked->n_builds; i++) {
+        const enum proto_standing standing = (enum proto_standing)asked->builds[i]->standing;
+        const build_message *build = service_find_build(known, asked->builds[i]->key);
+        is_same = standing == STANDING_UNTRIED ||
+                  (build != NULL && service_lasting_standing(registry, known, build) == standing);
+    }
+    return is_same;
+}
+
+/* Puts the service of the snapshot. A rejected build that the snapshot lacks stays rejected. `known` may be NULL. */
+static qvt_status put_restored(struct draft *draft, const record_message *record, const service_message *known)
+{
+    const service_message *asked = record->service;
+    build_message *builds[LINEUP_BUILDS_MAX];
+    service_message service;
+    struct lineup_edit edit;
+    quark__version__v1__service__init(&service);
+    service.name = record->key;
+    service.team = asked->team;
+    service.created_at = asked->created_at;
+    service.slot_order = known == NULL ? 0 : known->slot_order;
+    service.builds = memcpy(builds, asked->builds, asked->n_builds * sizeof(build_message *));
+    service.n_builds = asked->n_builds;
+    for (size_t i = 0; known != NULL && i < known->n_builds && service.n_builds < LINEUP_BUILDS_MAX; i++) {
+        if ((int)known->builds[i]->standing == STANDING_REJECTED &&
+            service_find_build(asked, known->builds[i]->key) == NULL) {
+            builds[service.n_builds++] = known->builds[i];
+        }
+    }
+    lineup_edit_service(&edit, draft, &service);
+    return lineup_edit_put(&edit, LINEUP_PUT_ALWAYS);
+}
+
+qvt_status service_restore(struct draft *draft, const record_message *record)
+{
+    QVT_TRY(check_service(record, draft->error));
+    const service_message *known = draft_service(draft, qvt_slice_text(record->key));
+    if (known != NULL && is_as_asked(draft->batch->registry, known, record->service)) {
+        return QVT_OK;
+    }
+    if (known != NULL && known->rollout != 0) {
+        (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "ROLLOUT_OPEN",
+                            "the snapshot would change the builds of service \"%s\", which is in rollout %" PRIu64
+                            ": let it end, or roll it back first",
+                            UTF8_SHORT_TEXT(record->key), known->rollout);
+        qvt_error_fact(draft->error, "rollout", "%" PRIu64, known->rollout);
+        return QVT_FAILED_PRECONDITION;
+    }
+    return put_restored(draft, record, known);
+}
