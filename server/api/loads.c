@@ -133,7 +133,7 @@ static void follow_preview(struct scene *scene, const struct cluster *cluster, c
     if ((enum proto_rollout_state)after->state == ROLLOUT_STATE_COMPLETED && target->is_barred) {
         lineup->builds[0].lacks_states = true;
     }
-    lineup_follow_rollout(lineup, after, scene->transition.target, scene->transition.from, AFTER_ALL_US);
+    lineup_follow_rollout(lineup, after, &scene->transition, AFTER_ALL_US);
     give_real_shares(lineup, cluster, scene->record);
 }
 

@@ -78,9 +78,10 @@ static void return_to(struct lineup *lineup, uint64_t from, int64_t now_us)
     }
 }
 
-void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, uint64_t target, uint64_t from,
+void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, const struct transition *transition,
                            int64_t now_us)
 {
+    const uint64_t target = transition->target;
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (rollout_is_open(state)) {
         if (lineup_is_open(lineup) && lineup->rollout.target != target) {
@@ -93,7 +94,7 @@ void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout
         lineup_give_up(lineup, now_us);
     } else {
         if (lineup_current(lineup) == lineup_find(lineup, target)) {
-            return_to(lineup, from, now_us);
+            return_to(lineup, transition->from, now_us);
         }
         lineup_reject(lineup, target, rollout->absolute && lineup_has_proven_silos(lineup, target), now_us);
     }

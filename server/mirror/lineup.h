@@ -96,9 +96,8 @@ void registry_read_lineup(struct lineup *out, const struct registry *registry, c
 /* The same by the owner's name. False: it has no record. */
 bool registry_owner_lineup(struct lineup *out, const struct registry *registry, struct owner owner);
 
-/* Applies what has happened to a rollout: it has begun or gone on, or it has ended. The lineup has the build `target`.
- * from: the key of the build that was current before it. */
-void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, uint64_t target, uint64_t from,
+/* Applies what has happened to a rollout: it has begun or gone on, or it has ended. The lineup has the transition's target. */
+void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, const struct transition *transition,
                            int64_t now_us);
 
 /* Whether the target has actors, and whether proven silos could take them, for some owner of the rollout. */

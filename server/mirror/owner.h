@@ -1,7 +1,7 @@
 /* The owners of rollouts. A rollout belongs to one service, or else to each of its actor types.
  *
  * An owner has a record, a lineup of builds (lineup.h) and at most one open rollout. The builds of an actor type are its
- * versions. This header reads owners of both kinds. Results are borrowed until the next apply. */
+ * versions. This header reads owners of both kinds, and propose/owner.h writes them. Results are borrowed until the next apply. */
 #ifndef QVT_SERVER_MIRROR_OWNER_H
 #define QVT_SERVER_MIRROR_OWNER_H
 

@@ -368,7 +368,7 @@ propose_function propose_end_hold;
 propose_function propose_end_moves;
 propose_function propose_move_actor;
 
-/* ---- policy.c and type_state.c, for snapshots and ApplyPolicies ---- */
+/* ---- policy.c, for snapshots and ApplyPolicies ---- */
 
 /* The key of the policy's record: its service, or else its actor type. */
 static inline char *policy_name(const Quark__Version__V1__Policy *policy)
@@ -391,12 +391,5 @@ QVT_MUST_CHECK qvt_status policy_check_set(const struct batch *batch, const stru
 
 /* Puts the policy as the draft's record of this actor type. */
 QVT_MUST_CHECK qvt_status policy_put(struct draft *draft, const Quark__Version__V1__Policy *policy, char *actor_type);
-
-/* So many versions of an actor type that were rolled back are remembered. */
-#define ROLLED_BACK_MAX 100u
-
-/* Puts what a snapshot says of the actor type. An open rollout of the type goes on. INVALID_ARGUMENT, NO_MEMORY. */
-QVT_MUST_CHECK qvt_status type_state_put(struct draft *draft, const Quark__Version__V1__ActorTypeState *asked,
-                                         char *actor_type);
 
 #endif

@@ -95,13 +95,13 @@ static void pass_over_waiting(struct lineup_edit *edit)
     }
 }
 
-void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout, uint64_t target, uint64_t from)
+void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout, const struct transition *transition)
 {
     const bool is_open = rollout_is_open((enum proto_rollout_state)rollout->state);
     const bool is_another = edit->open == NULL || edit->open->number != rollout->number;
     edit->given_up = is_another || rollout->undone || rollout->replaced_by != 0 ? edit->open : NULL;
     edit->given_up_target = edit->lineup.rollout.target;
-    lineup_follow_rollout(&edit->lineup, rollout, target, from, edit->draft->now_us);
+    lineup_follow_rollout(&edit->lineup, rollout, transition, edit->draft->now_us);
     edit->open = is_open ? rollout : lineup_is_open(&edit->lineup) ? edit->open : NULL;
     if (is_open && is_another) {
         pass_over_waiting(edit);

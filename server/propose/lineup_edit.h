@@ -6,6 +6,9 @@
 #include "server/mirror/type_state.h"
 #include "server/propose/batch_state.h"
 
+/* So many versions of an actor type that were rolled back are remembered. */
+#define ROLLED_BACK_MAX 100u
+
 /* A lineup that is being changed. It borrows from the records that it was read from, so do not use it after it is
  * put. */
 struct lineup_edit {
@@ -32,8 +35,8 @@ uint64_t draft_open_number(const struct draft *draft, struct owner owner);
 void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const service_message *service);
 void lineup_edit_type(struct lineup_edit *edit, struct draft *draft, const type_state_message *state);
 
-/* As lineup_follow_rollout. */
-void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout, uint64_t target, uint64_t from);
+/* Applies to the lineup what has happened to the rollout: it has begun or gone on, or it has ended. */
+void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout, const struct transition *transition);
 
 /* When a record is put. Every caller of the service or the type hears of it. */
 enum lineup_put {

@@ -1,6 +1,8 @@
 #include "server/propose/owner.h"
 
 #include "base/check.h"
+#include "base/utf8.h"
+#include "server/propose/audit.h"
 
 qvt_status owner_check_builds(build_message *const *builds, size_t count, const char *field, qvt_error *error)
 {
@@ -17,8 +19,48 @@ qvt_status owner_check_builds(build_message *const *builds, size_t count, const 
 
 qvt_status owners_follow_rollout(struct draft *draft, const rollout_message *rollout, enum lineup_put when)
 {
-    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        QVT_TRY(type_follow_rollout(draft, rollout, rollout->actor_types[i], when));
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
+        const struct transition transition = rollout_transition(rollout, i);
+        if (rollout->replaced_by == 0 || draft_open_number(draft, transition.owner) == rollout->number) {
+            QVT_TRY(owner_writer(transition.owner)->follow_rollout(draft, rollout, &transition, when));
+        }
     }
-    return rollout_has_service(rollout) ? service_follow_rollout(draft, rollout, when) : QVT_OK;
+    return QVT_OK;
+}
+
+qvt_status owner_follow_gone_builds(struct lineup_edit *edit, uint32_t *event)
+{
+    struct draft *draft = edit->draft;
+    if (draft->change.put_count == 0 && lineup_is_undone(&edit->lineup)) {
+        *event = CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
+        return rollout_undo(draft, edit->open->number);
+    }
+    if (draft->batch->format >= RECORD_FORMAT_SERVICES &&
+        edit->owner.kind->is_guarded(draft->batch->registry, edit->owner.name, &edit->lineup) &&
+        lineup_follow_current(&edit->lineup, draft->now_us)) {
+        *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
+        return lineup_edit_put(edit, LINEUP_PUT_ALWAYS);
+    }
+    return QVT_OK;
+}
+
+/* Makes one change for one build. The tracker repeats the command until nothing changes. */
+qvt_status propose_follow_builds(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    uint32_t event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
+    char why[128];
+    (void)command;
+    draft->change.who = qvt_slice_text("qvtd");
+    draft->change.why = qvt_slice_text("this was due for silos that had registered before");
+    QVT_TRY(services_catch_up(draft, &event));
+    if (draft->change.put_count == 0) {
+        QVT_TRY(types_catch_up(draft, &event));
+    }
+    if (event == CHANGE_EVENT_CURRENT_VERSION_CHANGED) {
+        struct image *first = draft->change.puts[0];
+        (void)utf8_format(why, sizeof why, "the current %s is gone, and this one was current before",
+                          owner_of_record(first).kind->build_noun);
+        QVT_TRY(audit_put_by_tracker(draft, event, first, why));
+    }
+    return draft_commit(draft, event, out);
 }

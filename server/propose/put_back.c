@@ -288,7 +288,8 @@ static qvt_status put_rejection(struct draft *draft, const rollout_message *roll
                                 struct rollout_numbers *numbers)
 {
     const struct image *stored = draft_image(draft, owner.kind->record_kind, owner.name);
-    if (stored == NULL || owner.kind->rejects(stored, rollout_find_transition(rollout, owner).target)) {
+    const struct transition transition = rollout_find_transition(rollout, owner);
+    if (stored == NULL || owner.kind->rejects(stored, transition.target)) {
         return QVT_OK;
     }
     struct image *retry = find_retry(draft, rollout, owner);
@@ -296,9 +297,7 @@ static qvt_status put_rejection(struct draft *draft, const rollout_message *roll
         return audit_rollout_is_automatic(image_value(retry)) ? roll_back_retry(draft, retry, rollout, numbers)
                                                               : QVT_OK;
     }
-    return rollout_has_service(rollout)
-               ? service_follow_rollout(draft, rollout, LINEUP_PUT_ALWAYS)
-               : type_follow_rollout(draft, rollout, rollout_find_type(rollout, owner.name), LINEUP_PUT_ALWAYS);
+    return owner_writer(owner)->follow_rollout(draft, rollout, &transition, LINEUP_PUT_ALWAYS);
 }
 
 /* Puts the rollout's service, or the states of its types. */
@@ -307,11 +306,9 @@ static qvt_status put_owners(struct draft *draft, const struct lost_rollout *los
 {
     const struct image *owner;
     size_t cursor = 0;
-    if (rollout_has_service(rollout)) {
-        QVT_TRY(service_put_back(draft, lost, rollout, is_followed));
-    }
-    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        QVT_TRY(type_put_back(draft, lost, rollout, rollout->actor_types[i]));
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
+        const struct transition transition = rollout_transition(rollout, i);
+        QVT_TRY(owner_writer(transition.owner)->put_back(draft, lost, rollout, &transition, is_followed));
     }
     while ((owner = table_next(&lost->rejections.table, &cursor)) != NULL) {
         qvt_status status = put_rejection(draft, rollout, owner_of_record(owner), numbers);

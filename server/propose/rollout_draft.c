@@ -18,6 +18,7 @@
 #include "base/utf8.h"
 #include "server/mirror/type_rollout.h"
 #include "server/propose/audit.h"
+#include "server/propose/owner.h"
 
 struct image *batch_rollout(const struct batch *batch, uint64_t number)
 {

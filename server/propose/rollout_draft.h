@@ -72,14 +72,6 @@ void rollout_draft_begin_step(struct rollout_draft *edit, uint32_t step);
 /* Ends the rollout as ROLLED_BACK, under a new number. */
 void rollout_draft_roll_back(struct rollout_draft *edit);
 
-/* Puts the state of one of the rollout's types as the rollout leaves it. */
-QVT_MUST_CHECK qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout,
-                                              const rollout_type_message *type, enum lineup_put when);
-
-/* The same for all its types, or for its service. */
-QVT_MUST_CHECK qvt_status owners_follow_rollout(struct draft *draft, const rollout_message *rollout,
-                                                enum lineup_put when);
-
 /* Puts the rollout first, then its service or the states of its types, then the rollouts that it replaces. Deletes the oldest closed rollouts if there
  * are too many. */
 QVT_MUST_CHECK qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event);
@@ -146,25 +138,6 @@ QVT_MUST_CHECK qvt_status type_rollout_join(struct rollout_draft *edit, const st
 
 /* Whether the silo's build may get a rollout that the mirror does not show yet. */
 bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo);
-
-/* ---- type_start.c ---- */
-
-QVT_MUST_CHECK qvt_status type_start_asked(struct rollout_draft *edit, const start_request *request,
-                                           struct image **found);
-
-/* ---- service.c ---- */
-
-/* Makes the rollout that the request asks for, but does not put it. If the build is current or the target already, the edit stays
- * without a rollout, and *found is the one that took it there, or NULL. */
-QVT_MUST_CHECK qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const start_request *request,
-                                              struct image **found);
-
-/* Puts the record of the rollout's service as the rollout leaves it. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status service_follow_rollout(struct draft *draft, const rollout_message *rollout,
-                                                 enum lineup_put when);
-
-/* For COMMAND_FOLLOW_BUILDS: puts what is due for services, and sets the event of that change. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status services_catch_up(struct draft *draft, uint32_t *event);
 
 /* ---- rollout_notes.c: what a tracker has measured; each may fail with NO_MEMORY ---- */
 

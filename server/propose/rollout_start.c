@@ -15,7 +15,7 @@
 #include "base/utf8.h"
 #include "server/mirror/type_rollout.h"
 #include "server/mirror/rollout_silos.h"
-#include "server/propose/rollout_draft.h"
+#include "server/propose/owner.h"
 
 typedef Quark__Version__V1__RolloutStep step_message;
 
@@ -420,9 +420,10 @@ static qvt_status start_or_repeat(struct rollout_draft *edit, const start_reques
                                   struct proposal *out)
 {
     struct image *found = NULL;
-    QVT_TRY(owner.kind == &OWNER_SERVICE && draft_service(edit->draft, owner.name) != NULL
-                ? service_start_asked(edit, owner.name, request, &found)
-                : type_start_asked(edit, request, &found));
+    if (draft_service(edit->draft, owner.name) == NULL) {
+        owner.kind = &OWNER_TYPE; /* An earlier change of the batch may have deleted the service. */
+    }
+    QVT_TRY(owner_writer(owner)->start(edit, owner.name, request, &found));
     if (edit->rollout != NULL) {
         QVT_TRY(rollout_check_caller(edit->draft, edit->rollout));
         return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_STARTED, out);

@@ -13,7 +13,7 @@
 #include "base/utf8.h"
 #include "rules/build_key.h"
 #include "server/propose/audit.h"
-#include "server/propose/rollout_draft.h"
+#include "server/propose/owner.h"
 
 enum { WHY_MAX = 1024 };
 
@@ -324,13 +324,11 @@ static qvt_status follow_service(struct draft *draft, qvt_slice name, const stru
         return QVT_OK;
     }
     const bool may_decide = silo != NULL ? !draft_has_rollout(draft) : draft->change.put_count == 0;
-    if (may_decide && silo == NULL && lineup_is_undone(&edit.lineup)) {
-        *event = CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
-        return rollout_undo(draft, edit.open->number);
-    }
-    if (may_decide && silo == NULL && lineup_follow_current(&edit.lineup, draft->now_us)) {
-        *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
-        return put_with_entry(&edit, *event, "the current build is gone, and this one was current before");
+    if (may_decide && silo == NULL) {
+        QVT_TRY(owner_follow_gone_builds(&edit, event));
+        if (draft->change.put_count > 0) {
+            return QVT_OK;
+        }
     }
     const struct build *next = may_decide ? lineup_next_start(&edit.lineup) : NULL;
     if (next != NULL && draft->now_us >= service_damped_until_us(draft->batch->registry, &edit.service)) {

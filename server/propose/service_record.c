@@ -44,12 +44,13 @@ static bool may_reorder(const service_message *service)
     return true;
 }
 
-qvt_status service_follow_rollout(struct draft *draft, const rollout_message *rollout, enum lineup_put when)
+static qvt_status service_follow_rollout(struct draft *draft, const rollout_message *rollout,
+                                         const struct transition *transition, enum lineup_put when)
 {
-    const service_message *record = draft_service(draft, qvt_slice_text(rollout->service));
+    const service_message *record = draft_service(draft, transition->owner.name);
     Google__Protobuf__Timestamp now = timestamp_of(draft->now_us), *times[SERVICE_REPLACEMENTS_KEPT];
     struct lineup_edit edit;
-    if (record == NULL || (rollout->replaced_by != 0 && record->rollout != rollout->number)) {
+    if (record == NULL) {
         return QVT_OK;
     }
     lineup_edit_service(&edit, draft, record);
@@ -65,8 +66,8 @@ qvt_status service_follow_rollout(struct draft *draft, const rollout_message *ro
         edit.service.n_replaced_at = kept + 1;
     }
     edit.service.slot_order = begins && may_reorder(record) ? rollout->number : record->slot_order;
-    struct build *target = lineup_find(&edit.lineup, rollout->target_build->key);
-    if (target == NULL && (target = lineup_add(&edit.lineup, rollout->target_build->key,
+    struct build *target = lineup_find(&edit.lineup, transition->target);
+    if (target == NULL && (target = lineup_add(&edit.lineup, transition->target,
                                                qvt_slice_text(rollout->target_build->build_id))) != NULL) {
         target->record = rollout->target_build;
     }
@@ -76,50 +77,54 @@ qvt_status service_follow_rollout(struct draft *draft, const rollout_message *ro
     if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED && target->sample != NULL) {
         QVT_TRY(raise_floors(draft, target->sample));
     }
-    lineup_edit_follow(&edit, rollout, rollout->target_build->key, rollout->from_build->key);
+    lineup_edit_follow(&edit, rollout, transition);
     return lineup_edit_put(&edit, when);
 }
 
 /* ---- a lost rollout comes back ---- */
 
-/* Does for the builds of a service what keep_rejected_versions does. */
-static void keep_rejected_builds(service_message *known, const service_message *stored,
-                                 build_message *list[LINEUP_BUILDS_MAX], build_message copies[LINEUP_BUILDS_MAX])
+struct build_list {
+    build_message *builds[LINEUP_BUILDS_MAX];
+    build_message added[LINEUP_BUILDS_MAX];
+};
+
+/* Adds the builds that the stored record rejects and that the older one lacks, without slots. `older` then borrows from the list.
+ * `stored` may be NULL. */
+static void keep_rejected_builds(service_message *older, const service_message *stored, struct build_list *list)
 {
-    for (size_t i = 0; stored != NULL && i < stored->n_builds && known->n_builds < LINEUP_BUILDS_MAX; i++) {
-        bool is_known = false;
-        for (size_t k = 0; k < known->n_builds; k++) {
-            is_known = is_known || known->builds[k]->key == stored->builds[i]->key;
-            list[k] = known->builds[k];
-        }
-        if (!is_known && (int)stored->builds[i]->standing == STANDING_REJECTED) {
-            build_message *build = list[known->n_builds] = &copies[known->n_builds];
+    for (size_t i = 0; i < older->n_builds && i < LINEUP_BUILDS_MAX; i++) {
+        list->builds[i] = older->builds[i];
+    }
+    for (size_t i = 0; stored != NULL && i < stored->n_builds && older->n_builds < LINEUP_BUILDS_MAX; i++) {
+        if ((int)stored->builds[i]->standing == STANDING_REJECTED &&
+            service_find_build(older, stored->builds[i]->key) == NULL) {
+            build_message *build = &list->added[older->n_builds];
             *build = *stored->builds[i];
             build->first_rank = build->slots = 0;
-            known->builds = list;
-            known->n_builds++;
+            list->builds[older->n_builds++] = build;
+            older->builds = list->builds;
         }
     }
 }
 
 /* Puts the record of the rollout's service. That is the known record, if the rollout is still the last one of the
  * service. Otherwise the store's record learns only that the rollout has ended. */
-qvt_status service_put_back(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
-                            bool is_followed)
+static qvt_status service_put_back(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
+                                   const struct transition *transition, bool is_followed)
 {
-    const qvt_slice name = qvt_slice_text(rollout->service);
+    const qvt_slice name = transition->owner.name;
     const service_message *stored = draft_service(draft, name);
     const struct image *known = images_find(&lost->states, RECORD_KIND_SERVICE, name);
     if (known != NULL && !is_followed) {
         service_message service = *(const service_message *)image_message(known);
-        build_message *list[LINEUP_BUILDS_MAX], copies[LINEUP_BUILDS_MAX];
-        keep_rejected_builds(&service, stored, list, copies);
+        struct build_list list;
+        keep_rejected_builds(&service, stored, &list);
         service.rollout = service.rollout == 0 ? 0 : rollout->number;
         return draft_put_anew(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
     }
     const bool has_ended =
         stored != NULL && stored->rollout == rollout->number && !rollout_is_open(rollout_state_of(lost->image));
-    return has_ended ? service_follow_rollout(draft, rollout, LINEUP_PUT_ALWAYS) : QVT_OK;
+    return has_ended ? service_follow_rollout(draft, rollout, transition, LINEUP_PUT_ALWAYS) : QVT_OK;
 }
 
 /* ---- snapshots ---- */
@@ -161,7 +166,7 @@ static bool is_as_asked(const struct registry *registry, const service_message *
 static qvt_status put_restored(struct draft *draft, const record_message *record, const service_message *known)
 {
     const service_message *asked = record->service;
-    build_message *builds[LINEUP_BUILDS_MAX];
+    struct build_list list;
     service_message service;
     struct lineup_edit edit;
     quark__version__v1__service__init(&service);
@@ -169,19 +174,14 @@ static qvt_status put_restored(struct draft *draft, const record_message *record
     service.team = asked->team;
     service.created_at = asked->created_at;
     service.slot_order = known == NULL ? 0 : known->slot_order;
-    service.builds = memcpy(builds, asked->builds, asked->n_builds * sizeof(build_message *));
+    service.builds = asked->builds;
     service.n_builds = asked->n_builds;
-    for (size_t i = 0; known != NULL && i < known->n_builds && service.n_builds < LINEUP_BUILDS_MAX; i++) {
-        if ((int)known->builds[i]->standing == STANDING_REJECTED &&
-            service_find_build(asked, known->builds[i]->key) == NULL) {
-            builds[service.n_builds++] = known->builds[i];
-        }
-    }
+    keep_rejected_builds(&service, known, &list);
     lineup_edit_service(&edit, draft, &service);
     return lineup_edit_put(&edit, LINEUP_PUT_ALWAYS);
 }
 
-qvt_status service_restore(struct draft *draft, const record_message *record)
+static qvt_status service_restore(struct draft *draft, const record_message *record)
 {
     QVT_TRY(check_service(record, draft->error));
     const service_message *known = draft_service(draft, qvt_slice_text(record->key));
@@ -198,3 +198,10 @@ qvt_status service_restore(struct draft *draft, const record_message *record)
     }
     return put_restored(draft, record, known);
 }
+
+const struct owner_writer SERVICE_WRITER = {
+    .start = service_start_asked,
+    .follow_rollout = service_follow_rollout,
+    .put_back = service_put_back,
+    .restore = service_restore,
+};

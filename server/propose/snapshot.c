@@ -95,44 +95,27 @@ static enum proto_restore_outcome settle_put(struct restore *restore, const stru
     return RESTORE_OUTCOME_REPLACED;
 }
 
-static qvt_status restore_policy(struct restore *restore, const record_message *record, enum proto_restore_outcome *out)
+static qvt_status put_policy(struct draft *draft, const record_message *record)
 {
-    struct draft *draft = restore->draft;
-    qvt_slice key = qvt_slice_text(record->key);
     QVT_TRY(policy_check(record->policy, draft->error));
-    if (key.len > 0) {
-        QVT_TRY(validate_actor_type(key, "snapshot.records.record.key", draft->error));
+    if (record->key[0] != '\0') {
+        QVT_TRY(validate_actor_type(qvt_slice_text(record->key), "snapshot.records.record.key", draft->error));
     }
-    const struct image *current = batch_image(draft->batch, RECORD_KIND_POLICY, key);
-    QVT_TRY(policy_put(draft, record->policy, record->key));
-    *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
-    return QVT_OK;
+    return policy_put(draft, record->policy, record->key);
 }
 
-static qvt_status restore_type(struct restore *restore, const record_message *record, enum proto_restore_outcome *out)
+/* Restores a policy or an owner. `put` checks the record, and puts it at most once. */
+static qvt_status restore_with(struct restore *restore, const record_message *record,
+                               qvt_status (*put)(struct draft *, const record_message *),
+                               enum proto_restore_outcome *out)
 {
     struct draft *draft = restore->draft;
-    qvt_slice key = qvt_slice_text(record->key);
-    QVT_TRY(validate_actor_type(key, "snapshot.records.record.key", draft->error));
-    const struct image *current = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, key);
-    QVT_TRY(owner_check_builds(record->actor_type->versions, record->actor_type->n_versions,
-                               "snapshot.records.record.actor_type.versions", draft->error));
-    QVT_TRY(type_state_put(draft, record->actor_type, record->key));
-    *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
-    return QVT_OK;
-}
-
-static qvt_status restore_service(struct restore *restore, const record_message *record,
-                                  enum proto_restore_outcome *out)
-{
-    struct draft *draft = restore->draft;
+    const struct image *current = batch_image(draft->batch, kind_of(record), qvt_slice_text(record->key));
     const size_t puts = draft->change.put_count;
-    const struct image *current = batch_image(draft->batch, RECORD_KIND_SERVICE, qvt_slice_text(record->key));
-    QVT_TRY(service_restore(draft, record));
-    if (draft->change.put_count == puts) {
-        return QVT_OK;
+    QVT_TRY(put(draft, record));
+    if (draft->change.put_count > puts) {
+        *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
     }
-    *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
     return QVT_OK;
 }
 
@@ -228,10 +211,10 @@ static qvt_status restore_value(struct restore *restore, const record_message *r
 {
     switch (record->value_case) {
     case QUARK__VERSION__V1__RECORD__VALUE_SILO: return restore_silo(restore, record, out);
-    case QUARK__VERSION__V1__RECORD__VALUE_POLICY: return restore_policy(restore, record, out);
+    case QUARK__VERSION__V1__RECORD__VALUE_POLICY: return restore_with(restore, record, put_policy, out);
     case QUARK__VERSION__V1__RECORD__VALUE_SETTING: return restore_setting(restore, record, out);
-    case QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE: return restore_type(restore, record, out);
-    case QUARK__VERSION__V1__RECORD__VALUE_SERVICE: return restore_service(restore, record, out);
+    case QUARK__VERSION__V1__RECORD__VALUE_ACTOR_TYPE: return restore_with(restore, record, TYPE_WRITER.restore, out);
+    case QUARK__VERSION__V1__RECORD__VALUE_SERVICE: return restore_with(restore, record, SERVICE_WRITER.restore, out);
     default:
         return qvt_error_field(restore->draft->error, "snapshot.records.record.kind",
                                "%d: this tracker does not know such records", (int)record->kind);

@@ -21,7 +21,7 @@
 #include "server/mirror/rollout_silos.h"
 #include "server/mirror/type_state.h"
 #include "server/propose/audit.h"
-#include "server/propose/rollout_draft.h"
+#include "server/propose/owner.h"
 
 enum { WHY_MAX = 1024 };
 
@@ -477,54 +477,40 @@ bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo)
 }
 
 /* Undoes one rollout, or else lets all types follow a revert. */
-static qvt_status follow_clocks(struct draft *draft, uint32_t *event)
+static qvt_status follow_gone_versions(struct draft *draft, uint32_t *event)
 {
-    static const char WHY[] = "the current version is gone, and this one was current before";
     const struct registry *registry = draft->batch->registry;
     const struct record *record = records_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
     struct lineup_edit edit;
     if (draft->witness == NULL || draft->witness->clocks == NULL || draft->witness->clocks->count == 0) {
         return QVT_OK;
     }
-    for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes;
+    for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes &&
+           *event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
          record = record->next[0]) {
         lineup_edit_type(&edit, draft, image_message(record->image));
-        if (draft->change.put_count == 0 && lineup_is_undone(&edit.lineup)) {
-            *event = CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
-            return rollout_undo(draft, edit.open->number);
-        }
-        if (draft->batch->format >= RECORD_FORMAT_SERVICES &&
-            type_is_guarded(registry, image_key(record->image), &edit.lineup) &&
-            lineup_follow_current(&edit.lineup, draft->now_us)) {
-            *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
-            QVT_TRY(lineup_edit_put(&edit, LINEUP_PUT_ALWAYS));
-        }
+        QVT_TRY(owner_follow_gone_builds(&edit, event));
     }
-    return draft->change.put_count == 0 ? QVT_OK : audit_put_by_tracker(draft, *event, draft->change.puts[0], WHY);
+    return QVT_OK;
 }
 
-/* Makes one change for one build. The tracker repeats the command until nothing changes. */
-qvt_status propose_follow_builds(struct draft *draft, const struct command *command, struct proposal *out)
+qvt_status types_catch_up(struct draft *draft, uint32_t *event)
 {
     const struct registry *registry = draft->batch->registry;
     const struct registry_silo *silo;
-    uint32_t event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
     size_t cursor = 0;
-    (void)command;
-    draft->change.who = qvt_slice_text("qvtd");
-    draft->change.why = qvt_slice_text("this was due for silos that had registered before");
-    QVT_TRY(services_catch_up(draft, &event));
-    if (may_follow(draft) && draft->change.put_count == 0) {
-        QVT_TRY(follow_clocks(draft, &event));
+    if (!may_follow(draft)) {
+        return QVT_OK;
     }
-    const bool follows = may_follow(draft) && registry_follows_builds(registry);
+    QVT_TRY(follow_gone_versions(draft, event));
+    const bool follows = registry_follows_builds(registry);
     while (follows && draft->change.put_count == 0 &&
            (silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
-        event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
+        *event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
         if (follows_types(draft, silo)) {
-            QVT_TRY(follow_silo(draft, silo, true, &event));
+            QVT_TRY(follow_silo(draft, silo, true, event));
             QVT_TRY(give_currents(draft, silo));
         }
     }
-    return draft_commit(draft, event, out);
+    return QVT_OK;
 }

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/mirror/type_rollout.h"
-#include "server/propose/rollout_draft.h"
+#include "server/propose/owner.h"
 
 static const type_state_message *state_of(const struct rollout_draft *edit, const rollout_type_message *type)
 {
@@ -207,10 +207,11 @@ static bool is_needed(const struct rollout_draft *edit)
     return edit->replaced_count > 0;
 }
 
-/* Makes the rollout of actor types that the request asks for, as service_start_asked does for a service. What the request leaves out
- * comes from the policy of the first named type that has steps. */
-qvt_status type_start_asked(struct rollout_draft *edit, const start_request *request, struct image **found)
+/* What the request leaves out comes from the policy of the first named type that has steps. */
+qvt_status type_start_asked(struct rollout_draft *edit, qvt_slice name, const start_request *request,
+                            struct image **found)
 {
+    (void)name;
     const rollout_message *asked = request->rollout;
     rollout_message completed = *asked;
     rollout_policy_message policy = {.n_steps = 0};

@@ -146,16 +146,14 @@ static void raise_floor(const struct draft *draft, type_state_message *state, qv
     }
 }
 
-qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout, const rollout_type_message *type,
-                               enum lineup_put when)
+static qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout,
+                                      const struct transition *transition, enum lineup_put when)
 {
+    const rollout_type_message *type = transition->type;
     const qvt_slice actor_type = qvt_slice_text(type->actor_type), from = qvt_slice_text(type->from_version);
     const qvt_slice target = qvt_slice_text(rollout_target(rollout, type));
     type_state_message state = *draft_type_state(draft, actor_type);
     struct lineup_edit edit;
-    if (rollout->replaced_by != 0 && state.rollout != rollout->number) {
-        return QVT_OK;
-    }
     state.actor_type = type->actor_type;
     state.size = state.size > 0 ? state.size : type->silos;
     if (state.current_version[0] == '\0' && rollout_is_open((enum proto_rollout_state)rollout->state)) {
@@ -171,16 +169,11 @@ qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollo
                              "silos offer more than %u versions of actor type \"%s\"", LINEUP_BUILDS_MAX,
                              UTF8_SHORT(actor_type));
     }
-    lineup_edit_follow(&edit, rollout, version_text_key(actor_type, target), version_text_key(actor_type, from));
+    lineup_edit_follow(&edit, rollout, transition);
     return lineup_edit_put(&edit, when);
 }
 
 /* ---- a lost rollout comes back ---- */
-
-static bool is_in_another_rollout(const type_state_message *state, uint64_t number)
-{
-    return type_state_is_open(state) && state->rollout != number;
-}
 
 static bool names_version(const type_state_message *state, qvt_slice version)
 {
@@ -210,15 +203,17 @@ static void keep_rejected_versions(type_state_message *known, const type_state_m
 }
 
 /* Puts the state of one of the rollout's types. If the rollout was not the last one of the type, the state only stops
- * naming it. `rollout` has the number under which it comes back. */
-qvt_status type_put_back(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
-                         const Quark__Version__V1__RolloutType *type)
+ * naming it. */
+static qvt_status type_put_back(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
+                                const struct transition *transition, bool is_followed)
 {
+    (void)is_followed; /* A later rollout of another type does not concern this one. */
+    const rollout_type_message *type = transition->type;
     qvt_slice actor_type = qvt_slice_text(type->actor_type);
     const type_state_message *stored = draft_type_state(draft, actor_type);
     const struct image *known = images_find(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
     enum proto_rollout_state phase = rollout_state_of(lost->image);
-    if (is_in_another_rollout(stored, rollout->number) ||
+    if ((type_state_is_open(stored) && stored->rollout != rollout->number) ||
         (known == NULL && (stored->rollout != rollout->number || rollout_is_open(phase)))) {
         return QVT_OK;
     }
@@ -252,6 +247,7 @@ qvt_status type_put_back(struct draft *draft, const struct lost_rollout *lost, c
 
 static qvt_status check_state(const type_state_message *state, qvt_error *error)
 {
+    QVT_TRY(owner_check_builds(state->versions, state->n_versions, FIELD "versions", error));
     if (state->current_version[0] != '\0') {
         QVT_TRY(validate_version(state->current_version, FIELD "current_version", error));
     }
@@ -291,9 +287,17 @@ static qvt_status put_restored(struct draft *draft, const type_state_message *as
                              &state.base);
 }
 
-qvt_status type_state_put(struct draft *draft, const type_state_message *asked, char *actor_type)
+static qvt_status type_restore(struct draft *draft, const record_message *record)
 {
-    const struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(actor_type));
-    QVT_TRY(check_state(asked, draft->error));
-    return put_restored(draft, asked, actor_type, image == NULL ? NULL : image_message(image));
+    QVT_TRY(validate_actor_type(qvt_slice_text(record->key), "snapshot.records.record.key", draft->error));
+    QVT_TRY(check_state(record->actor_type, draft->error));
+    const struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(record->key));
+    return put_restored(draft, record->actor_type, record->key, image == NULL ? NULL : image_message(image));
 }
+
+const struct owner_writer TYPE_WRITER = {
+    .start = type_start_asked,
+    .follow_rollout = type_follow_rollout,
+    .put_back = type_put_back,
+    .restore = type_restore,
+};
