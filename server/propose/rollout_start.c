@@ -370,13 +370,15 @@ qvt_status rollout_check_replacement(const struct draft *draft, const start_requ
                                      const rollout_message *open, struct owner owner, bool is_current)
 {
     const struct rollout_words words = rollout_words(open, rollout_find_type(open, owner.name));
+    char keep[96];
     if (!is_current && !open->one_way && request->replace) {
         return rollout_check_caller(draft, open);
     }
+    snprintf(keep, sizeof keep, "to keep the current %s, roll back rollout %" PRIu64, words.noun, open->number);
     (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "ROLLOUT_OPEN",
                         "%s \"%s\" is in rollout %" PRIu64 " to %s %s: %s", owner.kind->noun,
                         UTF8_SHORT_TEXT(words.owner), open->number, words.noun, words.target,
-                        is_current      ? "to keep the current version, roll it back"
+                        is_current      ? keep
                         : open->one_way ? "it is one-way, so it cannot be replaced; let it end, or roll it back"
                                         : "let it end, roll it back, or replace it (--replace)");
     qvt_error_fact(draft->error, "rollout", "%" PRIu64, open->number);
