@@ -146,9 +146,7 @@ static enum exit_code find_open(struct session *session, const struct invocation
     }
     for (size_t i = 0; i < list->n_rollouts; i++) {
         const rollout_message *rollout = list->rollouts[i];
-        add_followed(invocation, out,
-                     rollout_has_service(rollout) ? rollout->service : rollout->actor_types[0]->actor_type,
-                     rollout->number);
+        add_followed(invocation, out, rollout_names(rollout, NULL).owner, rollout->number);
     }
     return EXIT_DONE;
 }

@@ -47,14 +47,14 @@ void build_add_standing(struct table *table, Quark__Version__V1__Standing standi
     table_add_styled(table, style, "%s", show_enum(&quark__version__v1__standing__descriptor, (int)standing, room));
 }
 
-static const char *name_new(const rollout_message *rollout, const rollout_type_message *type)
+struct rollout_names rollout_names(const rollout_message *rollout, const rollout_type_message *type)
 {
-    return rollout_has_service(rollout) ? build_name(rollout->target_build) : rollout_target(rollout, type);
-}
-
-static const char *name_old(const rollout_message *rollout, const rollout_type_message *type)
-{
-    return rollout_has_service(rollout) ? build_name(rollout->from_build) : type->from_version;
+    if (rollout_has_service(rollout)) {
+        return (struct rollout_names){rollout->service, build_name(rollout->from_build),
+                                      build_name(rollout->target_build)};
+    }
+    type = type != NULL ? type : rollout->actor_types[0];
+    return (struct rollout_names){type->actor_type, type->from_version, rollout_target(rollout, type)};
 }
 
 /* The first type, if the rollout does not have this one. NULL: it is the rollout of a build without types. */
@@ -143,9 +143,9 @@ static void add_row(struct table *table, struct extras extras, const rollout_mes
                     const rollout_type_message *type)
 {
     table_add_format(table, "%" PRIu64, rollout->number);
-    table_add(table, rollout_has_service(rollout) ? rollout->service : type->actor_type);
-    table_add(table, name_old(rollout, type));
-    table_add(table, name_new(rollout, type));
+    table_add(table, rollout_names(rollout, type).owner);
+    table_add(table, rollout_names(rollout, type).from);
+    table_add(table, rollout_names(rollout, type).target);
     add_state(table, rollout);
     add_step(table, rollout, rollout, *extras.kept);
     if (extras.has_types) {
@@ -288,8 +288,8 @@ static void add_comparison(struct table *table, const rollout_message *rollout, 
     table_add(table, comparison->verdict != VERDICT(UNSPECIFIED)
                          ? show_verdict(comparison, room)
                          : "not compared: each version needs 200 calls in this step");
-    add_side(table, "  new", name_new(rollout, type), comparison->target, comparison->slow_above_ms);
-    add_side(table, "  old", name_old(rollout, type), comparison->current, comparison->slow_above_ms);
+    add_side(table, "  new", rollout_names(rollout, type).target, comparison->target, comparison->slow_above_ms);
+    add_side(table, "  old", rollout_names(rollout, type).from, comparison->current, comparison->slow_above_ms);
 }
 
 static void sum_calls(calls_message *sum, const calls_message *side)

@@ -37,6 +37,14 @@ static inline bool rollout_has_service(const rollout_message *rollout)
     return rollout->service[0] != '\0';
 }
 
+/* The service and its two builds, or else an actor type and its two versions. */
+struct rollout_names {
+    const char *owner, *from, *target;
+};
+
+/* type: one of the rollout's; NULL: its first. */
+struct rollout_names rollout_names(const rollout_message *rollout, const rollout_type_message *type);
+
 static inline bool rollout_is_open(const rollout_message *rollout)
 {
     return rollout->state == STATE(RUNNING) || rollout->state == STATE(PAUSED) || rollout->state == STATE(FROZEN);
