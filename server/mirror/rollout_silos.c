@@ -45,9 +45,8 @@ bool rollout_is_foreign_to(const struct registry *registry, const rollout_messag
     if (rollout_fits_silo(registry, rollout, silo)) {
         return false;
     }
-    const struct silo_build nameless = {{NULL, 0}, {NULL, 0}};
     const struct version_set *first =
-        version_family_first(&registry->index, nameless.service, silo_view_key(silo, nameless));
+        version_family_first(&registry->index, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo));
     return first != NULL && (first != silo_find_set(registry, silo) || version_family_next(first, first) != NULL);
 }
 

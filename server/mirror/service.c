@@ -190,8 +190,8 @@ static bool has_older_orleans(const struct registry_silo *silo)
 
 bool registry_holds_service_back(const struct registry *registry, const struct registry_silo *silo)
 {
-    const struct silo_build nameless = {{NULL, 0}, {NULL, 0}};
-    return registry_family_silo(registry, nameless.service, silo_view_key(silo, nameless), has_older_orleans) != NULL;
+    return registry_family_silo(registry, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo), has_older_orleans) !=
+           NULL;
 }
 
 const struct registry_silo *registry_next_unrecorded(const struct registry *registry, size_t *cursor)

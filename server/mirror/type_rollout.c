@@ -61,9 +61,8 @@ bool rollout_brings_silo(const struct registry *registry, const rollout_message 
 bool rollout_brings_sibling(const struct registry *registry, const rollout_message *rollout,
                             const struct registry_silo *silo)
 {
-    const struct silo_build nameless = {{NULL, 0}, {NULL, 0}};
     const struct version_set *first =
-        version_family_first(&registry->index, nameless.service, silo_view_key(silo, nameless));
+        version_family_first(&registry->index, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo));
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
         if (set->member_count > 0 && !silo_view_same_versions(&set->members[0]->view, silo) &&
             rollout_brings_silo(registry, rollout, &set->members[0]->view)) {
@@ -131,9 +130,7 @@ bool silo_may_succeed(const struct registry *registry, const struct registry_sil
     }
     const struct actor_type *type = version_index_type(&registry->index, offer->actor_type);
     const struct version_set *own = silo_find_set(registry, silo);
-    const uint64_t key = own != NULL && !silo->has_service
-                             ? own->build_key
-                             : silo_view_key(silo, (struct silo_build){{NULL, 0}, {NULL, 0}});
+    const uint64_t key = own != NULL && !silo->has_service ? own->build_key : silo_view_unnamed_key(silo);
     bool is_known = false;
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if (is_version(&type->sets[i].version->semver, current) && set_follows_type(registry, type->sets[i].set)) {

@@ -57,7 +57,7 @@ static qvt_status make_room(struct draft *draft, bool *has_room)
 static bool adopts_unnamed(const struct registry *registry, const struct registry_silo *silo, build_message *unnamed)
 {
     quark__version__v1__build__init(unnamed);
-    unnamed->key = silo_view_key(silo, (struct silo_build){{NULL, 0}, {NULL, 0}});
+    unnamed->key = silo_view_unnamed_key(silo);
     unnamed->unnamed = true;
     unnamed->standing = QUARK__VERSION__V1__STANDING__STANDING_PROVEN;
     const struct registry_silo *other = registry_family_silo(registry, qvt_slice_make(NULL, 0), unnamed->key, NULL);

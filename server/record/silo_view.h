@@ -114,6 +114,12 @@ static inline bool silo_builds_equal(struct silo_build a, struct silo_build b)
 /* The key (rules/build_key.h) of the silo's versions under this name. */
 uint64_t silo_view_key(const struct registry_silo *silo, struct silo_build name);
 
+/* The key that the silo would have without a service. All silos with the same actor types have the same one. */
+static inline uint64_t silo_view_unnamed_key(const struct registry_silo *silo)
+{
+    return silo_view_key(silo, (struct silo_build){{NULL, 0}, {NULL, 0}});
+}
+
 /* Whether both silos have the same actor types at the same versions, and call their builds the same. */
 bool silo_view_same_versions(const struct registry_silo *a, const struct registry_silo *b);
 
