@@ -46,9 +46,9 @@ class Project:
     def up(self):
         self.compose("up", "-d", "--no-build")
 
-    def down(self, volumes=True):
+    def down(self):
         self.containers.clear()
-        self.compose("down", "--timeout", "20", *(["-v"] if volumes else []))
+        self.compose("down", "--timeout", "20", "-v")
 
     def container(self, service):
         if service not in self.containers:

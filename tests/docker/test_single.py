@@ -3,10 +3,15 @@
 
 import json
 import subprocess
+import sys
 import unittest
 
 import project
 from project import docker, inspect, until
+
+sys.path.insert(0, str(project.ROOT / "tests/support"))
+
+import manual  # noqa: E402
 
 MB = 1000 * 1000
 
@@ -17,11 +22,31 @@ class Single(project.TestCase):
     def setUp(self):
         until(lambda: self.project.health("qvtd") == "healthy", "a healthy qvtd")
 
-    def curl(self, path, body=None):
+    def curl(self, path):
         command = ["curl", "-sSf", "-m", "20", f"http://{self.project.address('qvtd', 7080)}{path}"]
-        if body is not None:
-            command += ["-d", json.dumps(body)]
         return json.loads(subprocess.run(command, check=True, capture_output=True).stdout)
+
+    def type(self, command, check=True):
+        """Runs a command of the manual with this project's name, image and port. Returns what it printed."""
+        if "docker compose" in command:
+            command = command.replace("docker compose", " ".join([*project.COMPOSE, "-p", self.project.name]))
+            command = command.replace("--build", "--no-build")
+            self.project.containers.clear()
+        else:
+            command = command.replace("localhost:7080", self.project.address("qvtd", 7080))
+        return project.run("bash", "-c", command, check=check, cwd=project.ROOT, env=self.project.environment).stdout
+
+    def follow(self, text):
+        found = list(manual.commands(text))
+        self.assertTrue(found, "the text has no commands")
+        for command, shows in found:
+            if patient := manual.AFTER_SLEEP.match(command):
+                until(lambda: shows in self.type(patient[1], check=False), f"`{shows}` of `{command}`")
+            else:
+                self.assertIn(shows, self.type(command), command)
+
+    def test_the_commands_of_the_readme(self):
+        self.follow(manual.section(manual.read("../README.md"), "Docker Compose", "Schemas and stores"))
 
     def test_image_adds_less_than_40_mb_to_its_base(self):
         added = inspect(f"qvt:{project.TAG}")["Size"] - inspect(project.BASE)["Size"]
@@ -58,17 +83,15 @@ class Single(project.TestCase):
         self.assertIn("--insecure", refused.stderr)
 
     def test_a_registration_outlives_the_container(self):
-        silo = {"silo_id": "kept-1", "address": "10.0.0.5", "port": 11111, "lease_ttl": "600s"}
-        silo["actor_type_versions"] = {"KeptActor": {"version": "2.1.0"}}
-        before = self.curl("/v1/silos", {"silo": silo})
+        page = manual.read("start/compose.md")
+        self.follow(manual.section(page, "1. Start the tracker", "3. Replace the container"))
+        before = self.curl("/v1/status")
         container = self.project.container("qvtd")
         self.project.compose("stop", "qvtd")
         self.assertEqual(0, inspect(container)["State"]["ExitCode"])
-        self.project.down(volumes=False)
-        self.project.up()
-        until(lambda: self.project.health("qvtd") == "healthy", "a healthy qvtd")
-        found = self.curl("/v1/actor-types/KeptActor/compatible-silos?version=2.1.0")
-        self.assertEqual(["kept-1"], [each["siloId"] for each in found["silos"]])
+        self.follow(manual.section(page, "3. Replace the container"))
+        found = self.curl("/v1/actor-types/OrderActor/compatible-silos?version=2.1.0")
+        self.assertEqual(["orders-3"], [each["siloId"] for each in found["silos"]])
         self.assertEqual(before["position"]["storeId"], found["position"]["storeId"])
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 import harness
 
 PORTS = re.compile(r"\b(?:70[78][01]|80[08][0-3]|6379)\b")
+AFTER_SLEEP = re.compile(r"(?s)sleep \d+; (.*)")
 REMARKS = ("longer than", "it registers")
 
 
@@ -124,7 +125,7 @@ class Reader(harness.TestCase):
         for command, shows in found:
             if command and not command.startswith("wait "):  # a job may print its last words before anybody waits for it
                 start = len(self.output())
-            if patient := re.match(r"(?s)sleep \d+; (.*)", command):
+            if patient := AFTER_SLEEP.match(command):
                 self.repeat_until(patient[1], shows)
             else:
                 self.succeed(command)

@@ -12,11 +12,13 @@ if(TARGET hello_silo)
         COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_builds.py"
         LABELS integration soak)
     qvt_script_test(integration_examples_manual
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py"
+        COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
+            /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py"
         LABELS integration slow
         TIMEOUT 1200)
     qvt_script_test(integration_examples_readme
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py" -k readme
+        COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
+            /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py" -k readme
         LABELS integration)
     qvt_script_test(integration_examples_install
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"

@@ -32,8 +32,23 @@ http.server.HTTPServer((os.environ["POD_IP"], int(os.environ["PORT"])), Handler)
 class Tours(Reader):
     """Pages that start their own tracker."""
 
-    def test_the_readme_works_when_it_is_pasted_whole(self):
-        pasted = list(commands(section(read("../README.md"), "See it work", "Figures and limits")))
+    def test_the_readme_with_curl_and_a_silo_in_c(self):
+        """tests/docker/test_single.py runs the commands for Compose."""
+        page = section(read("../README.md"), "Register and find with curl", "Docker Compose")
+        Path(self.folder, "cart.c").write_text(block(page, "c", "main"))
+        Path(self.folder, "build/release").symlink_to(harness.BIN_DIR.parent)
+        for name in ("client", "common"):
+            Path(self.folder, name).symlink_to(harness.ROOT / name)
+        if sanitizers := os.environ.get("QVT_SANITIZE"):
+            self.succeed(f'cc() {{ command cc -fsanitize={sanitizers} "$@"; }}')
+        self.succeed("qvtd --cache-ttl 100ms 2>qvtd.log &")
+        self.repeat_until("qvtctl status")
+        self.follow(page)
+        self.succeed("kill $! && wait $!")
+        self.assertIn("DEAD", self.succeed("qvtctl silo get cart-1"))
+
+    def test_a_canary_for_actors_works_when_it_is_pasted_whole(self):
+        pasted = list(commands(read("start/actors.md")))
         output = self.succeed("\n".join(command for command, _ in pasted))
         expected = [shows for _, shows in pasted if shows]
         self.assertGreaterEqual(len(expected), 5)
@@ -103,6 +118,10 @@ class Tasks(Reader):
     def write_program(self, name, text):
         Path(self.folder, name).write_text(text)
         Path(self.folder, name).chmod(0o700)
+
+    def test_register_and_find_with_curl(self):
+        self.follow(read("start/curl.md"))
+        self.assertIn("DEAD", self.succeed("qvtctl silo get orders-2"))
 
     def test_a_silo_over_http(self):
         self.follow(section(read("reference/languages.md"), "HTTP and JSON", "What a silo must do"))
@@ -188,6 +207,9 @@ class Tasks(Reader):
 
 
 class Pages(harness.TestCase):
+    def test_the_readme_is_short(self):
+        self.assertLess(len(read("../README.md").split()), 1000)
+
     def test_each_recipe_is_short_and_in_the_table_of_contents(self):
         pages = [*harness.ROOT.glob("docs/start/*.md"), *harness.ROOT.glob("docs/tasks/*.md")]
         self.assertTrue(pages)
