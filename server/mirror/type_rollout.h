@@ -1,4 +1,4 @@
-/* The builds of silos without a service. Such a build is the set of actor types and versions that a silo offers. docs/reference/releases.md has the rules.
+/* The builds of silos without a service. Such a build is the set of actor types and versions that a silo offers. docs/reference/type-rollouts.md has the rules.
  * Everything that these functions return is borrowed until the next apply. */
 #ifndef QVT_SERVER_MIRROR_TYPE_ROLLOUT_H
 #define QVT_SERVER_MIRROR_TYPE_ROLLOUT_H

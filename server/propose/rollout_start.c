@@ -1,4 +1,4 @@
-/* Starts rollouts. docs/reference/releases.md has the rules.
+/* Starts rollouts. docs/reference/type-rollouts.md has the rules.
  *
  * A start makes a rollout without types. Each type then joins it with the version that it comes from. StartRollout checks
  * the request, and lets service.c or type_start.c take these two steps. Rollouts that start by themselves take them too.

@@ -1,4 +1,4 @@
-/* Lets the rollouts of actor types follow the builds of silos without a service. docs/reference/releases.md has the rules.
+/* Lets the rollouts of actor types follow the builds of silos without a service. docs/reference/type-rollouts.md has the rules.
  *
  * The change that gives a silo its versions also does what follows from them, so no actor gets a new version before
  * its rollout has begun. There are three outcomes, and the first one that applies is taken:
