@@ -1,4 +1,4 @@
-/* The rules about rollouts that start by themselves and replace each other (docs/internals/testing.md). */
+/* The rules about rollouts that start by themselves and replace each other (tests/simulation/README.md). */
 #ifndef QVT_TESTS_SIMULATION_BUILD_JUDGE_H
 #define QVT_TESTS_SIMULATION_BUILD_JUDGE_H
 

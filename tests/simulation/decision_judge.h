@@ -1,4 +1,4 @@
-/* The rules about decisions that a store loses in a release (docs/internals/testing.md). The judge notes each decision when the store
+/* The rules about decisions that a store loses in a release (tests/simulation/README.md). The judge notes each decision when the store
  * takes it, and which trackers have seen it when the store loses it. */
 #ifndef QVT_TESTS_SIMULATION_DECISION_JUDGE_H
 #define QVT_TESTS_SIMULATION_DECISION_JUDGE_H

@@ -1,4 +1,4 @@
-/* The rules about evidence and shares in a release (docs/internals/testing.md). They go by what the story knows: the flaw of the new
+/* The rules about evidence and shares in a release (tests/simulation/README.md). They go by what the story knows: the flaw of the new
  * version, and the processes that run. */
 #ifndef QVT_TESTS_SIMULATION_RELEASE_JUDGE_H
 #define QVT_TESTS_SIMULATION_RELEASE_JUDGE_H

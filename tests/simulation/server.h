@@ -1,5 +1,5 @@
 /* The model of the store that replicas share: what its script does, atomically, on one primary with a standby behind it
- * (docs/internals/testing.md). It knows nothing of networks. */
+ * (tests/simulation/README.md). It knows nothing of networks. */
 #ifndef QVT_TESTS_SIMULATION_SERVER_H
 #define QVT_TESTS_SIMULATION_SERVER_H
 

@@ -1,4 +1,4 @@
-/* The three promises about the builds of services (docs/internals/testing.md). The judge goes by the store's records, and by what the
+/* The three promises about the builds of services (tests/simulation/README.md). The judge goes by the store's records, and by what the
  * story knows: which builds are bad, and which pods were harmed. */
 #ifndef QVT_TESTS_SIMULATION_SERVICE_JUDGE_H
 #define QVT_TESTS_SIMULATION_SERVICE_JUDGE_H

@@ -1,4 +1,4 @@
-/* The rules about upgrades: rollouts, drains, and what is said of versions and silos (docs/internals/testing.md). */
+/* The rules about upgrades: rollouts, drains, and what is said of versions and silos (tests/simulation/README.md). */
 #ifndef QVT_TESTS_SIMULATION_UPGRADE_JUDGE_H
 #define QVT_TESTS_SIMULATION_UPGRADE_JUDGE_H
 

@@ -1,5 +1,5 @@
 /* A whole cluster in one process on virtual time, from one seed: the shared store, its replicas, silos, admins and
- * watchers, the network between them, and what goes wrong (docs/internals/testing.md). */
+ * watchers, the network between them, and what goes wrong (tests/simulation/README.md). */
 #ifndef QVT_TESTS_SIMULATION_WORLD_H
 #define QVT_TESTS_SIMULATION_WORLD_H
 

@@ -90,7 +90,7 @@ class Tours(Reader):
 
     def test_rollouts_by_hand(self):
         self.succeed("export QVT_CACHE_TTL=1s")
-        page = read("reference/by-hand.md").replace("--step-time 10s", "--step-time 1s")
+        page = read("reference/type-rollouts.md").replace("--step-time 10s", "--step-time 1s")
         # With such short steps, the rollout may end a second after its last silo has started. So the status comes first.
         page, swaps = re.subn(r"(upgrade_silo orders-6 .*\n)(qvtctl rollout status .*\n)", r"\2\1", page)
         self.assertEqual(1, swaps)
