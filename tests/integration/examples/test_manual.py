@@ -150,6 +150,14 @@ class Tasks(Reader):
         self.start_silos(OLD, 1)
         self.follow(re.sub(r"(?m)^(sudo apt install .*|sleep 5)\n", "", read("tasks/upgrade-qvt.md")))
 
+    def test_policies(self):
+        page = read("reference/policies.md")
+        self.follow(page)
+        for key in ("tolerate", "keepCurrent"):
+            Path(self.folder, "qvt.yaml").write_text(block(page, "yaml", key))
+            self.succeed("qvtctl apply -f qvt.yaml")
+            self.assertIn(key, self.succeed("qvtctl policy get orders -o yaml"))
+
     def test_the_policy_for_orleans(self):
         self.follow(read("reference/orleans.md"))
 
