@@ -231,21 +231,23 @@ const struct command command_policy_list = {
 
 const struct command command_policy_get = {
     .words = "policy get",
-    .argument = "[ACTOR-TYPE]",
-    .summary = "Show the policy in force for an actor type, or the cluster's default",
-    .details = "This is the policy of the actor type. If it has none, this is the cluster's default, or else the "
-               "built-in policy,\nwhich has no etag.\n",
+    .argument = "[TYPE or SERVICE]",
+    .summary = "Show the policy in force for an actor type or a service, or the cluster's default",
+    .details = "If the type or service has no policy, this shows the cluster's default, or else the built-in policy,\n"
+               "which has no etag.\n",
     .rpc = {RPC(GET_POLICY, get_policy), NULL, show_one},
     .argument_field = "actor_type",
 };
 
 const struct command command_policy_set = {
     .words = "policy set",
-    .argument = "[ACTOR-TYPE]",
-    .summary = "Set the policy of an actor type, or the cluster's default",
+    .argument = "[TYPE or SERVICE]",
+    .summary = "Set the policy of an actor type or a service, or the cluster's default",
     .details =
         "Replaces the whole policy. What it leaves out comes from the cluster's default, and then from the built-in\n"
         "policy: strict, all, 2. A warning names each field that was set before and is left out now.\n"
+        "The flags from --steps to --max-load are an exception. If you give one of them, only the steps can come\n"
+        "from the cluster's default, so repeat flags such as --keep-current.\n"
         "example: qvtctl policy set Order --mode backward --why 'additive changes only'\n",
     .refuses_empty_names = true,
     .flags = set_flags,
@@ -257,11 +259,10 @@ const struct command command_policy_set = {
 
 const struct command command_policy_delete = {
     .words = "policy delete",
-    .argument = "[ACTOR-TYPE]",
-    .summary = "Delete the policy of an actor type, or the cluster's default",
-    .details = "The cluster's default then applies to the actor type. If you delete the default, STRICT and ALL apply. "
-               "If the\n"
-               "policy was not set, nothing changes, and the exit code is 0.\n",
+    .argument = "[TYPE or SERVICE]",
+    .summary = "Delete the policy of an actor type or a service, or the cluster's default",
+    .details = "The cluster's default then applies. If you delete the default, the built-in policy applies.\n"
+               "If the policy was not set, nothing changes, and the exit code is 0.\n",
     .refuses_empty_names = true,
     .flags = command_audit_flags,
     .rpc = {RPC(DELETE_POLICY, delete_policy), NULL, show_deleted},

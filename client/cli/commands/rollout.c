@@ -143,8 +143,7 @@ static enum exit_code start(const struct invocation *invocation)
 }
 
 static const struct flag start_flags[] = {
-    {"--steps", "SHARE[:TIME][:approval],...",
-     "the shares of the actors that get the version (the policy's, or 1%,5%,25%,100%)",
+    {"--steps", "SHARE[:TIME][:approval],...", "the shares of the actors that get the version in each step",
      OPTION(STRING, struct start_options, steps)},
     {"--step-time", "DURATION", "how long each step takes at least (2m)",
      OPTION(MESSAGE, struct start_options, step_time), .takes_no_time = true},
@@ -157,7 +156,8 @@ static const struct flag start_flags[] = {
      .field = "rollout.one_way"},
     {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
      .field = "rollout.require_comparison"},
-    {"--on-bad-version", "freeze|roll_back", "what to do if the new version fails more, is slower or crashes (freeze)",
+    {"--on-bad-version", "freeze|roll_back",
+     "what to do if the new version is bad (the policy's, or roll_back for a service, else freeze)",
      .field = "rollout.on_bad_version"},
     WHO_FLAGS,
     REQUEST_ID_FLAG,
@@ -172,6 +172,10 @@ const struct command command_rollout_start = {
     .details = "Each step gives the version to a larger share of the actors. An actor that got the version keeps it.\n"
                "The silos with the version may come later; steps wait for them.\n"
                "A step with `approval` waits for `qvtctl rollout approve`. It has no time, unless you give it one.\n"
+               "Without --steps, the steps are the policy's, or else 5%,25%,50%,100% for a service and 1%,5%,25%,100% "
+               "for types.\n"
+               "--step-time without --steps always means 1%,5%,25%,100%, without the policy's approvals.\n"
+               "With either flag, the policy's requireComparison does not apply.\n"
                "If this rollout is open or has completed, nothing changes, and the exit code is 0.\n"
                "For a service, give its name as TYPE and its build as VERSION. A new build needs no start, but a "
                "rejected\none does.\n"
@@ -292,15 +296,15 @@ const struct command command_rollout_approve = {
 const struct command command_rollout_freeze = {
     .words = "rollout freeze",
     .summary = "For outside checks: stop a rollout as a finding does",
-    .details = "The rollout freezes at its share, or is rolled back if it has `--on-bad-version roll_back`. --why is "
-               "required.\n"
+    .details = "By default, this rolls a service back, and freezes a rollout of actor types at its share.\n"
+               "`--on-bad-version` of `policy set` or `rollout start` changes that. --why is required.\n"
                "example: qvtctl rollout freeze OrderActor --version 2.1.0 --why 'fewer orders are paid'\n",
     CONTROLS(FREEZE, preview_flags),
 };
 
 const struct command command_rollout_rollback = {
     .words = "rollout rollback",
-    .summary = "Give all actors the version or build before the rollout again, at once",
+    .summary = "Send all actors back to the previous build or version now",
     .details = "This also works for the last rollout that was completed.\n"
                "If few old silos are left, they get all actors, or with --gradually as many as they can carry.\n"
                "If none is left, the actors stay on the target.\n"

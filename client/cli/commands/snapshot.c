@@ -402,8 +402,8 @@ static enum exit_code restore_clusters(struct session *session, const struct inv
         const restore_response *answer = ask_restore(session, invocation, chosen->snapshots[i], false);
         if (answer == NULL) {
             return report(ask_report(session),
-                          "%zu of %zu clusters are restored; %s is not, and those behind it are not", i, chosen->count,
-                          chosen->snapshots[i]->cluster);
+                          "%zu of %zu clusters are restored; %s and the remaining clusters are not restored", i,
+                          chosen->count, chosen->snapshots[i]->cluster);
         }
         if (session->settings->json) {
             (void)ask_show(session, &RESTORE, answer);
