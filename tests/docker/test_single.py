@@ -31,7 +31,8 @@ class Single(project.TestCase):
         if "docker compose" in command:
             command = command.replace("docker compose", " ".join([*project.COMPOSE, "-p", self.project.name]))
             command = command.replace("--build", "--no-build")
-            self.project.containers.clear()
+            if command.endswith(" down"):
+                self.project.containers.clear()
         else:
             command = command.replace("localhost:7080", self.project.address("qvtd", 7080))
         return project.run("bash", "-c", command, check=check, cwd=project.ROOT, env=self.project.environment).stdout
@@ -44,9 +45,6 @@ class Single(project.TestCase):
                 until(lambda: shows in self.type(patient[1], check=False), f"`{shows}` of `{command}`")
             else:
                 self.assertIn(shows, self.type(command), command)
-
-    def test_the_commands_of_the_readme(self):
-        self.follow(manual.section(manual.read("../README.md"), "Docker Compose", "Schemas and stores"))
 
     def test_image_adds_less_than_40_mb_to_its_base(self):
         added = inspect(f"qvt:{project.TAG}")["Size"] - inspect(project.BASE)["Size"]
@@ -83,8 +81,13 @@ class Single(project.TestCase):
         self.assertIn("--insecure", refused.stderr)
 
     def test_a_registration_outlives_the_container(self):
+        """Runs the commands of the README and of the page for Compose."""
         page = manual.read("start/compose.md")
-        self.follow(manual.section(page, "1. Start the tracker", "3. Replace the container"))
+        readme = manual.section(manual.read("../README.md"), "Docker Compose", "Schemas and stores")
+        start = manual.section(page, "1. Start the tracker", "2. Register a silo")
+        self.assertEqual(list(manual.commands(readme)), list(manual.commands(start)))
+        self.follow(readme)
+        self.follow(manual.section(page, "2. Register a silo", "3. Replace the container"))
         before = self.curl("/v1/status")
         container = self.project.container("qvtd")
         self.project.compose("stop", "qvtd")
