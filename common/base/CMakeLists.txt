@@ -24,6 +24,7 @@ qvt_library(qvt_base
         secret_file.c
         secrets.c
         status.c
+        table.c
         text_source.c
         trace.c
         trim.c

@@ -1,4 +1,4 @@
-foreach(module IN ITEMS image silo_encode silo_view table)
+foreach(module IN ITEMS image silo_encode silo_view)
     qvt_test(server_record_${module}_test SOURCES ${module}_test.c LINK registry_scene test_support)
 endforeach()
 

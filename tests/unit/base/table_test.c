@@ -2,7 +2,7 @@
 #include <CUnit/CUnit.h>
 
 #include "base/entropy.h"
-#include "server/record/table.h"
+#include "base/table.h"
 #include "tests/support/suite.h"
 
 static bool is_item(const void *item, const void *key)
@@ -38,4 +38,4 @@ static void the_table_finds_what_was_added_and_not_what_was_removed(void)
     table_deinit(&table);
 }
 
-SUITE_MAIN("server/record/table", SUITE_CASE(the_table_finds_what_was_added_and_not_what_was_removed))
+SUITE_MAIN("base/table", SUITE_CASE(the_table_finds_what_was_added_and_not_what_was_removed))
