@@ -44,7 +44,6 @@ qvt_library(qvt_client
         core/query.c
         core/registration.c
         core/silo.c
-        core/text_map.c
         core/tracker_error.c
         core/watch.c
         core/write_queue.c

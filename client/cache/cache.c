@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/text_hash.h"
 #include "client/codec/watch_message.h"
 #include "client/core/client.h"
 #include "client/core/watch.h"
@@ -90,8 +91,8 @@ static void drop_mirror(struct cache *cache)
     if (cache->mirror == NULL) {
         return;
     }
-    for (struct text_node *node = NULL; (node = text_map_next(&cache->mirror->types, node)) != NULL;) {
-        struct mirror_type *type = LIST_ENTRY(node, struct mirror_type, node);
+    struct mirror_type *type;
+    for (size_t cursor = 0; (type = table_next(&cache->mirror->types, &cursor)) != NULL;) {
         if (type->table != NULL) {
             retire_push(&cache->replaced, &type->table->retired, NULL, free_table);
             type->table = NULL;
@@ -229,10 +230,11 @@ static void add_query(struct snapshot *snapshot, struct cached_query *query)
 static qvt_status build(struct cache *cache, struct snapshot **out)
 {
     struct snapshot *snapshot;
-    const struct text_map *types = &cache->mirror->types;
+    const struct table *types = &cache->mirror->types;
     QVT_TRY(new_snapshot(&snapshot, cache->query_count, types->count));
-    for (struct text_node *node = NULL; (node = text_map_next(types, node)) != NULL;) {
-        add_type(snapshot, LIST_ENTRY(node, struct mirror_type, node)->table);
+    struct mirror_type *type;
+    for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
+        add_type(snapshot, type->table);
     }
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         add_query(snapshot, LIST_ENTRY(node, struct cached_query, node));
@@ -358,30 +360,20 @@ void cache_unpublish(struct cache *cache)
 
 /* ---- queries ---- */
 
-/* A type to watch. */
-struct want {
-    struct text_node node;
-    char name[];
-};
-
-static void free_want(struct text_node *node)
+const char *cache_wanted_name(const void *item)
 {
-    free(LIST_ENTRY(node, struct want, node));
+    return item;
 }
 
 qvt_status cache_want(struct cache *cache, const char *actor_type)
 {
-    if (text_map_find(&cache->wanted, actor_type) != NULL || cache->wanted.count == CACHE_TYPES_MAX) {
+    if (table_find_named(&cache->wanted, cache_wanted_name, actor_type) != NULL ||
+        cache->wanted.count == CACHE_TYPES_MAX) {
         return QVT_OK;
     }
-    size_t size = strlen(actor_type) + 1;
-    struct want *want = malloc(sizeof *want + size);
-    if (want == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    memcpy(want->name, actor_type, size);
-    if (text_map_add(&cache->wanted, &want->node, want->name) != QVT_OK) {
-        free(want);
+    char *name = strdup(actor_type);
+    if (name == NULL || table_add_named(&cache->wanted, name, name) != QVT_OK) {
+        free(name);
         return QVT_NO_MEMORY;
     }
     return QVT_OK;
@@ -515,6 +507,6 @@ void cache_deinit(struct cache *cache)
         reader_counter_give(query->counter);
         free(query);
     }
-    text_map_deinit(&cache->wanted, free_want);
+    table_release_all(&cache->wanted, free);
     retire_abandon(&cache->retired);
 }

@@ -18,6 +18,7 @@
 
 #include "qvt/find.h"
 #include "qvt/watch.h"
+#include "base/table.h"
 #include "client/cache/found.h"
 #include "client/cache/mirror.h"
 #include "client/cache/cached_query.h"
@@ -69,7 +70,7 @@ struct cache {
     struct mirror *mirror; /* the snapshot is made from it */
     struct feed *shown;    /* fills the mirror; NULL: none */
     struct feed *next;     /* replaces `shown` when its walk ends; NULL: none */
-    struct text_map wanted;
+    struct table wanted;   /* the names of the types to watch */
     struct list queries;
     size_t query_count;
     struct retire_list replaced; /* objects that the current snapshot may show, but the next one will not */
@@ -96,6 +97,9 @@ void cache_init(struct cache *cache, qvt_client *client, bool is_on);
 
 /* Adds a type to watch; cache_start then watches it. NO_MEMORY. On the loop thread, or before that runs. */
 QVT_MUST_CHECK qvt_status cache_want(struct cache *cache, const char *actor_type);
+
+/* The table_name_of for cache.wanted. */
+const char *cache_wanted_name(const void *item);
 
 /* Starts a new feed if a wanted type is not watched yet. Loop thread. */
 void cache_start(struct cache *cache);

@@ -1,3 +1,4 @@
+#include "base/text_hash.h"
 #include "client/cache/cached_query.h"
 
 #include <stdlib.h>

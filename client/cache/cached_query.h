@@ -9,10 +9,10 @@
 
 #include "qvt/find.h"
 #include "base/list.h"
+#include "base/text_hash.h"
 #include "base/utf8.h"
 #include "client/core/loop.h"
 #include "client/cache/readers.h"
-#include "client/core/text_map.h"
 #include "rules/slot_hash.h"
 
 struct found;

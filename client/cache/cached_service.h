@@ -6,7 +6,6 @@
 
 #include "base/list.h"
 #include "client/codec/watch_message.h"
-#include "client/core/text_map.h"
 #include "rules/placement.h"
 
 struct cached_build {
@@ -15,8 +14,7 @@ struct cached_build {
 };
 
 struct cached_service {
-    struct text_node node; /* in mirror.services */
-    struct list adopting;  /* in mirror.adopters, if `unnamed` is set */
+    struct list adopting; /* in mirror.adopters, if `unnamed` is set */
     _Atomic(uint32_t) refs;
     const char *name;
     const struct cached_build *unnamed; /* the build of the silos without a service; NULL: it has none */

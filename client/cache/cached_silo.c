@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/text_hash.h"
 #include "client/codec/encode.h"
 #include "rules/build_key.h"
 

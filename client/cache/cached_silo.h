@@ -7,7 +7,6 @@
 
 #include "qvt/record.h"
 #include "client/codec/silo_copy.h"
-#include "client/core/text_map.h"
 #include "rules/placement.h"
 #include "rules/semver.h"
 
@@ -41,7 +40,6 @@ void version_pool_deinit(struct version_pool *pool);
 
 /* One block of memory, shared by the tables that list the silo. */
 struct cached_silo {
-    struct text_node node; /* in mirror.silos */
     _Atomic(uint32_t) refs;
     struct version_list *versions;
     const char *silo_id;

@@ -33,8 +33,8 @@ static void free_feed(struct feed *feed)
     free(feed);
 }
 
-/* An empty mirror of the types in the map. NULL: out of memory. */
-static struct mirror *new_mirror(const struct cache *cache, const struct text_map *types)
+/* An empty mirror of the types in the table. NULL: out of memory. */
+static struct mirror *new_mirror(const struct cache *cache, const struct table *types, table_name_of name_of)
 {
     struct mirror *mirror = calloc(1, sizeof *mirror);
     if (mirror == NULL) {
@@ -42,8 +42,11 @@ static struct mirror *new_mirror(const struct cache *cache, const struct text_ma
     }
     mirror_init(mirror);
     mirror->is_local = qvt_client_is_local(cache->client);
-    for (struct text_node *node = NULL; (node = text_map_next(types, node)) != NULL;) {
-        if (mirror_add_type(mirror, node->key) != QVT_OK) {
+    /* The types come in the order of their hashes. In a smaller table, many of them would collide. */
+    (void)!table_reserve(&mirror->types, types->count);
+    const void *type;
+    for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
+        if (mirror_add_type(mirror, name_of(type)) != QVT_OK) {
             mirror_free(mirror);
             return NULL;
         }
@@ -123,7 +126,7 @@ static void on_reset(void *data, const qvt_watch_reset *reset)
 {
     struct feed *feed = data;
     struct cache *cache = feed->cache;
-    struct mirror *mirror = new_mirror(cache, &feed->mirror->types);
+    struct mirror *mirror = new_mirror(cache, &feed->mirror->types, mirror_type_name);
     (void)reset;
     feed->is_broken = mirror == NULL;
     feed->is_walking = true;
@@ -283,14 +286,15 @@ static void on_tick(uv_timer_t *timer)
 
 static qvt_status open_watch(struct feed *feed)
 {
-    const struct text_map *types = &feed->mirror->types;
+    const struct table *types = &feed->mirror->types;
     qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
     const char **names = malloc(types->count * sizeof *names);
     if (names == NULL) {
         return QVT_NO_MEMORY;
     }
-    for (struct text_node *node = NULL; (node = text_map_next(types, node)) != NULL;) {
-        names[options.actor_type_count++] = node->key;
+    struct mirror_type *type;
+    for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
+        names[options.actor_type_count++] = type->name;
     }
     options.actor_types = names;
     /* With its own id in the filter, a silo learns of its drain at once, even if it does not watch its own types. */
@@ -328,7 +332,7 @@ void cache_start(struct cache *cache)
     feed->cache = cache;
     feed->is_walking = true;
     feed->type_count = cache->wanted.count;
-    feed->mirror = new_mirror(cache, &cache->wanted);
+    feed->mirror = new_mirror(cache, &cache->wanted, cache_wanted_name);
     if (feed->mirror == NULL || open_watch(feed) != QVT_OK) {
         free_feed(feed);
         return;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/text_hash.h"
 #include "client/core/client.h"
 #include "rules/placement_request.h"
 #include "rules/rollout.h"

@@ -15,15 +15,29 @@
 #include "base/check.h"
 
 struct mirror_policy {
-    struct text_node node;
     struct placement_rules rules;
     char texts[]; /* actor type, range, target of the ramp */
 };
 
-#define TYPE_OF(link) LIST_ENTRY(link, struct mirror_type, node)
-#define SILO_OF(link) LIST_ENTRY(link, struct cached_silo, node)
-#define SERVICE_OF(link) LIST_ENTRY(link, struct cached_service, node)
-#define POLICY_OF(link) LIST_ENTRY(link, struct mirror_policy, node)
+const char *mirror_type_name(const void *item)
+{
+    return ((const struct mirror_type *)item)->name;
+}
+
+static const char *silo_name(const void *item)
+{
+    return ((const struct cached_silo *)item)->silo_id;
+}
+
+static const char *service_name(const void *item)
+{
+    return ((const struct cached_service *)item)->name;
+}
+
+static const char *policy_name(const void *item)
+{
+    return ((const struct mirror_policy *)item)->texts;
+}
 
 void mirror_init(struct mirror *mirror)
 {
@@ -32,24 +46,19 @@ void mirror_init(struct mirror *mirror)
     list_init(&mirror->dirty);
 }
 
-static void free_silo(struct text_node *node)
+static void free_silo(void *item)
 {
-    cached_silo_unref(SILO_OF(node));
+    cached_silo_unref(item);
 }
 
-static void free_policy(struct text_node *node)
+static void free_service(void *item)
 {
-    free(POLICY_OF(node));
+    cached_build_unref(&((struct cached_service *)item)->unlisted);
 }
 
-static void free_service(struct text_node *node)
+static void free_type(void *item)
 {
-    cached_build_unref(&SERVICE_OF(node)->unlisted);
-}
-
-static void free_type(struct text_node *node)
-{
-    struct mirror_type *type = TYPE_OF(node);
+    struct mirror_type *type = item;
     type_table_unref(type->table);
     rollout_state_unref(type->state);
     free(type->slots);
@@ -59,10 +68,10 @@ static void free_type(struct text_node *node)
 
 void mirror_deinit(struct mirror *mirror)
 {
-    text_map_deinit(&mirror->silos, free_silo);
-    text_map_deinit(&mirror->policies, free_policy);
-    text_map_deinit(&mirror->services, free_service);
-    text_map_deinit(&mirror->types, free_type);
+    table_release_all(&mirror->silos, free_silo);
+    table_release_all(&mirror->policies, free);
+    table_release_all(&mirror->services, free_service);
+    table_release_all(&mirror->types, free_type);
     version_pool_deinit(&mirror->pool);
 }
 
@@ -83,8 +92,7 @@ static void set_dirty(struct mirror *mirror, struct mirror_type *type)
 
 struct mirror_type *mirror_type(const struct mirror *mirror, const char *actor_type)
 {
-    struct text_node *node = text_map_find(&mirror->types, actor_type);
-    return node == NULL ? NULL : TYPE_OF(node);
+    return table_find_named(&mirror->types, mirror_type_name, actor_type);
 }
 
 qvt_status mirror_add_type(struct mirror *mirror, const char *actor_type)
@@ -99,7 +107,7 @@ qvt_status mirror_add_type(struct mirror *mirror, const char *actor_type)
     }
     memcpy(type->name, actor_type, size);
     list_init(&type->dirty);
-    if (text_map_add(&mirror->types, &type->node, type->name) != QVT_OK) {
+    if (table_add_named(&mirror->types, type->name, type) != QVT_OK) {
         free(type);
         return QVT_NO_MEMORY;
     }
@@ -171,11 +179,11 @@ static qvt_status join_all(struct mirror *mirror, struct cached_silo *silo)
 
 static void remove_silo(struct mirror *mirror, const char *silo_id)
 {
-    struct text_node *node = text_map_find(&mirror->silos, silo_id);
-    if (node != NULL) {
-        leave_all(mirror, SILO_OF(node));
-        text_map_remove(&mirror->silos, node);
-        free_silo(node);
+    struct cached_silo *silo = table_find_named(&mirror->silos, silo_name, silo_id);
+    if (silo != NULL) {
+        leave_all(mirror, silo);
+        table_remove_named(&mirror->silos, silo_id, silo);
+        free_silo(silo);
     }
 }
 
@@ -184,7 +192,7 @@ static qvt_status put_silo(struct mirror *mirror, const qvt_silo_info *info)
     struct cached_silo *silo;
     remove_silo(mirror, info->silo_id);
     QVT_TRY(cached_silo_new(&silo, &mirror->pool, info));
-    if (text_map_add(&mirror->silos, &silo->node, silo->silo_id) != QVT_OK) {
+    if (table_add_named(&mirror->silos, silo->silo_id, silo) != QVT_OK) {
         cached_silo_unref(silo);
         return QVT_NO_MEMORY;
     }
@@ -201,17 +209,18 @@ static void set_governed_dirty(struct mirror *mirror, const char *actor_type)
         }
         return;
     }
-    for (struct text_node *node = NULL; (node = text_map_next(&mirror->types, node)) != NULL;) {
-        set_dirty(mirror, TYPE_OF(node));
+    struct mirror_type *type;
+    for (size_t cursor = 0; (type = table_next(&mirror->types, &cursor)) != NULL;) {
+        set_dirty(mirror, type);
     }
 }
 
 static void remove_policy(struct mirror *mirror, const char *actor_type)
 {
-    struct text_node *node = text_map_find(&mirror->policies, actor_type);
-    if (node != NULL) {
-        text_map_remove(&mirror->policies, node);
-        free_policy(node);
+    struct mirror_policy *policy = table_find_named(&mirror->policies, policy_name, actor_type);
+    if (policy != NULL) {
+        table_remove_named(&mirror->policies, actor_type, policy);
+        free(policy);
         set_governed_dirty(mirror, actor_type);
     }
 }
@@ -237,7 +246,7 @@ static qvt_status put_policy(struct mirror *mirror, const qvt_policy *policy)
     };
     rules_copy_texts(&copy->rules, copy->texts + type_size);
     remove_policy(mirror, policy->actor_type);
-    if (text_map_add(&mirror->policies, &copy->node, copy->texts) != QVT_OK) {
+    if (table_add_named(&mirror->policies, copy->texts, copy) != QVT_OK) {
         free(copy);
         return QVT_NO_MEMORY;
     }
@@ -290,8 +299,7 @@ static void remove_homes(struct mirror *mirror, const char *key)
 
 static struct cached_service *find_service(const struct mirror *mirror, const char *name)
 {
-    struct text_node *node = text_map_find(&mirror->services, name);
-    return node == NULL ? NULL : SERVICE_OF(node);
+    return table_find_named(&mirror->services, service_name, name);
 }
 
 static bool has_silo(const struct cached_service *service, const struct cached_silo *silo)
@@ -319,8 +327,8 @@ static const struct placement_build *find_build(const struct mirror *mirror, con
 
 static void set_served_dirty(struct mirror *mirror, const struct cached_service *service)
 {
-    for (struct text_node *node = NULL; (node = text_map_next(&mirror->types, node)) != NULL;) {
-        struct mirror_type *type = TYPE_OF(node);
+    struct mirror_type *type;
+    for (size_t cursor = 0; (type = table_next(&mirror->types, &cursor)) != NULL;) {
         for (uint32_t i = 0; i < type->count && list_is_empty(&type->dirty); i++) {
             if (has_silo(service, type->members[i].silo)) {
                 set_dirty(mirror, type);
@@ -335,8 +343,8 @@ static void remove_service(struct mirror *mirror, const char *name)
     if (service != NULL) {
         set_served_dirty(mirror, service);
         list_remove(&service->adopting);
-        text_map_remove(&mirror->services, &service->node);
-        free_service(&service->node);
+        table_remove_named(&mirror->services, name, service);
+        free_service(service);
     }
 }
 
@@ -345,8 +353,8 @@ static qvt_status put_service(struct mirror *mirror, const struct told_state *to
     struct cached_service *service;
     remove_service(mirror, told->actor_type);
     QVT_TRY(cached_service_new(&service, told->actor_type, told->service));
-    if (text_map_add(&mirror->services, &service->node, service->name) != QVT_OK) {
-        free_service(&service->node);
+    if (table_add_named(&mirror->services, service->name, service) != QVT_OK) {
+        free_service(service);
         return QVT_NO_MEMORY;
     }
     if (service->unnamed != NULL) {
@@ -358,38 +366,37 @@ static qvt_status put_service(struct mirror *mirror, const struct told_state *to
 
 /* ---- records that the store has lost ---- */
 
-static void take_silo(struct mirror *mirror, struct text_node *node)
+static void take_silo(struct mirror *mirror, void *item)
 {
-    if (join_all(mirror, SILO_OF(node)) == QVT_OK) {
+    if (join_all(mirror, item) == QVT_OK) {
         mirror->has_lost_records = true;
     } else {
-        remove_silo(mirror, node->key);
+        remove_silo(mirror, silo_name(item));
     }
 }
 
-static void take_service(struct mirror *mirror, struct text_node *node)
+static void take_service(struct mirror *mirror, void *item)
 {
-    struct cached_service *service = SERVICE_OF(node);
+    struct cached_service *service = item;
     if (service->unnamed != NULL) {
         list_push_back(&mirror->adopters, &service->adopting);
     }
 }
 
-/* Moves the nodes of `from` whose keys `to` lacks, and calls on_taken for each one unless that is NULL. */
-static void take_missing(struct mirror *mirror, struct text_map *to, struct text_map *from,
-                         void (*on_taken)(struct mirror *, struct text_node *), void (*release)(struct text_node *))
+/* Moves the items of `from` whose names `to` lacks, and calls on_taken for each one unless that is NULL. */
+static void take_missing(struct mirror *mirror, struct table *to, struct table *from, table_name_of name_of,
+                         void (*on_taken)(struct mirror *, void *))
 {
-    struct text_node *next;
-    for (struct text_node *node = text_map_next(from, NULL); node != NULL; node = next) {
-        next = text_map_next(from, node);
-        if (text_map_find(to, node->key) != NULL) {
-            continue;
-        }
-        text_map_remove(from, node);
-        if (text_map_add(to, node, node->key) != QVT_OK) {
-            release(node);
-        } else if (on_taken != NULL) {
-            on_taken(mirror, node);
+    void *item;
+    /* The items come in the order of their hashes. In a smaller table, many of them would collide. */
+    (void)!table_reserve(to, from->count);
+    for (size_t cursor = 0; (item = table_next(from, &cursor)) != NULL;) {
+        const char *name = name_of(item);
+        if (table_find_named(to, name_of, name) == NULL && table_add_named(to, name, item) == QVT_OK) {
+            table_remove_at(from, &cursor);
+            if (on_taken != NULL) {
+                on_taken(mirror, item);
+            }
         }
     }
 }
@@ -412,16 +419,17 @@ static void take_type(struct mirror_type *type, struct mirror_type *earlier)
 /* All types of the mirror are dirty, because it has no tables yet. */
 void mirror_take_lost(struct mirror *mirror, struct mirror *earlier)
 {
-    take_missing(mirror, &mirror->silos, &earlier->silos, take_silo, free_silo);
+    take_missing(mirror, &mirror->silos, &earlier->silos, silo_name, take_silo);
     if (!mirror->has_lost_records) {
         return;
     }
-    take_missing(mirror, &mirror->policies, &earlier->policies, NULL, free_policy);
-    take_missing(mirror, &mirror->services, &earlier->services, take_service, free_service);
-    for (struct text_node *node = NULL; (node = text_map_next(&earlier->types, node)) != NULL;) {
-        struct mirror_type *type = mirror_type(mirror, node->key);
+    take_missing(mirror, &mirror->policies, &earlier->policies, policy_name, NULL);
+    take_missing(mirror, &mirror->services, &earlier->services, service_name, take_service);
+    struct mirror_type *before;
+    for (size_t cursor = 0; (before = table_next(&earlier->types, &cursor)) != NULL;) {
+        struct mirror_type *type = mirror_type(mirror, before->name);
         if (type != NULL) {
-            take_type(type, TYPE_OF(node));
+            take_type(type, before);
         }
     }
 }
@@ -467,8 +475,8 @@ void mirror_remove(struct mirror *mirror, const qvt_record_key *key)
 
 static const struct placement_rules *rules_of(const struct mirror *mirror, const char *actor_type)
 {
-    struct text_node *node = text_map_find(&mirror->policies, actor_type);
-    return node == NULL ? NULL : &POLICY_OF(node)->rules;
+    struct mirror_policy *policy = table_find_named(&mirror->policies, policy_name, actor_type);
+    return policy == NULL ? NULL : &policy->rules;
 }
 
 qvt_status mirror_refresh(struct mirror *mirror, struct mirror_type *type, struct type_table **old)

@@ -9,11 +9,10 @@
 #include <stdbool.h>
 
 #include "base/list.h"
-#include "client/core/text_map.h"
+#include "base/table.h"
 #include "client/cache/type_table.h"
 
 struct mirror_type {
-    struct text_node node;
     struct list dirty; /* in mirror.dirty; an empty list: clean */
     struct type_member *members;
     uint32_t count;
@@ -24,11 +23,11 @@ struct mirror_type {
 };
 
 struct mirror {
-    struct text_map silos;
-    struct text_map policies;
-    struct text_map services;
+    struct table silos;
+    struct table policies;
+    struct table services;
     struct list adopters; /* the services that count silos without a service as a build */
-    struct text_map types;
+    struct table types;
     struct list dirty;
     struct version_pool pool;
     bool is_damaged;       /* a record was lost, so the mirror must not be published */
@@ -44,6 +43,9 @@ void mirror_free(struct mirror *mirror); /* one on the heap; NULL is fine */
 QVT_MUST_CHECK qvt_status mirror_add_type(struct mirror *mirror, const char *actor_type);
 
 struct mirror_type *mirror_type(const struct mirror *mirror, const char *actor_type);
+
+/* The table_name_of for mirror.types. */
+const char *mirror_type_name(const void *item);
 
 /* Copies a record into the mirror. Ignores kinds that finds do not need. NO_MEMORY: the mirror may have lost the
  * record, and must be filled anew. */

@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-#include "client/core/text_map.h"
+#include "base/text_hash.h"
 
 enum { CENSUS_CELLS = 256, CENSUS_PERIODS = 4, CENSUS_PERIOD_MS = 20000 };
 

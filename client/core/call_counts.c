@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text_hash.h"
 #include "client/core/loop.h"
-#include "client/core/text_map.h"
 #include "rules/comparison.h"
 
 _Static_assert((int)CALL_BUCKETS == (int)COMPARISON_BUCKETS, "the tracker keeps as many buckets");

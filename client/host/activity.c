@@ -15,11 +15,11 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/list.h"
+#include "base/text_hash.h"
 #include "client/codec/silo_copy.h"
 #include "client/core/client.h"
 #include "client/core/fork_count.h"
 #include "client/core/options.h"
-#include "client/core/text_map.h"
 
 /* The milliseconds since called_ms or waiting_ms. Another thread may have set them after now_ms. */
 static inline uint64_t since_ms(const _Atomic(uint32_t) *moment_ms, int64_t now_ms)

@@ -2,10 +2,21 @@
 
 #include <stdlib.h>
 
+#include "base/text_hash.h"
+
 void table_deinit(struct table *table)
 {
     free(table->slots);
     *table = (struct table){NULL, 0, 0};
+}
+
+void table_release_all(struct table *table, void (*release)(void *item))
+{
+    void *item;
+    for (size_t cursor = 0; (item = table_next(table, &cursor)) != NULL;) {
+        release(item);
+    }
+    table_deinit(table);
 }
 
 static qvt_status resize(struct table *table, size_t capacity)
@@ -104,4 +115,41 @@ void *table_next(const struct table *table, size_t *cursor)
         }
     }
     return NULL;
+}
+
+/* ---- items whose key is a name ---- */
+
+/* The low bits of a hash choose the slot. Those of text_hash ignore the last bytes of a name, so they are mixed again. */
+static uint64_t hash_name(const char *name)
+{
+    return table_hash_number(text_hash(name, strlen(name)));
+}
+
+struct wanted_name {
+    table_name_of name_of;
+    const char *name;
+};
+
+static bool has_name(const void *item, const void *key)
+{
+    const struct wanted_name *wanted = key;
+    return strcmp(wanted->name_of(item), wanted->name) == 0;
+}
+
+void *table_find_named(const struct table *table, table_name_of name_of, const char *name)
+{
+    return table_find(table, hash_name(name), has_name, &(struct wanted_name){name_of, name});
+}
+
+/* The table starts small, because each actor with a timer has one. */
+qvt_status table_add_named(struct table *table, const char *name, void *item)
+{
+    QVT_TRY(table->capacity == 0 ? resize(table, 4) : table_reserve(table, 1));
+    table_add(table, hash_name(name), item);
+    return QVT_OK;
+}
+
+void table_remove_named(struct table *table, const char *name, const void *item)
+{
+    table_remove(table, hash_name(name), item);
 }

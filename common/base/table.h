@@ -31,7 +31,11 @@ static inline uint64_t table_hash_number(uint64_t number)
     return number ^ number >> 32;
 }
 
+/* Frees the slots, but not the items. The table is then empty. */
 void table_deinit(struct table *table);
+
+/* Calls `release` for each item, and then table_deinit. */
+void table_release_all(struct table *table, void (*release)(void *item));
 
 /* Makes room for `extra` more items. NO_MEMORY leaves the table as it was. */
 QVT_MUST_CHECK qvt_status table_reserve(struct table *table, size_t extra);
@@ -65,5 +69,20 @@ void *table_next(const struct table *table, size_t *cursor);
 
 /* Removes the item that table_next has just returned. The walk then misses no other item, but may see one twice. */
 void table_remove_at(struct table *table, size_t *cursor);
+
+/* ---- items whose key is a name ---- */
+
+/* These functions hash the name with text_hash. Do not use them for names that an attacker picks. */
+
+typedef const char *(*table_name_of)(const void *item);
+
+/* The item with this name, or NULL. */
+void *table_find_named(const struct table *table, table_name_of name_of, const char *name);
+
+/* Makes room, and adds an item whose name is not in the table. NO_MEMORY leaves the table as it was. */
+QVT_MUST_CHECK qvt_status table_add_named(struct table *table, const char *name, void *item);
+
+/* Removes the item, which is in the table under this name. */
+void table_remove_named(struct table *table, const char *name, const void *item);
 
 #endif

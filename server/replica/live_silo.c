@@ -24,12 +24,7 @@ void live_silos_init(struct live_silos *live_silos, uint32_t suspect_missed, boo
 
 void live_silos_deinit(struct live_silos *live_silos)
 {
-    size_t cursor = 0;
-    void *live;
-    while ((live = table_next(&live_silos->table, &cursor)) != NULL) {
-        free(live);
-    }
-    table_deinit(&live_silos->table);
+    table_release_all(&live_silos->table, free);
     deadlines_deinit(&live_silos->late);
     live_silos_init(live_silos, live_silos->suspect_missed, live_silos->shared);
 }

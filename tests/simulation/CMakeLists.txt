@@ -1,8 +1,7 @@
 # Only the host of libqvt, because other parts of the library have the same names as parts of the tracker.
 set(host actor.c host.c packet.c slot.c targets.c)
 list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/host/homes/")
-qvt_library(simulation_host SOURCES ${host} "${CMAKE_SOURCE_DIR}/client/core/text_map.c"
-    INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
+qvt_library(simulation_host SOURCES ${host} INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
 
 qvt_library(simulation_world
     SOURCES admin.c build_judge.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c

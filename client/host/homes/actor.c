@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/text_hash.h"
 #include "base/utf8.h"
 #include "client/host/homes/state.h"
 #include "rules/validate.h"
@@ -24,9 +25,9 @@ static void timer_remove(struct letter *timer)
     deadlines_remove(&host->timers, &timer->due);
     list_remove(&timer->node);
     list_remove(&timer->in_timers);
-    text_map_remove(&timer->actor->timer_names, &timer->named);
+    table_remove_named(&timer->actor->timer_names, timer->bytes, timer);
     if (timer->actor->timer_names.count == 0) {
-        text_map_deinit(&timer->actor->timer_names, NULL);
+        table_deinit(&timer->actor->timer_names);
     }
     host->timer_count--;
     if (timer->actor->letter != timer) {
@@ -34,10 +35,14 @@ static void timer_remove(struct letter *timer)
     }
 }
 
+static const char *timer_name(const void *item)
+{
+    return ((const struct letter *)item)->bytes;
+}
+
 static struct letter *find_timer(const struct actor *actor, const char *name)
 {
-    struct text_node *node = text_map_find(&actor->timer_names, name);
-    return node == NULL ? NULL : LIST_ENTRY(node, struct letter, named);
+    return table_find_named(&actor->timer_names, timer_name, name);
 }
 
 static struct letter *add_timer(struct actor *actor, const char *name)
@@ -45,7 +50,7 @@ static struct letter *add_timer(struct actor *actor, const char *name)
     struct host *host = actor_host(actor);
     const bool has_room = deadlines_reserve(&host->timers, host->timer_count + 1) == QVT_OK;
     struct letter *timer = has_room ? letter_new(LETTER_TIMER, qvt_slice_text(name)) : NULL;
-    if (timer == NULL || text_map_add(&actor->timer_names, &timer->named, timer->bytes) != QVT_OK) {
+    if (timer == NULL || table_add_named(&actor->timer_names, timer->bytes, timer) != QVT_OK) {
         free(timer);
         return NULL;
     }
@@ -115,10 +120,14 @@ void qvt_homed_cancel_timer(qvt_homed_actor *shown, const char *name)
 
 /* --- the table of actors --- */
 
+static const char *actor_name(const void *item)
+{
+    return ((const struct actor *)item)->id;
+}
+
 static struct actor *find_actor(const struct host_type *type, const char *actor_id)
 {
-    struct text_node *node = text_map_find(&type->actors, actor_id);
-    return node == NULL ? NULL : LIST_ENTRY(node, struct actor, node);
+    return table_find_named(&type->actors, actor_name, actor_id);
 }
 
 struct actor *actor_get(struct slot *slot, const char *actor_id)
@@ -130,11 +139,12 @@ struct actor *actor_get(struct slot *slot, const char *actor_id)
     }
     const size_t id_size = strlen(actor_id) + 1;
     actor = calloc(1, sizeof *actor + id_size);
-    if (actor == NULL || text_map_add(&type->actors, &actor->node, memcpy(actor->id, actor_id, id_size)) != QVT_OK) {
+    if (actor == NULL || table_add_named(&type->actors, memcpy(actor->id, actor_id, id_size), actor) != QVT_OK) {
         free(actor);
         return NULL;
     }
     actor->shown = (qvt_homed_actor){type->functions->actor_type, actor->id, 0, type->host->options.data, NULL};
+    actor->id_hash = text_hash(actor_id, id_size - 1);
     actor->slot = slot;
     list_init(&actor->in_ready);
     list_init(&actor->mailbox);
@@ -147,7 +157,7 @@ struct actor *actor_get(struct slot *slot, const char *actor_id)
 static void actor_free_if_idle(struct actor *actor)
 {
     if (!actor->is_running && !actor->is_busy && actor->returning == 0 && !actor_has_belongings(actor)) {
-        text_map_remove(&actor->slot->type->actors, &actor->node);
+        table_remove_named(&actor->slot->type->actors, actor->id, actor);
         list_remove(&actor->in_slot);
         list_remove(&actor->in_ready);
         free(actor);
@@ -540,7 +550,7 @@ static void take_turn(struct host *host, struct actor *actor, enum turn turn)
         actor->shown.term = slot->record.term;
     }
     if (turn == TURN_RESTORE || turn == TURN_HANDLE) {
-        census_add(&slot->type->called, actor->node.hash);
+        census_add(&slot->type->called, actor->id_hash);
     }
     actor->is_busy = true;
     atomic_store_explicit(&actor->is_counted, false, memory_order_relaxed);

@@ -631,7 +631,7 @@ void homes_free(struct homes *homes)
     host_free(homes->host);
     lock_file_close(&homes->lock_file);
     identity_free(homes->identity);
-    text_map_deinit(&homes->peers, NULL);
+    table_deinit(&homes->peers);
     version_pool_deinit(&homes->versions);
     free(homes->ends);
     arena_deinit(&homes->arena);

@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "qvt/rpc/server.h"
+#include "base/table.h"
 #include "client/core/client.h"
 #include "client/host/homes/host.h"
 #include "client/host/homes/identity.h"
@@ -12,7 +13,6 @@
 
 /* A living silo with homes that has one of this silo's homed types. */
 struct peer {
-    struct text_node node; /* in homes.peers */
     struct cached_silo *cached;
     uint32_t port;
     bool is_silent;           /* the last ping failed, and that was logged */
@@ -39,7 +39,7 @@ struct homes {
     uint32_t peer_port;
     qvt_watch *watch;
     pthread_mutex_t peers_lock; /* for changes of peers, and for other threads that read it */
-    struct text_map peers;      /* by silo id */
+    struct table peers;         /* by silo id */
     struct version_pool versions;
     struct buf *ends; /* for each type: `moves` and `reached` of the next EndMovesRequest */
     uv_async_t wake;

@@ -25,7 +25,7 @@ static qvt_status add_type(struct host *host, struct host_type *type, const qvt_
         list_init(&slot->actors);
     }
     host->options.type_count++;
-    return text_map_add(&host->by_name, &type->node, functions->actor_type);
+    return table_add_named(&host->by_name, functions->actor_type, type);
 }
 
 qvt_status host_new(struct host **out, const qvt_homes_options *options, const struct host_driver *driver)
@@ -72,11 +72,11 @@ static void free_packets(struct slot *slot)
     buf_deinit(&slot->move.packets);
 }
 
-static void free_type(struct text_node *node)
+static void free_type(void *item)
 {
-    struct host_type *type = LIST_ENTRY(node, struct host_type, node);
+    struct host_type *type = item;
     QVT_ASSERT(type->actors.count == 0);
-    text_map_deinit(&type->actors, NULL);
+    table_deinit(&type->actors);
 }
 
 void host_free(struct host *host)
@@ -90,7 +90,7 @@ void host_free(struct host *host)
     while (!list_is_empty(&host->targets)) {
         target_free(host, LIST_ENTRY(host->targets.next, struct target, node));
     }
-    text_map_deinit(&host->by_name, free_type);
+    table_release_all(&host->by_name, free_type);
     deadlines_deinit(&host->timers);
     deadlines_deinit(&host->moves);
     deadlines_deinit(&host->pings);
@@ -99,10 +99,14 @@ void host_free(struct host *host)
     free(host);
 }
 
+static const char *type_name(const void *item)
+{
+    return ((const struct host_type *)item)->functions->actor_type;
+}
+
 struct host_type *host_type_find(const struct host *host, const char *actor_type)
 {
-    struct text_node *node = actor_type == NULL ? NULL : text_map_find(&host->by_name, actor_type);
-    return node == NULL ? NULL : LIST_ENTRY(node, struct host_type, node);
+    return actor_type == NULL ? NULL : table_find_named(&host->by_name, type_name, actor_type);
 }
 
 /* --- the tracker --- */

@@ -3,15 +3,9 @@
 
 #include "client/host/homes/homes.h"
 
-static struct peer *peer_of(struct text_node *node)
+static const char *peer_name(const void *item)
 {
-    return node == NULL ? NULL : LIST_ENTRY(node, struct peer, node);
-}
-
-/* NULL: the first one, and after the last one. */
-static struct peer *next_peer(const struct homes *homes, const struct peer *peer)
-{
-    return peer_of(text_map_next(&homes->peers, peer == NULL ? NULL : &peer->node));
+    return ((const struct peer *)item)->cached->silo_id;
 }
 
 static void free_peer(struct homes *homes, struct peer *peer)
@@ -25,19 +19,14 @@ static void free_peer(struct homes *homes, struct peer *peer)
     }
 }
 
-static void remove_peer(struct homes *homes, struct peer *peer)
-{
-    pthread_mutex_lock(&homes->peers_lock);
-    text_map_remove(&homes->peers, &peer->node);
-    pthread_mutex_unlock(&homes->peers_lock);
-    free_peer(homes, peer);
-}
-
 void peers_remove(struct homes *homes, const char *silo_id)
 {
-    struct peer *peer = peer_of(text_map_find(&homes->peers, silo_id));
+    struct peer *peer = table_find_named(&homes->peers, peer_name, silo_id);
     if (peer != NULL) {
-        remove_peer(homes, peer);
+        pthread_mutex_lock(&homes->peers_lock);
+        table_remove_named(&homes->peers, peer_name(peer), peer);
+        pthread_mutex_unlock(&homes->peers_lock);
+        free_peer(homes, peer);
     }
 }
 
@@ -49,12 +38,12 @@ static bool is_same_server(const struct peer *a, const struct peer *b)
 
 static qvt_status replace_peer(struct homes *homes, struct peer *peer)
 {
-    struct peer *before = peer_of(text_map_find(&homes->peers, peer->cached->silo_id));
+    struct peer *before = table_find_named(&homes->peers, peer_name, peer->cached->silo_id);
     pthread_mutex_lock(&homes->peers_lock);
     if (before != NULL) {
-        text_map_remove(&homes->peers, &before->node);
+        table_remove_named(&homes->peers, peer_name(before), before);
     }
-    const qvt_status status = text_map_add(&homes->peers, &peer->node, peer->cached->silo_id);
+    const qvt_status status = table_add_named(&homes->peers, peer->cached->silo_id, peer);
     pthread_mutex_unlock(&homes->peers_lock);
     if (before != NULL && is_same_server(before, peer)) {
         peer->channel = before->channel;
@@ -86,26 +75,30 @@ qvt_status peers_put(struct homes *homes, const qvt_silo_info *info)
 
 void peers_unlist(struct homes *homes)
 {
-    for (struct peer *peer = NULL; (peer = next_peer(homes, peer)) != NULL;) {
+    struct peer *peer;
+    for (size_t cursor = 0; (peer = table_next(&homes->peers, &cursor)) != NULL;) {
         peer->is_listed = false;
     }
 }
 
 void peers_sweep(struct homes *homes)
 {
-    struct peer *next;
-    for (struct peer *peer = next_peer(homes, NULL); peer != NULL; peer = next) {
-        next = next_peer(homes, peer);
+    struct peer *peer;
+    for (size_t cursor = 0; (peer = table_next(&homes->peers, &cursor)) != NULL;) {
         if (!peer->is_listed) {
-            remove_peer(homes, peer);
+            pthread_mutex_lock(&homes->peers_lock);
+            table_remove_at(&homes->peers, &cursor);
+            pthread_mutex_unlock(&homes->peers_lock);
+            free_peer(homes, peer);
         }
     }
 }
 
 struct peer *peers_find(const struct homes *homes, uint64_t incarnation)
 {
-    struct peer *peer = NULL;
-    while ((peer = next_peer(homes, peer)) != NULL && peer->cached->incarnation != incarnation) {}
+    struct peer *peer;
+    size_t cursor = 0;
+    while ((peer = table_next(&homes->peers, &cursor)) != NULL && peer->cached->incarnation != incarnation) {}
     return peer;
 }
 
@@ -131,7 +124,8 @@ bool peers_have_taker(struct homes *homes, const struct silo_copy *own)
         const qvt_actor_version *version = version_in(own->versions, homes->options.types[i].actor_type);
         const bool holds_slots = host_slots_of(homes->host, version->actor_type) > 0;
         pthread_mutex_lock(&homes->peers_lock);
-        for (const struct peer *peer = NULL; holds_slots && !has_taker && (peer = next_peer(homes, peer)) != NULL;) {
+        const struct peer *peer;
+        for (size_t cursor = 0; holds_slots && !has_taker && (peer = table_next(&homes->peers, &cursor)) != NULL;) {
             has_taker = strcmp(peer->cached->silo_id, own->options.silo_id) != 0 && can_take(peer->cached, version);
         }
         pthread_mutex_unlock(&homes->peers_lock);

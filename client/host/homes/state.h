@@ -8,8 +8,8 @@
 #include "qvt/answer.h"
 #include "base/deadlines.h"
 #include "base/list.h"
+#include "base/table.h"
 #include "client/host/homes/host.h"
-#include "client/core/text_map.h"
 
 /* In a load, older calls fade with this time constant. That is about an average over the last minute. */
 #define LOAD_FADE_US INT64_C(30000000)
@@ -83,11 +83,10 @@ struct slot {
 };
 
 struct host_type {
-    struct text_node node; /* in host.by_name */
     struct host *host;
     const qvt_homed_type *functions;
-    struct text_map actors; /* actor.node */
-    uint32_t held;          /* slots */
+    struct table actors; /* struct actor, by id */
+    uint32_t held;       /* slots */
     struct census_sketch called;
     struct home_links links;
     bool has_unwoken;        /* a slot may be WAKING_DUE */
@@ -101,11 +100,10 @@ struct letter {
     struct actor *actor;
     enum letter_kind { LETTER_POSTED, LETTER_ARRIVED, LETTER_TIMER } kind;
     void *context;
-    bool is_packed;         /* a copy is in move.packets */
-    bool has_travelled;     /* it is in a packet that another silo may open */
-    struct text_node named; /* in actor.timer_names while the timer is set */
-    struct list in_timers;  /* in actor.timers while the timer is set */
-    struct deadline due;    /* in host.timers until it fires */
+    bool is_packed;        /* a copy is in move.packets */
+    bool has_travelled;    /* it is in a packet that another silo may open */
+    struct list in_timers; /* in actor.timers while the timer is set */
+    struct deadline due;   /* in host.timers until it fires */
     uint32_t period_ms;
     size_t len;
     char bytes[]; /* the message or the timer's name, and a NUL */
@@ -122,22 +120,22 @@ enum queue {
 /* It exists while it runs or anything waits for it. So two objects of one actor never run in this process. */
 struct actor {
     qvt_homed_actor shown;
-    struct text_node node;
+    uint64_t id_hash; /* text_hash of the id */
     struct slot *slot;
     struct list in_slot;
     struct list in_ready; /* in one of host.ready; during a turn in host.busy */
     enum queue queue;
     struct list mailbox;
     struct list timers;
-    struct text_map timer_names; /* letter.named */
-    uint32_t waiting;            /* messages in the mailbox */
-    uint32_t returning;          /* its letters in host.returns */
-    qvt_homed_state *state;      /* that it came with, or was saved with; one block of memory */
-    bool has_arrived;            /* in a packet, and has not started since */
-    bool is_running;             /* between restore and end */
-    bool is_saved;               /* and has handled nothing since */
-    bool must_end;               /* its object is out of date. Mailbox, timers and state are for the next object */
-    int64_t busy_us;             /* the time of its calls since busy_since_us */
+    struct table timer_names; /* the letters of the timers that are set, by name */
+    uint32_t waiting;         /* messages in the mailbox */
+    uint32_t returning;       /* its letters in host.returns */
+    qvt_homed_state *state;   /* that it came with, or was saved with; one block of memory */
+    bool has_arrived;         /* in a packet, and has not started since */
+    bool is_running;          /* between restore and end */
+    bool is_saved;            /* and has handled nothing since */
+    bool must_end;            /* its object is out of date. Mailbox, timers and state are for the next object */
+    int64_t busy_us;          /* the time of its calls since busy_since_us */
     int64_t busy_since_us;
     /* Of the turn under way: */
     bool is_busy;
@@ -152,7 +150,7 @@ struct actor {
 struct host {
     qvt_homes_options options;
     struct host_driver driver;
-    struct text_map by_name;
+    struct table by_name; /* struct host_type */
     pthread_mutex_t lock; /* guards what follows, and all slots, actors and letters */
     pthread_cond_t has_work;
     uint64_t incarnation;                /* 0: none yet, or it was given up */

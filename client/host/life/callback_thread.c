@@ -13,7 +13,6 @@
 #include "base/check.h"
 #include "base/portable.h"
 #include "client/core/client.h"
-#include "client/core/text_map.h"
 #include "client/host/life/life.h"
 
 static qvt_silo_report read_report(struct qvt_silo *silo)
@@ -38,7 +37,6 @@ static void tell_progress(struct qvt_silo *silo)
 
 /* Freed with the silo. The actor's texts are in the key, so that they live as long. */
 struct qvt_deactivation {
-    struct text_node node; /* in silo->asked */
     struct qvt_silo *silo;
     qvt_actor_activity actor;
     struct running_save save;
@@ -69,6 +67,11 @@ void qvt_deactivation_done(qvt_deactivation *deactivation, qvt_status status)
     pthread_mutex_unlock(&silo->lock);
 }
 
+static const char *deactivation_key(const void *item)
+{
+    return ((const qvt_deactivation *)item)->key;
+}
+
 /* NULL: the actor was asked before, or memory is out. In the second case, the next list has the actor again. */
 static qvt_deactivation *new_deactivation(struct qvt_silo *silo, const qvt_actor_activity *actor)
 {
@@ -82,8 +85,8 @@ static qvt_deactivation *new_deactivation(struct qvt_silo *silo, const qvt_actor
     int len = snprintf(deactivation->key, key_size, "%zu %s%s", type_size, actor->actor_type, actor->actor_id);
     deactivation->actor.actor_id = deactivation->key + (size_t)len - strlen(actor->actor_id);
     deactivation->actor.actor_type = memcpy(deactivation->key + key_size, actor->actor_type, type_size);
-    if (text_map_find(&silo->asked, deactivation->key) != NULL ||
-        text_map_add(&silo->asked, &deactivation->node, deactivation->key) != QVT_OK) {
+    if (table_find_named(&silo->asked, deactivation_key, deactivation->key) != NULL ||
+        table_add_named(&silo->asked, deactivation->key, deactivation) != QVT_OK) {
         free(deactivation);
         return NULL;
     }
@@ -145,7 +148,7 @@ static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
         return true;
     }
     if (!begin_deactivation(silo)) {
-        text_map_remove(&silo->asked, &deactivation->node);
+        table_remove_named(&silo->asked, deactivation->key, deactivation);
         free(deactivation);
         return false;
     }
@@ -188,14 +191,9 @@ static void empty_silo(struct qvt_silo *silo)
     }
 }
 
-static void free_deactivation(struct text_node *node)
-{
-    free(LIST_ENTRY(node, qvt_deactivation, node));
-}
-
 void callback_thread_forget_actors(struct qvt_silo *silo)
 {
-    text_map_deinit(&silo->asked, free_deactivation);
+    table_release_all(&silo->asked, free);
 }
 
 /* Waits until no deactivation is under way, and forgets which actors were deactivated. Does nothing if the silo leaves
@@ -213,7 +211,6 @@ static void return_to_work(struct qvt_silo *silo)
     pthread_mutex_unlock(&silo->lock);
     if (returns) {
         callback_thread_forget_actors(silo);
-        silo->asked = (struct text_map){.count = 0};
     }
 }
 

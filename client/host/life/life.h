@@ -10,9 +10,9 @@
 #include <time.h>
 
 #include "qvt/life.h"
+#include "base/table.h"
 #include "client/host/modules.h"
 #include "client/codec/silo_copy.h"
-#include "client/core/text_map.h"
 
 /* What the callback thread does. */
 enum callback_task { TASK_NONE, TASK_WARM_UP, TASK_PROGRESS, TASK_EMPTY, TASK_RETURN, TASK_END };
@@ -68,7 +68,7 @@ struct qvt_silo {
     /* The callback thread: */
     pthread_t callback_thread;
     bool has_callback_thread;
-    struct text_map asked; /* qvt_deactivation.node; the callback thread's alone */
+    struct table asked; /* qvt_deactivation, by key; the callback thread's alone */
 };
 
 /* The moment after_us from now, for waits by CLOCK_MONOTONIC. */

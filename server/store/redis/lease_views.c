@@ -38,12 +38,7 @@ static void drop(struct lease_views *views, struct lease_view *view)
 
 void lease_views_deinit(struct lease_views *views)
 {
-    size_t cursor = 0;
-    void *view;
-    while ((view = table_next(&views->table, &cursor)) != NULL) {
-        free(view);
-    }
-    table_deinit(&views->table);
+    table_release_all(&views->table, free);
     table_deinit(&views->by_id);
     deadlines_deinit(&views->due);
     *views = (struct lease_views){.table = {NULL, 0, 0}};

@@ -1,4 +1,6 @@
 /* The hash table, against a plain array. */
+#include <stdio.h>
+
 #include <CUnit/CUnit.h>
 
 #include "base/entropy.h"
@@ -38,4 +40,30 @@ static void the_table_finds_what_was_added_and_not_what_was_removed(void)
     table_deinit(&table);
 }
 
-SUITE_MAIN("base/table", SUITE_CASE(the_table_finds_what_was_added_and_not_what_was_removed))
+static const char *name_of(const void *item)
+{
+    return item;
+}
+
+static void names_that_differ_only_at_their_end_are_found_near_their_first_slot(void)
+{
+    enum { NAMES = 1000 };
+    static char names[NAMES][32];
+    struct table table = {NULL, 0, 0};
+    size_t distance = 0;
+    for (int i = 0; i < NAMES; i++) {
+        (void)snprintf(names[i], sizeof names[i], "customer-%06d", i);
+        CU_ASSERT_EQUAL_FATAL(table_add_named(&table, names[i], names[i]), QVT_OK);
+    }
+    for (size_t i = 0; i < table.capacity; i++) {
+        distance += table.slots[i].item == NULL ? 0 : (i - table.slots[i].hash) % table.capacity;
+    }
+    CU_ASSERT(distance < NAMES);
+    CU_ASSERT_PTR_EQUAL(table_find_named(&table, name_of, "customer-000007"), names[7]);
+    table_remove_named(&table, "customer-000007", names[7]);
+    CU_ASSERT_PTR_NULL(table_find_named(&table, name_of, "customer-000007"));
+    table_deinit(&table);
+}
+
+SUITE_MAIN("base/table", SUITE_CASE(the_table_finds_what_was_added_and_not_what_was_removed),
+           SUITE_CASE(names_that_differ_only_at_their_end_are_found_near_their_first_slot))

@@ -1,26 +1,9 @@
-/* A hash map from texts to structs that embed their node. */
-#ifndef QVT_CLIENT_CORE_TEXT_MAP_H
-#define QVT_CLIENT_CORE_TEXT_MAP_H
+/* A fast hash of short texts. */
+#ifndef QVT_BASE_TEXT_HASH_H
+#define QVT_BASE_TEXT_HASH_H
 
-#include <stddef.h>
 #include <stdint.h>
 #include <string.h>
-
-#include "qvt/status.h"
-
-/* Invariant: key lives as long as the node is in the map. */
-struct text_node {
-    struct text_node *next;
-    const char *key;
-    uint64_t hash;
-};
-
-/* Starts zeroed. */
-struct text_map {
-    struct text_node **buckets;
-    size_t bucket_count; /* a power of two */
-    size_t count;
-};
 
 /* Multiply and fold, eight bytes a step. */
 static inline uint64_t text_mix(uint64_t state, uint64_t word)
@@ -52,20 +35,5 @@ static inline uint64_t text_hash(const char *text, size_t len)
     memcpy(&word, text + len - sizeof word, sizeof word);
     return text_mix(hash, word);
 }
-
-/* NULL: not there. */
-struct text_node *text_map_find(const struct text_map *map, const char *key);
-
-/* Adds a node under a key that is not there; borrowed. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status text_map_add(struct text_map *map, struct text_node *node, const char *key);
-
-/* Takes out a node that is there. */
-void text_map_remove(struct text_map *map, struct text_node *node);
-
-/* The node after this one, in no particular order; NULL: the first one, and after the last one. */
-struct text_node *text_map_next(const struct text_map *map, const struct text_node *node);
-
-/* Releases every node, and frees the map. */
-void text_map_deinit(struct text_map *map, void (*release)(struct text_node *node));
 
 #endif
