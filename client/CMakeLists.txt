@@ -19,7 +19,7 @@ qvt_library(qvt_client
         client_new.c
         codec/binder.c
         codec/decode.c
-        codec/encode.c
+        codec/pack.c
         codec/enum_checks.c
         codec/field_tables.c
         codec/silo_copy.c

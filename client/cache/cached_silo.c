@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/text_hash.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "rules/build_key.h"
 
 /* ---- lists of versions ---- */
@@ -134,7 +134,7 @@ static uint64_t key_of(const qvt_silo_info *info)
     struct build_key key = build_key_begin(qvt_slice_text(info->service), qvt_slice_text(info->build_id));
     for (size_t i = 0; i < info->version_count; i++) {
         char room[SEMVER_TEXT_MAX + 1];
-        const char *version = key.is_named ? encode_plain_version(info->versions[i].version, room) : "";
+        const char *version = key.is_named ? pack_plain_version(info->versions[i].version, room) : "";
         build_key_add(&key, qvt_slice_text(info->versions[i].actor_type), qvt_slice_text(version));
     }
     return key.value;

@@ -16,7 +16,7 @@
 #include "base/check.h"
 #include "client/cache/lookup.h"
 #include "client/codec/decode.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "client/codec/silo_copy.h"
 #include "client/core/call.h"
@@ -94,16 +94,16 @@ static qvt_status encode(struct query *query, struct buf *out)
     char version[SEMVER_TEXT_MAX + 1];
     quark_version_v1_FindCompatibleSilosRequest request = quark_version_v1_FindCompatibleSilosRequest_init_zero;
     facts_read_silo_id(&query->client->facts, silo_id);
-    request.cluster = encode_text(query->client->cluster);
-    request.actor_type = encode_text(find->actor_type);
-    request.version = encode_text(encode_plain_version(find->version, version));
-    request.range = encode_text(find->range);
-    request.actor_id = encode_text(find->actor_id);
+    request.cluster = pack_text(query->client->cluster);
+    request.actor_type = pack_text(find->actor_type);
+    request.version = pack_text(pack_plain_version(find->version, version));
+    request.range = pack_text(find->range);
+    request.actor_id = pack_text(find->actor_id);
     request.has_contract_fingerprint = find->has_contract_fingerprint;
     request.contract_fingerprint = find->contract_fingerprint;
     request.mode = (quark_version_v1_CompatibilityMode)find->mode;
     request.selector = (quark_version_v1_Selector)find->selector;
-    request.caller = encode_text(find_caller(find, silo_id));
+    request.caller = pack_text(find_caller(find, silo_id));
     request.explain = find->explain;
     request.linearizable = find->linearizable;
     request.limit = silence_limit(&query->client->silences, find);
@@ -111,9 +111,9 @@ static qvt_status encode(struct query *query, struct buf *out)
     request.no_older = find->no_older;
     if (find->min_position != NULL) {
         request.has_min_position = true;
-        request.min_position = encode_position(find->min_position);
+        request.min_position = pack_position(find->min_position);
     }
-    return encode_message(out, quark_version_v1_FindCompatibleSilosRequest_fields, &request);
+    return pack_message(out, quark_version_v1_FindCompatibleSilosRequest_fields, &request);
 }
 
 static void free_finding(struct finding *finding)

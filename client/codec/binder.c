@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "client/codec/decode.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 
 static const struct {
     uint8_t wire_type;
@@ -360,8 +360,8 @@ static bool write_text(pb_ostream_t *stream, const struct bind_row *row, const c
 {
     char room[SEMVER_TEXT_MAX + 1];
     if (row->kind == BIND_VERSION) {
-        text = encode_plain_version(text, room);
-    } else if (row->kind == BIND_TYPED_VERSION && encode_plain_version(text, room) == text) {
+        text = pack_plain_version(text, room);
+    } else if (row->kind == BIND_TYPED_VERSION && pack_plain_version(text, room) == text) {
         return true;
     }
     if (text == NULL || (text[0] == '\0' && row->kind != BIND_OPTIONAL_TEXT)) {
@@ -383,7 +383,7 @@ static bool write_number(pb_ostream_t *stream, const struct bind_row *row, uint6
         return pb_encode_submessage(stream, google_protobuf_Duration_fields, &duration);
     }
     if (row->kind == BIND_TIME_US) {
-        const google_protobuf_Timestamp time = encode_time((int64_t)value);
+        const google_protobuf_Timestamp time = pack_time((int64_t)value);
         return pb_encode_submessage(stream, google_protobuf_Timestamp_fields, &time);
     }
     return kinds[row->kind].wire_type == PB_WT_64BIT ? pb_encode_fixed64(stream, &value)
@@ -442,7 +442,7 @@ static bool write_message(pb_ostream_t *stream, uint32_t number, const struct bi
 qvt_status binder_append(struct buf *out, uint32_t number, const struct bind_table *table, const void *object,
                          const void *context)
 {
-    pb_ostream_t stream = encode_stream(out);
+    pb_ostream_t stream = pack_stream(out);
     return write_message(&stream, number, table, object, context) ? QVT_OK : QVT_NO_MEMORY;
 }
 

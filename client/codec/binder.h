@@ -17,7 +17,7 @@ enum bind_kind {
     BIND_TEXT,          /* a missing field is "" */
     BIND_NULLABLE_TEXT, /* a missing field is NULL */
     BIND_OPTIONAL_TEXT, /* for `optional string`: a missing field is NULL, and "" is sent */
-    BIND_VERSION,       /* a text that is sent as encode_plain_version makes it */
+    BIND_VERSION,       /* a text that is sent as pack_plain_version makes it */
     BIND_TYPED_VERSION, /* the same member as it was written; sent after BIND_VERSION, and only if the two differ */
     BIND_BOOL,
     BIND_INT32,

@@ -16,7 +16,7 @@
 #include "qvt/record.h"
 #include "base/check.h"
 #include "client/codec/decode.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/watch_message.h"
 #include "quark/version/v1/change.fields.h"
 #include "quark/version/v1/policy.fields.h"
@@ -252,7 +252,7 @@ static bool write_versions(pb_ostream_t *stream, const pb_field_t *field, void *
 
 pb_callback_t encode_version_map(const struct encode_versions *versions)
 {
-    return encode_with(write_versions, versions);
+    return pack_with(write_versions, versions);
 }
 
 static bool read_version(pb_istream_t *stream, const pb_field_t *field, void **arg)

@@ -13,7 +13,7 @@
 #include "qvt/record.h"
 #include "base/check.h"
 #include "client/codec/decode.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
@@ -45,13 +45,13 @@ qvt_status silo_encode_register(struct buf *out, const struct silo_name *name, c
     quark_version_v1_RegisterSiloRequest request = quark_version_v1_RegisterSiloRequest_init_zero;
     const qvt_silo_info info = describe_silo(silo, &name->homes);
     qvt_slice instance = qvt_slice_make(instance_id, INSTANCE_ID_BYTES);
-    request.cluster = encode_text(name->cluster);
-    request.instance_id = encode_bytes(&instance);
+    request.cluster = pack_text(name->cluster);
+    request.instance_id = pack_bytes(&instance);
     request.has_held = held->incarnation > 0;
     request.held.incarnation = held->incarnation;
     request.held.lapsed = name->homes.has_lapsed;
-    request.held.store_id = encode_text(held->store_id);
-    QVT_TRY(encode_message(out, quark_version_v1_RegisterSiloRequest_fields, &request));
+    request.held.store_id = pack_text(held->store_id);
+    QVT_TRY(pack_message(out, quark_version_v1_RegisterSiloRequest_fields, &request));
     return binder_append(out, quark_version_v1_RegisterSiloRequest_silo_tag, &silo_fields, &info, name->homes.options);
 }
 
@@ -59,11 +59,11 @@ qvt_status silo_encode_versions(struct buf *out, const struct silo_name *name, c
 {
     quark_version_v1_RegisterSiloVersionsRequest request = quark_version_v1_RegisterSiloVersionsRequest_init_zero;
     struct encode_versions map = {versions->versions, versions->count, name->homes.options};
-    request.cluster = encode_text(name->cluster);
-    request.silo_id = encode_text(name->silo_id);
+    request.cluster = pack_text(name->cluster);
+    request.silo_id = pack_text(name->silo_id);
     request.incarnation = name->incarnation;
     request.actor_type_versions = encode_version_map(&map);
-    return encode_message(out, quark_version_v1_RegisterSiloVersionsRequest_fields, &request);
+    return pack_message(out, quark_version_v1_RegisterSiloVersionsRequest_fields, &request);
 }
 
 qvt_status silo_encode_phase(struct buf *out, const struct silo_name *name, qvt_phase phase)
@@ -71,12 +71,12 @@ qvt_status silo_encode_phase(struct buf *out, const struct silo_name *name, qvt_
     quark_version_v1_UpdateSiloRequest request = quark_version_v1_UpdateSiloRequest_init_zero;
     qvt_silo_info info = {.status = QVT_SILO_STATUS_ACTIVE};
     set_phase(&info, phase);
-    request.cluster = encode_text(name->cluster);
-    request.silo_id = encode_text(name->silo_id);
+    request.cluster = pack_text(name->cluster);
+    request.silo_id = pack_text(name->silo_id);
     request.incarnation = name->incarnation;
     request.has_update_mask = true;
-    request.update_mask.paths = encode_text(phase == QVT_PHASE_DRAINING ? "scheduling" : "status");
-    QVT_TRY(encode_message(out, quark_version_v1_UpdateSiloRequest_fields, &request));
+    request.update_mask.paths = pack_text(phase == QVT_PHASE_DRAINING ? "scheduling" : "status");
+    QVT_TRY(pack_message(out, quark_version_v1_UpdateSiloRequest_fields, &request));
     return binder_append(out, quark_version_v1_UpdateSiloRequest_silo_tag, &silo_fields, &info, NULL);
 }
 
@@ -85,8 +85,8 @@ qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, 
     const qvt_health *health = pulse->health;
     const qvt_activity_totals *activity = pulse->activity;
     quark_version_v1_HeartbeatRequest request = quark_version_v1_HeartbeatRequest_init_zero;
-    request.cluster = encode_text(name->cluster);
-    request.silo_id = encode_text(name->silo_id);
+    request.cluster = pack_text(name->cluster);
+    request.silo_id = pack_text(name->silo_id);
     request.incarnation = name->incarnation;
     if (health != NULL) {
         request.has_health = true;
@@ -104,28 +104,28 @@ qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, 
     }
     request.empty = pulse->is_empty;
     request.report = pulse->report;
-    return encode_message(out, quark_version_v1_HeartbeatRequest_fields, &request);
+    return pack_message(out, quark_version_v1_HeartbeatRequest_fields, &request);
 }
 
 qvt_status silo_encode_unregister(struct buf *out, const struct silo_name *name)
 {
     quark_version_v1_UnregisterSiloRequest request = quark_version_v1_UnregisterSiloRequest_init_zero;
-    request.cluster = encode_text(name->cluster);
-    request.silo_id = encode_text(name->silo_id);
+    request.cluster = pack_text(name->cluster);
+    request.silo_id = pack_text(name->silo_id);
     request.incarnation = name->incarnation;
     request.homes_ended = name->homes.has_ended;
     request.crashed = name->has_crashed;
-    return encode_message(out, quark_version_v1_UnregisterSiloRequest_fields, &request);
+    return pack_message(out, quark_version_v1_UnregisterSiloRequest_fields, &request);
 }
 
 /* Asks for the newest state, so that it does not matter which replica answers. */
 qvt_status silo_encode_get(struct buf *out, const char *cluster, const char *silo_id)
 {
     quark_version_v1_GetSiloRequest request = quark_version_v1_GetSiloRequest_init_zero;
-    request.cluster = encode_text(cluster);
-    request.silo_id = encode_text(silo_id);
+    request.cluster = pack_text(cluster);
+    request.silo_id = pack_text(silo_id);
     request.linearizable = true;
-    return encode_message(out, quark_version_v1_GetSiloRequest_fields, &request);
+    return pack_message(out, quark_version_v1_GetSiloRequest_fields, &request);
 }
 
 qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_error *error)

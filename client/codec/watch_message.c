@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/placement_rules.h"
@@ -275,12 +275,12 @@ qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_w
     struct texts type_prefixes = {options->actor_type_prefixes, options->actor_type_prefix_count};
     struct texts silo_prefixes = {options->silo_id_prefixes, options->silo_id_prefix_count};
     quark_version_v1_WatchRequest request = quark_version_v1_WatchRequest_init_zero;
-    request.cluster = encode_text(cluster);
-    request.actor_types = encode_with(write_texts, &types);
-    request.silo_ids = encode_with(write_texts, &silos);
-    request.actor_type_prefixes = encode_with(write_texts, &type_prefixes);
-    request.silo_id_prefixes = encode_with(write_texts, &silo_prefixes);
-    return encode_message(out, quark_version_v1_WatchRequest_fields, &request);
+    request.cluster = pack_text(cluster);
+    request.actor_types = pack_with(write_texts, &types);
+    request.silo_ids = pack_with(write_texts, &silos);
+    request.actor_type_prefixes = pack_with(write_texts, &type_prefixes);
+    request.silo_id_prefixes = pack_with(write_texts, &silo_prefixes);
+    return pack_message(out, quark_version_v1_WatchRequest_fields, &request);
 }
 
 static bool write_kinds(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
@@ -298,38 +298,36 @@ static bool write_kinds(pb_ostream_t *stream, const pb_field_t *field, void *con
 qvt_status watch_encode_finds(struct buf *out)
 {
     quark_version_v1_WatchRequest request = quark_version_v1_WatchRequest_init_zero;
-    request.record_kinds = encode_with(write_kinds, NULL);
+    request.record_kinds = pack_with(write_kinds, NULL);
     request.answers_finds = true;
-    return encode_message(out, quark_version_v1_WatchRequest_fields, &request);
+    return pack_message(out, quark_version_v1_WatchRequest_fields, &request);
 }
 
 qvt_status watch_encode_resume(struct buf *out, const qvt_position *position)
 {
-    const quark_version_v1_Position message = encode_position(position);
-    return encode_field(out, quark_version_v1_WatchRequest_resume_after_tag, quark_version_v1_Position_fields,
-                        &message);
+    const quark_version_v1_Position message = pack_position(position);
+    return pack_field(out, quark_version_v1_WatchRequest_resume_after_tag, quark_version_v1_Position_fields, &message);
 }
 
 qvt_status watch_encode_acknowledged(struct buf *out, const qvt_position *position)
 {
-    const quark_version_v1_Position message = encode_position(position);
-    return encode_field(out, quark_version_v1_WatchRequest_acknowledged_tag, quark_version_v1_Position_fields,
-                        &message);
+    const quark_version_v1_Position message = pack_position(position);
+    return pack_field(out, quark_version_v1_WatchRequest_acknowledged_tag, quark_version_v1_Position_fields, &message);
 }
 
 qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, const char *caller, uint64_t finds)
 {
     char version[SEMVER_TEXT_MAX + 1];
     quark_version_v1_DemandCount count = quark_version_v1_DemandCount_init_zero;
-    count.actor_type = encode_text(request->actor_type);
-    count.version = encode_text(encode_plain_version(request->version, version));
+    count.actor_type = pack_text(request->actor_type);
+    count.version = pack_text(pack_plain_version(request->version, version));
     count.finds = finds;
-    count.range = encode_text(request->range);
+    count.range = pack_text(request->range);
     count.mode = (quark_version_v1_CompatibilityMode)request->mode;
-    count.caller = encode_text(caller);
+    count.caller = pack_text(caller);
     count.has_contract_fingerprint = request->has_contract_fingerprint;
     count.contract_fingerprint = request->contract_fingerprint;
     count.has_no_older = request->has_no_older;
     count.no_older = request->no_older;
-    return encode_field(out, quark_version_v1_WatchRequest_counts_tag, quark_version_v1_DemandCount_fields, &count);
+    return pack_field(out, quark_version_v1_WatchRequest_counts_tag, quark_version_v1_DemandCount_fields, &count);
 }

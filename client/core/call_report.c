@@ -1,7 +1,7 @@
 #include "client/core/call_report.h"
 
 #include "base/check.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
 /* ---- gathering ---- */
@@ -73,12 +73,12 @@ static qvt_status encode_type(struct call_report *report, struct call_type *type
         return QVT_OK;
     }
     report->has_calls |= count.ok + count.failed > 0;
-    count.actor_type = encode_text(type->name);
-    count.version = encode_text(encode_plain_version(version, room));
+    count.actor_type = pack_text(type->name);
+    count.version = pack_text(pack_plain_version(version, room));
     count.latency_buckets.funcs.encode = write_buckets;
     count.latency_buckets.arg = &type->sums;
-    return encode_field(&report->calls, quark_version_v1_HeartbeatRequest_calls_tag, quark_version_v1_CallCount_fields,
-                        &count);
+    return pack_field(&report->calls, quark_version_v1_HeartbeatRequest_calls_tag, quark_version_v1_CallCount_fields,
+                      &count);
 }
 
 qvt_status call_report_open(struct call_report *report, struct call_counts *counts, const struct version_set *versions,

@@ -13,7 +13,7 @@
 #include "client/core/call.h"
 #include "client/core/client.h"
 #include "client/codec/decode.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/core/query.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
@@ -78,14 +78,14 @@ static qvt_status encode(struct query *query, struct buf *out)
     const struct asking *asking = LIST_ENTRY(query, struct asking, query);
     if (asking->query.method == METHOD(GET_SILO_CAPABILITIES)) {
         quark_version_v1_GetSiloCapabilitiesRequest request = quark_version_v1_GetSiloCapabilitiesRequest_init_zero;
-        request.cluster = encode_text(query->client->cluster);
-        request.silo_id = encode_text(asking->silo_id);
-        return encode_message(out, quark_version_v1_GetSiloCapabilitiesRequest_fields, &request);
+        request.cluster = pack_text(query->client->cluster);
+        request.silo_id = pack_text(asking->silo_id);
+        return pack_message(out, quark_version_v1_GetSiloCapabilitiesRequest_fields, &request);
     }
     quark_version_v1_ListSiloCapabilitiesRequest request = quark_version_v1_ListSiloCapabilitiesRequest_init_zero;
-    request.cluster = encode_text(query->client->cluster);
-    request.page_token = encode_text(asking->result->next_page);
-    return encode_message(out, quark_version_v1_ListSiloCapabilitiesRequest_fields, &request);
+    request.cluster = pack_text(query->client->cluster);
+    request.page_token = pack_text(asking->result->next_page);
+    return pack_message(out, quark_version_v1_ListSiloCapabilitiesRequest_fields, &request);
 }
 
 static void free_asking(struct asking *asking)

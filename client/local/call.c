@@ -38,10 +38,10 @@ static qvt_status add_position(const struct local_cluster *cluster, struct buf *
 {
     quark_version_v1_HeartbeatResponse common = quark_version_v1_HeartbeatResponse_init_zero;
     common.has_position = true;
-    common.position = encode_position(&cluster->head);
+    common.position = pack_position(&cluster->head);
     common.has_cache_ttl = true;
     common.cache_ttl.seconds = CACHE_TTL_S;
-    return encode_message(answer, quark_version_v1_HeartbeatResponse_fields, &common);
+    return pack_message(answer, quark_version_v1_HeartbeatResponse_fields, &common);
 }
 
 qvt_status local_call(struct local_cluster *cluster, const qvt_rpc_method *method, qvt_slice wire, struct buf *answer,

@@ -15,7 +15,7 @@
 #include "qvt/record.h"
 #include "base/arena.h"
 #include "base/list.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/silo_messages.h"
 #include "client/codec/watch_message.h"
 #include "client/core/facts.h"

@@ -8,7 +8,7 @@
 #include "client/cache/found.h"
 #include "client/cache/mirror.h"
 #include "client/codec/decode.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "client/codec/silo_copy.h"
 #include "client/local/call.h"
@@ -106,7 +106,7 @@ static qvt_status encode_result(struct buf *answer, const qvt_find_result *resul
     response.has_home = result->has_home;
     response.home.slot = result->home.slot;
     response.home.term = result->home.term;
-    return encode_message(answer, quark_version_v1_FindCompatibleSilosResponse_fields, &response);
+    return pack_message(answer, quark_version_v1_FindCompatibleSilosResponse_fields, &response);
 }
 
 qvt_status local_find(struct local_request *request)
@@ -133,11 +133,11 @@ static qvt_status encode_capabilities(struct buf *answer, const qvt_silo_info *i
 {
     const struct encode_versions versions = {info->versions, info->version_count, NULL};
     quark_version_v1_SiloCapabilities message = quark_version_v1_SiloCapabilities_init_zero;
-    message.silo_id = encode_text(info->silo_id);
+    message.silo_id = pack_text(info->silo_id);
     message.incarnation = info->incarnation;
     message.actor_type_versions = encode_version_map(&versions);
-    return encode_field(answer, quark_version_v1_GetSiloCapabilitiesResponse_capabilities_tag,
-                        quark_version_v1_SiloCapabilities_fields, &message);
+    return pack_field(answer, quark_version_v1_GetSiloCapabilitiesResponse_capabilities_tag,
+                      quark_version_v1_SiloCapabilities_fields, &message);
 }
 
 qvt_status local_capabilities(struct local_request *request)

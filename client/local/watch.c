@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/wire.h"
 #include "client/codec/decode.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "client/local/call.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
@@ -160,8 +160,8 @@ static qvt_status tell_reset(struct local_watch *watch, struct buf *out)
     quark_version_v1_WatchReset reset = quark_version_v1_WatchReset_init_zero;
     QVT_TRY(begin_walk(watch));
     reset.has_position = true;
-    reset.position = encode_position(&watch->seen);
-    return encode_field(out, quark_version_v1_WatchResponse_reset_tag, quark_version_v1_WatchReset_fields, &reset);
+    reset.position = pack_position(&watch->seen);
+    return pack_field(out, quark_version_v1_WatchResponse_reset_tag, quark_version_v1_WatchReset_fields, &reset);
 }
 
 /* Appends a Record as the field with this number. */
@@ -185,8 +185,8 @@ static qvt_status tell_record(struct local_watch *watch, struct buf *out)
 
 static qvt_status tell_position(const struct local_watch *watch, struct buf *out)
 {
-    const quark_version_v1_Position position = encode_position(&watch->seen);
-    return encode_field(out, quark_version_v1_WatchResponse_position_tag, quark_version_v1_Position_fields, &position);
+    const quark_version_v1_Position position = pack_position(&watch->seen);
+    return pack_field(out, quark_version_v1_WatchResponse_position_tag, quark_version_v1_Position_fields, &position);
 }
 
 /* Appends the position and an event without content: the end of the walk, or progress. */
@@ -194,7 +194,7 @@ static qvt_status tell_empty_event(const struct local_watch *watch, uint32_t eve
 {
     const quark_version_v1_WatchProgress nothing = quark_version_v1_WatchProgress_init_zero;
     QVT_TRY(tell_position(watch, out));
-    return encode_field(out, event, quark_version_v1_WatchProgress_fields, &nothing);
+    return pack_field(out, event, quark_version_v1_WatchProgress_fields, &nothing);
 }
 
 static qvt_status tell_end(struct local_watch *watch, struct buf *out)
@@ -232,12 +232,12 @@ static qvt_status write_change(const struct local_watch *watch, const struct loc
 {
     quark_version_v1_Change message = quark_version_v1_Change_init_zero;
     message.has_position = true;
-    message.position = encode_position(&change->position);
+    message.position = pack_position(&change->position);
     message.previous_token = change->previous_token;
     message.event = (quark_version_v1_ChangeEvent)change->event;
     message.has_time = true;
-    message.time = encode_time(change->time_us);
-    QVT_TRY(encode_message(out, quark_version_v1_Change_fields, &message));
+    message.time = pack_time(change->time_us);
+    QVT_TRY(pack_message(out, quark_version_v1_Change_fields, &message));
     for (size_t i = 0; i < change->put_count; i++) {
         const struct local_put *put = &change->puts[i];
         const enum watch_report told = report(watch, put);

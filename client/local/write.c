@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "client/codec/decode.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "client/local/call.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
@@ -343,5 +343,5 @@ qvt_status local_heartbeat(struct local_request *request)
     }
     response.incarnation = silo->info.incarnation;
     response.lease_remaining_ms = silo->info.lease_ttl_ms;
-    return encode_message(request->answer, quark_version_v1_HeartbeatResponse_fields, &response);
+    return pack_message(request->answer, quark_version_v1_HeartbeatResponse_fields, &response);
 }

@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "client/core/call.h"
 #include "client/core/options.h"
@@ -361,8 +361,7 @@ static void end_move(void *data, const struct move_name *move, enum proto_move_f
                                           .target_term = move->term,
                                           .given_up = is_given_up,
                                           .failure = (quark_version_v1_MoveFailure)failure};
-    if (encode_field(ends, quark_version_v1_EndMovesRequest_moves_tag, quark_version_v1_MoveEnd_fields, &end) !=
-        QVT_OK) {
+    if (pack_field(ends, quark_version_v1_EndMovesRequest_moves_tag, quark_version_v1_MoveEnd_fields, &end) != QVT_OK) {
         buf_deinit(ends);
     }
     if (is_given_up && homes_may_log(homes)) {
@@ -391,11 +390,11 @@ static void on_end_done(struct unary *unary, const qvt_error *error)
 static void send_ends_of_type(qvt_client *client, const char *actor_type, struct buf *request)
 {
     quark_version_v1_EndMovesRequest head = quark_version_v1_EndMovesRequest_init_zero;
-    head.cluster = encode_text(client->cluster);
-    head.silo_id = encode_text(client->registration.silo->options.silo_id);
-    head.actor_type = encode_text(actor_type);
+    head.cluster = pack_text(client->cluster);
+    head.silo_id = pack_text(client->registration.silo->options.silo_id);
+    head.actor_type = pack_text(actor_type);
     head.incarnation = client->registration.held.incarnation;
-    const bool is_encoded = encode_message(request, quark_version_v1_EndMovesRequest_fields, &head) == QVT_OK;
+    const bool is_encoded = pack_message(request, quark_version_v1_EndMovesRequest_fields, &head) == QVT_OK;
     struct end_call *call = is_encoded ? malloc(sizeof *call) : NULL;
     if (call != NULL) {
         *call = (struct end_call){{.decode = on_end_answer, .on_done = on_end_done}, client};

@@ -1,14 +1,14 @@
 #include "tests/unit/client/answers.h"
 
 #include "base/check.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
 static quark_version_v1_Position position(const char *store_id)
 {
     quark_version_v1_Position position = quark_version_v1_Position_init_zero;
-    position.store_id = encode_text(store_id);
+    position.store_id = pack_text(store_id);
     position.revision = 7;
     position.token = UINT64_MAX;
     return position;
@@ -16,7 +16,7 @@ static quark_version_v1_Position position(const char *store_id)
 
 static void encode(struct buf *out, const pb_msgdesc_t *type, const void *message)
 {
-    QVT_ASSERT(encode_message(out, type, message) == QVT_OK);
+    QVT_ASSERT(pack_message(out, type, message) == QVT_OK);
 }
 
 void answer_register(struct buf *out, uint64_t incarnation, uint32_t lease_ttl_ms, const char *store_id)
@@ -36,7 +36,7 @@ void answer_get(struct buf *out, const char *address, uint32_t port, uint32_t le
 {
     quark_version_v1_GetSiloResponse answer = quark_version_v1_GetSiloResponse_init_zero;
     answer.has_silo = true;
-    answer.silo.address = encode_text(address);
+    answer.silo.address = pack_text(address);
     answer.silo.port = port;
     answer.silo.status = quark_version_v1_SiloStatus_SILO_STATUS_ACTIVE;
     answer.silo.has_lease_ttl = true;
@@ -71,10 +71,10 @@ static bool write_found(pb_ostream_t *stream, const pb_field_t *field, void *con
     const struct found *found = *arg;
     for (size_t i = 0; i < found->count; i++) {
         quark_version_v1_CompatibleSilo silo = quark_version_v1_CompatibleSilo_init_zero;
-        silo.silo_id = encode_text(found->silos[i].silo_id);
-        silo.address = encode_text(found->silos[i].address);
+        silo.silo_id = pack_text(found->silos[i].silo_id);
+        silo.address = pack_text(found->silos[i].address);
         silo.port = found->silos[i].port;
-        silo.version = encode_text(found->silos[i].version);
+        silo.version = pack_text(found->silos[i].version);
         silo.incarnation = found->silos[i].incarnation;
         silo.suspect = found->silos[i].suspect;
         silo.unhealthy = found->silos[i].unhealthy;
@@ -107,7 +107,7 @@ void answer_capabilities(struct buf *out, const char *silo_id, const qvt_actor_v
     struct encode_versions map = {versions, count, NULL};
     quark_version_v1_GetSiloCapabilitiesResponse answer = quark_version_v1_GetSiloCapabilitiesResponse_init_zero;
     answer.has_capabilities = true;
-    answer.capabilities.silo_id = encode_text(silo_id);
+    answer.capabilities.silo_id = pack_text(silo_id);
     answer.capabilities.incarnation = 11;
     answer.capabilities.actor_type_versions = encode_version_map(&map);
     encode(out, quark_version_v1_GetSiloCapabilitiesResponse_fields, &answer);
@@ -122,7 +122,7 @@ static bool write_silo(pb_ostream_t *stream, const pb_field_t *field, void *cons
 {
     const struct page *page = *arg;
     quark_version_v1_SiloCapabilities silo = quark_version_v1_SiloCapabilities_init_zero;
-    silo.silo_id = encode_text(page->silo_id);
+    silo.silo_id = pack_text(page->silo_id);
     silo.actor_type_versions = encode_version_map(&page->map);
     return pb_encode_tag_for_field(stream, field) &&
            pb_encode_submessage(stream, quark_version_v1_SiloCapabilities_fields, &silo);
@@ -135,6 +135,6 @@ void answer_capabilities_page(struct buf *out, const char *silo_id, const qvt_ac
     quark_version_v1_ListSiloCapabilitiesResponse answer = quark_version_v1_ListSiloCapabilitiesResponse_init_zero;
     answer.capabilities.funcs.encode = write_silo;
     answer.capabilities.arg = &page;
-    answer.next_page_token = encode_text(next_page);
+    answer.next_page_token = pack_text(next_page);
     encode(out, quark_version_v1_ListSiloCapabilitiesResponse_fields, &answer);
 }

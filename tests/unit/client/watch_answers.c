@@ -1,7 +1,7 @@
 #include "tests/unit/client/watch_answers.h"
 
 #include "base/check.h"
-#include "client/codec/encode.h"
+#include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 #include "rules/placement.h"
@@ -25,7 +25,7 @@ static bool write_empty_text(pb_ostream_t *stream, const pb_field_t *field, void
 static quark_version_v1_Position position_at(const char *store_id, uint64_t revision)
 {
     quark_version_v1_Position position = quark_version_v1_Position_init_zero;
-    position.store_id = encode_text(store_id);
+    position.store_id = pack_text(store_id);
     position.revision = revision;
     position.token = revision * 11;
     return position;
@@ -34,7 +34,7 @@ static quark_version_v1_Position position_at(const char *store_id, uint64_t revi
 static void finish(struct buf *out, watch_response *response, pb_size_t tag)
 {
     response->which_event = tag;
-    QVT_ASSERT(encode_message(out, quark_version_v1_WatchResponse_fields, response) == QVT_OK);
+    QVT_ASSERT(pack_message(out, quark_version_v1_WatchResponse_fields, response) == QVT_OK);
 }
 
 static void stand_at(watch_response *response, const char *store_id, uint64_t revision)
@@ -55,9 +55,9 @@ void answer_watch_reset(struct buf *out, const char *store_id, uint64_t revision
 static void fill_silo(quark_version_v1_Record *record, const char *silo_id, const struct encode_versions *versions)
 {
     quark_version_v1_SiloInfo silo = quark_version_v1_SiloInfo_init_zero;
-    silo.silo_id = encode_text(silo_id);
+    silo.silo_id = pack_text(silo_id);
     silo.incarnation = UINT64_MAX;
-    silo.address = encode_text("10.0.0.1");
+    silo.address = pack_text("10.0.0.1");
     silo.port = 65535;
     silo.status = quark_version_v1_SiloStatus_SILO_STATUS_ACTIVE;
     silo.scheduling = quark_version_v1_Scheduling_SCHEDULING_CORDONED;
@@ -65,20 +65,20 @@ static void fill_silo(quark_version_v1_Record *record, const char *silo_id, cons
     silo.unhealthy = true;
     silo.has_lease_ttl = true;
     silo.lease_ttl.seconds = 15;
-    silo.region_id = encode_text("eu");
-    silo.zone_id = encode_text("eu-1");
-    silo.shard_group_id = encode_with(write_empty_text, NULL);
-    silo.labels = encode_with(write_labels, labels);
+    silo.region_id = pack_text("eu");
+    silo.zone_id = pack_text("eu-1");
+    silo.shard_group_id = pack_with(write_empty_text, NULL);
+    silo.labels = pack_with(write_labels, labels);
     silo.actor_type_versions = encode_version_map(versions);
-    silo.build_id = encode_text("build-9");
+    silo.build_id = pack_text("build-9");
     silo.deploy_epoch = 3;
     silo.has_registered_at = true;
     silo.registered_at.seconds = 1700000000;
     silo.registered_at.nanos = 5000;
     silo.mod_revision = 4;
-    silo.etag = encode_text("4.0");
+    silo.etag = pack_text("4.0");
     record->kind = quark_version_v1_RecordKind_RECORD_KIND_SILO;
-    record->key = encode_text(silo_id);
+    record->key = pack_text(silo_id);
     record->which_value = quark_version_v1_Record_silo_tag;
     record->value.silo = silo;
 }
@@ -96,17 +96,17 @@ void answer_watch_policy(struct buf *out, const char *actor_type)
 {
     watch_response response = nothing;
     quark_version_v1_Policy policy = quark_version_v1_Policy_init_zero;
-    policy.actor_type = encode_text(actor_type);
+    policy.actor_type = pack_text(actor_type);
     policy.mode = quark_version_v1_CompatibilityMode_COMPATIBILITY_MODE_RANGE;
     policy.selector = quark_version_v1_Selector_SELECTOR_RAMP;
-    policy.range = encode_text("^2.1");
+    policy.range = pack_text("^2.1");
     policy.has_ramp = true;
-    policy.ramp.target_version = encode_text("2.2.0");
+    policy.ramp.target_version = pack_text("2.2.0");
     policy.ramp.basis_points = 500;
     policy.mod_revision = 6;
-    policy.etag = encode_text("6.0");
+    policy.etag = pack_text("6.0");
     response.event.record.kind = quark_version_v1_RecordKind_RECORD_KIND_POLICY;
-    response.event.record.key = encode_text(actor_type);
+    response.event.record.key = pack_text(actor_type);
     response.event.record.which_value = quark_version_v1_Record_policy_tag;
     response.event.record.value.policy = policy;
     finish(out, &response, quark_version_v1_WatchResponse_record_tag);
@@ -116,13 +116,13 @@ void answer_watch_setting(struct buf *out, const char *name)
 {
     watch_response response = nothing;
     quark_version_v1_Setting setting = quark_version_v1_Setting_init_zero;
-    setting.name = encode_text(name);
+    setting.name = pack_text(name);
     setting.number = 12;
-    setting.text = encode_text("twelve");
+    setting.text = pack_text("twelve");
     setting.mod_revision = 7;
-    setting.etag = encode_text("7.0");
+    setting.etag = pack_text("7.0");
     response.event.record.kind = quark_version_v1_RecordKind_RECORD_KIND_SETTING;
-    response.event.record.key = encode_text(name);
+    response.event.record.key = pack_text(name);
     response.event.record.which_value = quark_version_v1_Record_setting_tag;
     response.event.record.value.setting = setting;
     finish(out, &response, quark_version_v1_WatchResponse_record_tag);
@@ -133,12 +133,12 @@ void answer_watch_state(struct buf *out, const char *actor_type, const char *cur
     watch_response response = nothing;
     quark_version_v1_ActorTypeState *state = &response.event.record.value.actor_type;
     response.event.record.kind = quark_version_v1_RecordKind_RECORD_KIND_ACTOR_TYPE;
-    response.event.record.key = encode_text(actor_type);
+    response.event.record.key = pack_text(actor_type);
     response.event.record.which_value = quark_version_v1_Record_actor_type_tag;
     *state = (quark_version_v1_ActorTypeState)quark_version_v1_ActorTypeState_init_zero;
-    state->current_version = encode_text(current);
-    state->target_version = encode_text(target);
-    state->rolled_back_versions = encode_text("1.5.0");
+    state->current_version = pack_text(current);
+    state->target_version = pack_text(target);
+    state->rolled_back_versions = pack_text("1.5.0");
     state->rollout = 7;
     state->basis_points = 5000;
     state->state_floor = 3;
@@ -156,7 +156,7 @@ void answer_watch_removed(struct buf *out, const char *silo_id)
 {
     watch_response response = nothing;
     response.event.removed.kind = quark_version_v1_RecordKind_RECORD_KIND_SILO;
-    response.event.removed.key = encode_text(silo_id);
+    response.event.removed.key = pack_text(silo_id);
     finish(out, &response, quark_version_v1_WatchResponse_removed_tag);
 }
 
@@ -188,7 +188,7 @@ void answer_watch_change(struct buf *out, const char *store_id, uint64_t revisio
     quark_version_v1_Change *change = &response.event.change;
     fill_silo(&record, put, &versions);
     key.kind = quark_version_v1_RecordKind_RECORD_KIND_SILO;
-    key.key = encode_text(deleted);
+    key.key = pack_text(deleted);
     stand_at(&response, store_id, revision);
     change->has_position = true;
     change->position = position_at(store_id, revision);
@@ -196,9 +196,9 @@ void answer_watch_change(struct buf *out, const char *store_id, uint64_t revisio
     change->event = quark_version_v1_ChangeEvent_CHANGE_EVENT_SILO_REGISTERED;
     change->has_time = true;
     change->time.seconds = 1700000001;
-    change->who = encode_text("ops");
-    change->why = encode_text("test");
-    change->request_id = encode_text("r-1");
+    change->who = pack_text("ops");
+    change->why = pack_text("test");
+    change->request_id = pack_text("r-1");
     change->ack_wanted = true;
     change->puts.funcs.encode = write_record;
     change->puts.arg = &record;
@@ -217,15 +217,15 @@ void answer_watch_progress(struct buf *out, const char *store_id, uint64_t revis
 static void fill_host(quark_version_v1_Record *record, const char *silo_id, const struct encode_versions *versions)
 {
     quark_version_v1_SiloInfo silo = quark_version_v1_SiloInfo_init_zero;
-    silo.silo_id = encode_text(silo_id);
+    silo.silo_id = pack_text(silo_id);
     silo.incarnation = 7;
-    silo.address = encode_text("10.0.0.2");
+    silo.address = pack_text("10.0.0.2");
     silo.port = 5000;
     silo.status = quark_version_v1_SiloStatus_SILO_STATUS_ACTIVE;
     silo.scheduling = quark_version_v1_Scheduling_SCHEDULING_SCHEDULABLE;
     silo.actor_type_versions = encode_version_map(versions);
     record->kind = quark_version_v1_RecordKind_RECORD_KIND_SILO;
-    record->key = encode_text(silo_id);
+    record->key = pack_text(silo_id);
     record->which_value = quark_version_v1_Record_silo_tag;
     record->value.silo = silo;
 }
@@ -265,11 +265,11 @@ void answer_watch_overflow(struct buf *out, const char *store_id, uint64_t revis
     quark_version_v1_ActorTypeState *state = &record.value.actor_type;
     quark_version_v1_Change *change = &response.event.change;
     record.kind = quark_version_v1_RecordKind_RECORD_KIND_ACTOR_TYPE;
-    record.key = encode_text("Order");
+    record.key = pack_text("Order");
     record.which_value = quark_version_v1_Record_actor_type_tag;
     *state = (quark_version_v1_ActorTypeState)quark_version_v1_ActorTypeState_init_zero;
-    state->current_version = encode_text("1.0.0");
-    state->target_version = encode_text(basis_points > 0 ? "2.0.0" : "");
+    state->current_version = pack_text("1.0.0");
+    state->target_version = pack_text(basis_points > 0 ? "2.0.0" : "");
     state->rollout = basis_points > 0 ? PLACEMENT_OVERFLOW : 0;
     state->basis_points = basis_points;
     state->size = 4;
