@@ -9,6 +9,7 @@ qvt_library(qvt_base
         clock.c
         deadlines.c
         descriptors.c
+        encode.c
         entropy.c
         environment.c
         error.c

@@ -51,7 +51,8 @@ bool wire_read_fields(qvt_slice message, struct wire_field *fields, size_t count
 /* Reads an encoded Timestamp or Duration as microseconds. Returns 0 if it is out of range. */
 int64_t wire_read_time_us(qvt_slice message);
 
-/* Each appends one field with a number from 1 to 2^29-1. NO_MEMORY: a part of the field may have been written. */
+/* Each appends one field with a number from 1 to 2^29-1. NO_MEMORY: a part of the field may have been written.
+ * They are for single fields and hot paths. Write other messages with base/encode.h. */
 QVT_MUST_CHECK qvt_status wire_put_varint(struct buf *out, uint32_t number, uint64_t value);
 QVT_MUST_CHECK qvt_status wire_put_fixed64(struct buf *out, uint32_t number, uint64_t value);
 QVT_MUST_CHECK qvt_status wire_put_double(struct buf *out, uint32_t number, double value);

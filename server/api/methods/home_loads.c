@@ -1,6 +1,5 @@
 #include "server/api/methods/home_loads.h"
 
-#include "base/wire.h"
 #include "server/api/find/response.h"
 
 #define HOT_MAX 10u
@@ -26,11 +25,6 @@ static void add_hot(void *data, qvt_slice actor_id, uint32_t slot, uint32_t load
     }
     hottest->list[at] = (struct hot){actor_id, slot, load};
     hottest->count += hottest->count < HOT_MAX && load > 0;
-}
-
-static void encode_double(struct encoder *encoder, uint32_t field, double value)
-{
-    encode_note(encoder, wire_put_double(encoder->out, field, value));
 }
 
 static void encode_hottest(struct read *read, const struct shown_loads *shown, const struct hottest *actors)
