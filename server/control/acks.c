@@ -1,6 +1,5 @@
 #include "server/control/acks.h"
 
-#include "base/check.h"
 #include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
@@ -9,23 +8,23 @@
 #define FRESH_US INT64_C(3000000)
 #define CALM_US INT64_C(20000000) /* well below the time for which the others keep what was told */
 
-static qvt_status put_time(const struct acks *acks, uint32_t field, int64_t at_us, struct buf *out)
+static void put_time(const struct acks *acks, uint32_t field, int64_t at_us, struct encoder *encoder)
 {
     if (at_us == INT64_MIN) {
-        return QVT_OK;
+        return;
     }
     int64_t ago_us = store_monotonic_us(acks->store) - at_us;
-    return wire_put_varint(out, field, (uint64_t)(store_wall_us(acks->store) - ago_us));
+    encode_varint(encoder, field, (uint64_t)(store_wall_us(acks->store) - ago_us));
 }
 
-static qvt_status tell_acks(void *data, struct buf *out)
+static void tell_acks(void *data, struct encoder *encoder)
 {
     struct acks *acks = data;
     acks_look(acks);
-    QVT_TRY(wire_put_varint(out, ACKS_FIELD_REVISION, acks->own.revision));
-    QVT_TRY(wire_put_varint(out, ACKS_FIELD_KNOWS_OVERFLOW, 1));
-    QVT_TRY(put_time(acks, ACKS_FIELD_FOUND_US, acks->own.found_us, out));
-    return put_time(acks, ACKS_FIELD_LEFT_US, acks->own.left_us, out);
+    encode_varint(encoder, ACKS_FIELD_REVISION, acks->own.revision);
+    encode_varint(encoder, ACKS_FIELD_KNOWS_OVERFLOW, 1);
+    put_time(acks, ACKS_FIELD_FOUND_US, acks->own.found_us, encoder);
+    put_time(acks, ACKS_FIELD_LEFT_US, acks->own.left_us, encoder);
 }
 
 /* Turns another tracker's wall time into this one's monotonic time. A time in the future counts as now, because a clock

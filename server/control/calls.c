@@ -10,7 +10,6 @@
 
 #include <stdlib.h>
 
-#include "base/check.h"
 #include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
@@ -168,21 +167,20 @@ bool reports_are_in(const struct reports *reports, const struct registry_silo *s
 }
 
 /* Appends a field for each process whose numbered report this tracker has just counted. A silo that gets no answer repeats its
- * report at another tracker, which must not count it again. NO_MEMORY. */
-static qvt_status reports_tell(const struct reports *reports, uint32_t field, struct buf *out)
+ * report at another tracker, which must not count it again. */
+static void reports_tell(const struct reports *reports, uint32_t field, struct encoder *encoder)
 {
     int64_t since_us = store_monotonic_us(reports->store) - TOLD_FOR_US;
     const struct reporter *reporter;
-    size_t cursor = 0, offset = 0;
+    size_t cursor = 0;
     while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
         if (reporter->number != 0 && reporter->heard_us >= since_us) {
-            QVT_TRY(wire_open(out, field, &offset));
-            QVT_TRY(wire_put_fixed64(out, COUNTED_REPORT_FIELD_KEY, reporter->key));
-            QVT_TRY(wire_put_uint(out, COUNTED_REPORT_FIELD_NUMBER, reporter->number));
-            QVT_TRY(wire_close(out, offset));
+            size_t offset = encode_begin(encoder);
+            encode_fixed64(encoder, COUNTED_REPORT_FIELD_KEY, reporter->key);
+            encode_uint(encoder, COUNTED_REPORT_FIELD_NUMBER, reporter->number);
+            encode_end(encoder, field, offset);
         }
     }
-    return QVT_OK;
 }
 
 /* Takes the content of such a field from another tracker. */
@@ -251,38 +249,37 @@ static uint32_t share_of(const struct calls *calls, const struct calls_of_type *
 }
 
 /* Writes the target's calls into `field`, and those of the current version into the next field. */
-static qvt_status tell_sides(struct buf *out, uint32_t field, const struct comparison_sides *sides)
+static void tell_sides(struct encoder *encoder, uint32_t field, const struct comparison_sides *sides)
 {
-    QVT_TRY(exchange_put_calls(out, field, &sides->target));
-    return exchange_put_calls(out, field + 1, &sides->current);
+    exchange_put_calls(encoder, field, &sides->target);
+    exchange_put_calls(encoder, field + 1, &sides->current);
 }
 
-static qvt_status tell_type(const struct calls *calls, const struct calls_of_type *type, struct buf *out)
+static void tell_type(const struct calls *calls, const struct calls_of_type *type, struct encoder *encoder)
 {
-    size_t offset = 0;
-    QVT_TRY(wire_open(out, CALLS_FIELD_TYPES, &offset));
-    QVT_TRY(wire_put_text(out, COUNTED_STEP_FIELD_ACTOR_TYPE, type->actor_type));
-    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_ROLLOUT, type->step->rollout));
-    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_SHARE, share_of(calls, type)));
-    QVT_TRY(tell_sides(out, COUNTED_STEP_FIELD_TARGET, &type->own.step));
-    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us));
-    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_STEP, type->step->step));
-    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us));
-    QVT_TRY(wire_put_uint(out, COUNTED_STEP_FIELD_SUSPICION, type->suspicion));
-    QVT_TRY(tell_sides(out, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted));
-    QVT_TRY(tell_sides(out, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh));
-    return wire_close(out, offset);
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, COUNTED_STEP_FIELD_ACTOR_TYPE, type->actor_type);
+    encode_uint(encoder, COUNTED_STEP_FIELD_ROLLOUT, type->step->rollout);
+    encode_uint(encoder, COUNTED_STEP_FIELD_SHARE, share_of(calls, type));
+    tell_sides(encoder, COUNTED_STEP_FIELD_TARGET, &type->own.step);
+    encode_uint(encoder, COUNTED_STEP_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us);
+    encode_uint(encoder, COUNTED_STEP_FIELD_STEP, type->step->step);
+    encode_uint(encoder, COUNTED_STEP_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us);
+    encode_uint(encoder, COUNTED_STEP_FIELD_SUSPICION, type->suspicion);
+    tell_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted);
+    tell_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh);
+    encode_end(encoder, CALLS_FIELD_TYPES, offset);
 }
 
-static qvt_status tell_calls(void *data, struct buf *out)
+static void tell_calls(void *data, struct encoder *encoder)
 {
     const struct calls *calls = data;
     const struct calls_of_type *type;
     size_t cursor = 0;
     while ((type = table_next(&calls->types, &cursor)) != NULL) {
-        QVT_TRY(tell_type(calls, type, out));
+        tell_type(calls, type, encoder);
     }
-    return reports_tell(&calls->reports, CALLS_FIELD_REPORTS, out);
+    reports_tell(&calls->reports, CALLS_FIELD_REPORTS, encoder);
 }
 
 static void hear_sides(struct comparison_sides *sum, const struct wire_field *target_and_current)

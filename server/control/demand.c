@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "base/array.h"
-#include "base/check.h"
 #include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
@@ -448,65 +447,64 @@ struct placement_request demand_request(const struct demand_question *question)
 
 /* ---- telling the other trackers ---- */
 
-static qvt_status tell_caller(const struct demand_caller *caller, uint64_t finds, struct buf *out)
+static void tell_caller(const struct demand_caller *caller, uint64_t finds, struct encoder *encoder)
 {
-    size_t offset = 0;
-    QVT_TRY(wire_open(out, QUESTION_FIELD_CALLERS, &offset));
-    QVT_TRY(wire_put_text(out, QUESTION_CALLER_FIELD_NAME, caller->name));
-    QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_WINDOW, (uint64_t)caller->window));
-    QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_FINDS, finds));
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, QUESTION_CALLER_FIELD_NAME, caller->name);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_WINDOW, (uint64_t)caller->window);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_FINDS, finds);
     if (demand_window(caller->last_us) == caller->window) {
         uint64_t window_ms = (uint64_t)(caller->last_us % DEMAND_WINDOW_US) / 1000;
-        QVT_TRY(wire_put_uint(out, QUESTION_CALLER_FIELD_WINDOW_MS, window_ms));
+        encode_uint(encoder, QUESTION_CALLER_FIELD_WINDOW_MS, window_ms);
     }
-    return wire_close(out, offset);
+    encode_end(encoder, QUESTION_FIELD_CALLERS, offset);
 }
 
-static qvt_status tell_question(const struct demand_question *question, struct buf *out)
+static void tell_question(const struct demand_question *question, struct encoder *encoder)
 {
-    QVT_TRY(wire_put_text(out, QUESTION_FIELD_ACTOR_TYPE, question->actor_type));
-    QVT_TRY(wire_put_text(out, QUESTION_FIELD_VERSION, question->version));
-    QVT_TRY(wire_put_text(out, QUESTION_FIELD_RANGE, question->range));
-    QVT_TRY(wire_put_uint(out, QUESTION_FIELD_MODE, question->mode));
-    QVT_TRY(wire_put_uint(out, QUESTION_FIELD_IS_REST, question->is_rest));
+    encode_bytes(encoder, QUESTION_FIELD_ACTOR_TYPE, question->actor_type);
+    encode_bytes(encoder, QUESTION_FIELD_VERSION, question->version);
+    encode_bytes(encoder, QUESTION_FIELD_RANGE, question->range);
+    encode_uint(encoder, QUESTION_FIELD_MODE, question->mode);
+    encode_uint(encoder, QUESTION_FIELD_IS_REST, question->is_rest);
     if (question->has_fingerprint) {
-        QVT_TRY(wire_put_fixed64(out, QUESTION_FIELD_FINGERPRINT, question->fingerprint));
+        encode_fixed64(encoder, QUESTION_FIELD_FINGERPRINT, question->fingerprint);
     }
-    return question->has_no_older ? wire_put_varint(out, QUESTION_FIELD_NO_OLDER, question->no_older) : QVT_OK;
+    if (question->has_no_older) {
+        encode_varint(encoder, QUESTION_FIELD_NO_OLDER, question->no_older);
+    }
 }
 
 /* Writes a question with its callers, unless only other trackers were asked it. */
-static qvt_status tell_asked(const struct demand_asked *asked, int64_t wall_us, struct buf *out)
+static void tell_asked(const struct demand_asked *asked, int64_t wall_us, struct encoder *encoder)
 {
-    size_t before = out->len;
-    size_t offset = 0;
     bool has_callers = false;
-    QVT_TRY(wire_open(out, DEMAND_FIELD_QUESTIONS, &offset));
-    QVT_TRY(tell_question(&asked->question, out));
+    size_t offset = encode_begin(encoder);
+    tell_question(&asked->question, encoder);
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_own_finds(caller, wall_us);
         if (finds > 0) {
-            QVT_TRY(tell_caller(caller, finds, out));
+            tell_caller(caller, finds, encoder);
             has_callers = true;
         }
     }
     if (!has_callers) {
-        out->len = before;
-        return QVT_OK;
+        encoder->out->len = offset;
+        return;
     }
-    return wire_close(out, offset);
+    encode_end(encoder, DEMAND_FIELD_QUESTIONS, offset);
 }
 
 /* Writes all questions, and when a find was last lost. Older trackers do not know the rest of a type, so `lost_us`
  * counts its finds as lost. Newer trackers read `gap_us`, which does not. */
-static qvt_status tell_types(const struct demand *demand, int64_t wall_us, struct buf *out)
+static void tell_types(const struct demand *demand, int64_t wall_us, struct encoder *encoder)
 {
     const struct demand_type *type = NULL;
     int64_t lost_us = demand->lost_us;
     size_t cursor = 0;
     while ((type = demand_next(demand, &cursor)) != NULL) {
         for (size_t i = 0; i < type->count; i++) {
-            QVT_TRY(tell_asked(type->list[i], wall_us, out));
+            tell_asked(type->list[i], wall_us, encoder);
         }
         const struct demand_asked *rest = type->name.len == 0 ? NULL : find_rest(type);
         for (const struct demand_caller *caller = rest == NULL ? NULL : rest->callers; caller != NULL;
@@ -514,24 +512,25 @@ static qvt_status tell_types(const struct demand *demand, int64_t wall_us, struc
             lost_us = later_of(lost_us, caller->last_us);
         }
     }
-    QVT_TRY(wire_put_uint(out, DEMAND_FIELD_LOST_US, (uint64_t)lost_us));
-    return wire_put_varint(out, DEMAND_FIELD_GAP_US, (uint64_t)demand->lost_us);
+    encode_uint(encoder, DEMAND_FIELD_LOST_US, (uint64_t)lost_us);
+    encode_varint(encoder, DEMAND_FIELD_GAP_US, (uint64_t)demand->lost_us);
 }
 
 /* Writes the message for the other trackers, once in each window, and at once when somebody asks a new question. */
-static qvt_status tell_demand(void *data, struct buf *out)
+static void tell_demand(void *data, struct encoder *encoder)
 {
     struct demand *demand = data;
     int64_t wall_us = demand_now_us(demand);
     if (!demand->has_new_question && demand->told_window == demand_window(wall_us)) {
-        return QVT_OK;
+        return;
     }
     demand_begin_window(demand, demand_window(wall_us));
-    QVT_TRY(wire_put_varint(out, DEMAND_FIELD_SINCE_US, (uint64_t)demand->since_us));
-    QVT_TRY(tell_types(demand, wall_us, out));
-    demand->has_new_question = false;
-    demand->told_window = demand_window(wall_us);
-    return QVT_OK;
+    encode_varint(encoder, DEMAND_FIELD_SINCE_US, (uint64_t)demand->since_us);
+    tell_types(demand, wall_us, encoder);
+    if (encoder->status == QVT_OK) {
+        demand->has_new_question = false;
+        demand->told_window = demand_window(wall_us);
+    }
 }
 
 /* ---- hearing the other trackers ---- */

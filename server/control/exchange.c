@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
 
@@ -18,7 +17,9 @@ void exchange_init(struct exchange *exchange, const struct exchange_subject *sub
 static void publish_own(const struct exchange *exchange)
 {
     struct buf value = BUF_INIT;
-    if (exchange->subject->tell(exchange->data, &value) == QVT_OK && value.len > 0) {
+    struct encoder encoder = {.out = &value};
+    exchange->subject->tell(exchange->data, &encoder);
+    if (encoder.status == QVT_OK && value.len > 0) {
         (void)!replica_publish(exchange->replica, exchange->tracker, exchange->subject->key, buf_slice(&value),
                                exchange->subject->ttl_ms);
     }
@@ -108,16 +109,15 @@ int64_t exchange_deadline_us(const struct exchange *exchange)
 _Static_assert(CALL_TOTALS_FIELD_BUCKET_23 - CALL_TOTALS_FIELD_BUCKET_0 + 1 == COMPARISON_BUCKETS,
                "each bucket has a field");
 
-qvt_status exchange_put_calls(struct buf *out, uint32_t field, const struct comparison_calls *calls)
+void exchange_put_calls(struct encoder *encoder, uint32_t field, const struct comparison_calls *calls)
 {
-    size_t offset = 0;
-    QVT_TRY(wire_open(out, field, &offset));
-    QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_OK, calls->ok));
-    QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_FAILED, calls->failed));
+    size_t offset = encode_begin(encoder);
+    encode_uint(encoder, CALL_TOTALS_FIELD_OK, calls->ok);
+    encode_uint(encoder, CALL_TOTALS_FIELD_FAILED, calls->failed);
     for (uint32_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        QVT_TRY(wire_put_uint(out, CALL_TOTALS_FIELD_BUCKET_0 + i, calls->buckets[i]));
+        encode_uint(encoder, CALL_TOTALS_FIELD_BUCKET_0 + i, calls->buckets[i]);
     }
-    return wire_close(out, offset);
+    encode_end(encoder, field, offset);
 }
 
 void exchange_add_calls(struct comparison_calls *sum, qvt_slice message)

@@ -4,7 +4,7 @@
 #ifndef QVT_SERVER_CONTROL_EXCHANGE_H
 #define QVT_SERVER_CONTROL_EXCHANGE_H
 
-#include "base/buf.h"
+#include "base/encode.h"
 #include "rules/comparison.h"
 #include "server/replica/replica.h"
 
@@ -14,8 +14,8 @@
 struct exchange_subject {
     const char *key;
     uint32_t ttl_ms; /* how long the others may use a value that is not renewed */
-    /* Appends what this tracker tells. If it appends nothing, nothing is sent. NO_MEMORY. */
-    qvt_status (*tell)(void *data, struct buf *out);
+    /* Appends what this tracker tells. If it appends nothing, nothing is sent. */
+    void (*tell)(void *data, struct encoder *encoder);
     /* The values of the other trackers, in place of all that were heard before. Borrowed during the call. */
     void (*hear)(void *data, const struct store_value *values, size_t count);
 };
@@ -47,8 +47,8 @@ void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us);
 /* When exchange_turn has something to do; INT64_MAX: never. */
 int64_t exchange_deadline_us(const struct exchange *exchange);
 
-/* Appends the calls as a field of the type CallTotals. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status exchange_put_calls(struct buf *out, uint32_t field, const struct comparison_calls *calls);
+/* Appends the calls as a field of the type CallTotals. */
+void exchange_put_calls(struct encoder *encoder, uint32_t field, const struct comparison_calls *calls);
 
 /* Adds an encoded CallTotals to the sum. */
 void exchange_add_calls(struct comparison_calls *sum, qvt_slice message);

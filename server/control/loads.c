@@ -227,22 +227,21 @@ void loads_read_type(const struct loads *loads, qvt_slice actor_type, const stru
 
 /* ---- other trackers ---- */
 
-static qvt_status tell_loads(void *data, struct buf *out)
+static void tell_loads(void *data, struct encoder *encoder)
 {
     const struct loads *loads = data;
     const struct reported_load *load;
-    size_t cursor = 0, offset;
+    size_t cursor = 0;
     while ((load = table_next(&loads->silos, &cursor)) != NULL) {
         if (load->is_own && is_recent(loads, load)) {
-            QVT_TRY(wire_open(out, LOADS_FIELD_SILOS, &offset));
-            QVT_TRY(wire_put_uint(out, HEARD_LOAD_FIELD_INCARNATION, load->incarnation));
-            QVT_TRY(wire_put_uint(out, HEARD_LOAD_FIELD_NUMBER, load->number));
-            QVT_TRY(wire_put_uint(out, HEARD_LOAD_FIELD_AGE_US, (uint64_t)(now_us(loads) - load->heard_us)));
-            QVT_TRY(wire_put_bytes(out, HEARD_LOAD_FIELD_REPORT, buf_slice(&load->report)));
-            QVT_TRY(wire_close(out, offset));
+            size_t offset = encode_begin(encoder);
+            encode_uint(encoder, HEARD_LOAD_FIELD_INCARNATION, load->incarnation);
+            encode_uint(encoder, HEARD_LOAD_FIELD_NUMBER, load->number);
+            encode_uint(encoder, HEARD_LOAD_FIELD_AGE_US, (uint64_t)(now_us(loads) - load->heard_us));
+            encode_message(encoder, HEARD_LOAD_FIELD_REPORT, buf_slice(&load->report));
+            encode_end(encoder, LOADS_FIELD_SILOS, offset);
         }
     }
-    return QVT_OK;
 }
 
 /* Keeps a report that another tracker passes on, if it is newer than the one here. If the silo does not number its

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/message.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
@@ -239,28 +238,28 @@ bool proxies_refresh(struct proxies *proxies)
 
 /* ---- other trackers ---- */
 
-static qvt_status tell_proxy(const struct proxies *proxies, const struct proxy *proxy, struct buf *out)
+static void tell_proxy(const struct proxies *proxies, const struct proxy *proxy, struct encoder *encoder)
 {
     const int64_t heard_at_us = store_wall_us(proxies->exchange.store) - (now_us(proxies) - proxy->heard_us);
     const size_t len = protobuf_c_message_get_packed_size(&proxy->report->base);
-    size_t offset = 0;
-    QVT_TRY(wire_open(out, PROXIES_FIELD_PROXIES, &offset));
-    QVT_TRY(wire_put_uint(out, TOLD_PROXY_FIELD_HEARD_AT_US, (uint64_t)heard_at_us));
-    QVT_TRY(wire_put_head(out, TOLD_PROXY_FIELD_REPORT, len));
-    QVT_TRY(buf_reserve(out, len));
-    out->len += protobuf_c_message_pack(&proxy->report->base, out->data + out->len);
-    return wire_close(out, offset);
+    size_t offset = encode_begin(encoder);
+    encode_uint(encoder, TOLD_PROXY_FIELD_HEARD_AT_US, (uint64_t)heard_at_us);
+    encode_note(encoder, wire_put_head(encoder->out, TOLD_PROXY_FIELD_REPORT, len));
+    encode_note(encoder, buf_reserve(encoder->out, len));
+    if (encoder->status == QVT_OK) {
+        encoder->out->len += protobuf_c_message_pack(&proxy->report->base, encoder->out->data + encoder->out->len);
+    }
+    encode_end(encoder, PROXIES_FIELD_PROXIES, offset);
 }
 
-static qvt_status tell_proxies(void *data, struct buf *out)
+static void tell_proxies(void *data, struct encoder *encoder)
 {
     const struct proxies *proxies = data;
     for (size_t i = 0; i < proxies->count; i++) {
         if (proxies->list[i].is_own) {
-            QVT_TRY(tell_proxy(proxies, &proxies->list[i], out));
+            tell_proxy(proxies, &proxies->list[i], encoder);
         }
     }
-    return QVT_OK;
 }
 
 static void hear_proxy(struct proxies *proxies, qvt_slice told)

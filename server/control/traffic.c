@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
@@ -356,27 +355,25 @@ static qvt_slice store_id_of(const struct traffic *traffic)
     return qvt_slice_text(registry_head(registry_of(traffic))->store_id);
 }
 
-static qvt_status tell_baselines(void *data, struct buf *out)
+static void tell_baselines(void *data, struct encoder *encoder)
 {
     struct traffic *traffic = data;
     const struct traffic_entry *entry;
-    size_t offset = 0;
     traffic->has_changed = false;
-    QVT_TRY(wire_put_text(out, BASELINE_FIELD_STORE_ID, store_id_of(traffic)));
-    QVT_TRY(wire_put_uint(out, BASELINE_FIELD_MADE_US, (uint64_t)store_wall_us(traffic->exchange.store)));
+    encode_bytes(encoder, BASELINE_FIELD_STORE_ID, store_id_of(traffic));
+    encode_uint(encoder, BASELINE_FIELD_MADE_US, (uint64_t)store_wall_us(traffic->exchange.store));
     for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
         const struct rollout_baseline own = read_own(entry, traffic_now_us(traffic));
         if (comparison_count(&own.calls) > 0) {
-            QVT_TRY(wire_open(out, BASELINE_FIELD_VERSIONS, &offset));
-            QVT_TRY(wire_put_fixed64(out, BASELINE_VERSION_FIELD_KEY, entry->key.hash));
-            QVT_TRY(exchange_put_calls(out, BASELINE_VERSION_FIELD_CALLS, &own.calls));
-            QVT_TRY(wire_put_uint(out, BASELINE_VERSION_FIELD_TIME_US, (uint64_t)own.time_us));
-            QVT_TRY(wire_put_uint(out, BASELINE_VERSION_FIELD_ACTORS, own.actors));
-            QVT_TRY(wire_put_uint(out, BASELINE_VERSION_FIELD_TEAM, entry->team));
-            QVT_TRY(wire_close(out, offset));
+            size_t offset = encode_begin(encoder);
+            encode_fixed64(encoder, BASELINE_VERSION_FIELD_KEY, entry->key.hash);
+            exchange_put_calls(encoder, BASELINE_VERSION_FIELD_CALLS, &own.calls);
+            encode_uint(encoder, BASELINE_VERSION_FIELD_TIME_US, (uint64_t)own.time_us);
+            encode_uint(encoder, BASELINE_VERSION_FIELD_ACTORS, own.actors);
+            encode_uint(encoder, BASELINE_VERSION_FIELD_TEAM, entry->team);
+            encode_end(encoder, BASELINE_FIELD_VERSIONS, offset);
         }
     }
-    return QVT_OK;
 }
 
 static void hear_baseline(struct traffic *traffic, const struct wire_field *fields)
@@ -427,35 +424,33 @@ static const struct exchange_subject BASELINES = {
 
 enum { TOTAL_FIELDS = TRAFFIC_VERSION_FIELD_TEAM + 1 };
 
-static qvt_status tell_total(const struct traffic_entry *entry, int64_t to_wall_us, struct buf *out)
+static void tell_total(const struct traffic_entry *entry, int64_t to_wall_us, struct encoder *encoder)
 {
     const struct traffic_count *own = &entry->own;
-    size_t offset = 0;
-    QVT_TRY(wire_open(out, TRAFFIC_FIELD_VERSIONS, &offset));
-    QVT_TRY(wire_put_text(out, TRAFFIC_VERSION_FIELD_ACTOR_TYPE, qvt_slice_text(entry->actor_type)));
-    QVT_TRY(wire_put_text(out, TRAFFIC_VERSION_FIELD_VERSION, qvt_slice_text(entry->version)));
-    QVT_TRY(wire_put_fixed64(out, TRAFFIC_VERSION_FIELD_COUNT, entry->key.hash ^ (uint64_t)own->since_us));
-    QVT_TRY(exchange_put_calls(out, TRAFFIC_VERSION_FIELD_CALLS, &own->calls));
-    QVT_TRY(wire_put_uint(out, TRAFFIC_VERSION_FIELD_SINCE_US, (uint64_t)(own->since_us + to_wall_us)));
-    QVT_TRY(wire_put_uint(out, TRAFFIC_VERSION_FIELD_UNTIL_US, (uint64_t)(own->until_us + to_wall_us)));
-    QVT_TRY(wire_put_uint(out, TRAFFIC_VERSION_FIELD_SPAN_US, (uint64_t)own->span_us));
-    QVT_TRY(wire_put_text(out, TRAFFIC_VERSION_FIELD_SERVICE, qvt_slice_text(entry->service)));
-    QVT_TRY(wire_put_text(out, TRAFFIC_VERSION_FIELD_BUILD, qvt_slice_text(entry->build)));
-    QVT_TRY(wire_put_uint(out, TRAFFIC_VERSION_FIELD_TEAM, entry->team));
-    return wire_close(out, offset);
+    size_t offset = encode_begin(encoder);
+    encode_text(encoder, TRAFFIC_VERSION_FIELD_ACTOR_TYPE, entry->actor_type);
+    encode_text(encoder, TRAFFIC_VERSION_FIELD_VERSION, entry->version);
+    encode_fixed64(encoder, TRAFFIC_VERSION_FIELD_COUNT, entry->key.hash ^ (uint64_t)own->since_us);
+    exchange_put_calls(encoder, TRAFFIC_VERSION_FIELD_CALLS, &own->calls);
+    encode_uint(encoder, TRAFFIC_VERSION_FIELD_SINCE_US, (uint64_t)(own->since_us + to_wall_us));
+    encode_uint(encoder, TRAFFIC_VERSION_FIELD_UNTIL_US, (uint64_t)(own->until_us + to_wall_us));
+    encode_uint(encoder, TRAFFIC_VERSION_FIELD_SPAN_US, (uint64_t)own->span_us);
+    encode_text(encoder, TRAFFIC_VERSION_FIELD_SERVICE, entry->service);
+    encode_text(encoder, TRAFFIC_VERSION_FIELD_BUILD, entry->build);
+    encode_uint(encoder, TRAFFIC_VERSION_FIELD_TEAM, entry->team);
+    encode_end(encoder, TRAFFIC_FIELD_VERSIONS, offset);
 }
 
-static qvt_status tell_totals(void *data, struct buf *out)
+static void tell_totals(void *data, struct encoder *encoder)
 {
     const struct traffic *traffic = data;
     const struct traffic_entry *entry;
     int64_t lately_us = traffic_now_us(traffic) - TRAFFIC_SPAN_MAX_US, to_wall_us = traffic_to_wall_us(traffic);
     for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
         if (entry->own.until_us > lately_us) {
-            QVT_TRY(tell_total(entry, to_wall_us, out));
+            tell_total(entry, to_wall_us, encoder);
         }
     }
-    return QVT_OK;
 }
 
 /* The clock of the other tracker may be wrong. So its times are kept between a day ago and now. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/encode.h"
 #include "base/wire.h"
 #include "server/mirror/audit.h"
 #include "server/mirror/rollout.h"
@@ -37,15 +38,18 @@ static uint64_t next_number(const struct draft *draft)
 
 /* Writes the status and the scheduling of a silo. An entry keeps no more, because the rest is large and changes
  * often. */
-static qvt_status put_silo(struct buf *out, struct image *image, enum audit_scope scope)
+static void put_silo(struct encoder *encoder, struct image *image, enum audit_scope scope)
 {
     const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
-        return QVT_DATA_LOSS;
+        encode_note(encoder, QVT_DATA_LOSS);
+        return;
     }
-    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, (uint64_t)silo->status));
+    encode_uint(encoder, SILO_INFO_FIELD_STATUS, (uint64_t)silo->status);
     /* After a loss of data, trackers take the scheduling in an entry for the last word of the operators. */
-    return scope == AUDIT_DETAIL ? QVT_OK : wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
+    if (scope != AUDIT_DETAIL) {
+        encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
+    }
 }
 
 /* ---- rollouts ---- */
@@ -79,18 +83,17 @@ static const rollout_type_message *find_blamed_type(const rollout_message *rollo
     return type;
 }
 
-static qvt_status put_type_without_calls(struct buf *out, const rollout_type_message *type)
+static void put_type_without_calls(struct encoder *encoder, const rollout_type_message *type)
 {
-    size_t offset = 0;
-    QVT_TRY(wire_open(out, ROLLOUT_FIELD_ACTOR_TYPES, &offset));
-    QVT_TRY(wire_put_text(out, ROLLOUT_TYPE_FIELD_ACTOR_TYPE, qvt_slice_text(type->actor_type)));
-    QVT_TRY(wire_put_text(out, ROLLOUT_TYPE_FIELD_FROM_VERSION, qvt_slice_text(type->from_version)));
-    QVT_TRY(wire_put_text(out, ROLLOUT_TYPE_FIELD_TARGET_VERSION, qvt_slice_text(type->target_version)));
-    return wire_close(out, offset);
+    size_t offset = encode_begin(encoder);
+    encode_text(encoder, ROLLOUT_TYPE_FIELD_ACTOR_TYPE, type->actor_type);
+    encode_text(encoder, ROLLOUT_TYPE_FIELD_FROM_VERSION, type->from_version);
+    encode_text(encoder, ROLLOUT_TYPE_FIELD_TARGET_VERSION, type->target_version);
+    encode_end(encoder, ROLLOUT_FIELD_ACTOR_TYPES, offset);
 }
 
 /* Puts the rollout with its first types and the blamed one. The other types are only named, or only counted. */
-static qvt_status put_rollout(struct buf *out, const struct image *image, bool names_all)
+static void put_rollout(struct encoder *encoder, const struct image *image, bool names_all)
 {
     const rollout_message *rollout = image_message(image);
     const rollout_type_message *blamed = find_blamed_type(rollout);
@@ -102,36 +105,35 @@ static qvt_status put_rollout(struct buf *out, const struct image *image, bool n
             field.number == ROLLOUT_FIELD_ACTOR_TYPES ? rollout->actor_types[types++] : NULL;
         bytes += type == NULL ? 0 : field.raw.len;
         if (type == NULL || type == blamed || types <= WHOLE_TYPES || bytes < WHOLE_TYPES_BYTES) {
-            QVT_TRY(buf_append_slice(out, field.raw));
+            encode_raw(encoder, field.raw);
         } else if (names_all) {
-            QVT_TRY(put_type_without_calls(out, type));
+            put_type_without_calls(encoder, type);
         } else {
             left_out++;
         }
     }
-    return wire_put_uint(out, ROLLOUT_FIELD_ACTOR_TYPES_LEFT_OUT, left_out);
+    encode_uint(encoder, ROLLOUT_FIELD_ACTOR_TYPES_LEFT_OUT, left_out);
 }
 
 /* ---- entries ---- */
 
 /* Writes a record as an AuditedRecord, whose fields have the same numbers as those of Record. names_all: as for
  * put_rollout. */
-static qvt_status put_record(struct buf *out, uint32_t field, struct image *image, enum audit_scope scope,
-                             bool names_all)
+static void put_record(struct encoder *encoder, uint32_t field, struct image *image, enum audit_scope scope,
+                       bool names_all)
 {
-    size_t record = 0, value = 0;
     if (image == NULL) {
-        return QVT_OK;
+        return;
     }
-    QVT_TRY(wire_open(out, field, &record));
-    QVT_TRY(wire_open(out, image_field(image), &value));
+    size_t record = encode_begin(encoder);
+    size_t value = encode_begin(encoder);
     switch (image_kind(image)) {
-    case RECORD_KIND_SILO: QVT_TRY(put_silo(out, image, scope)); break;
-    case RECORD_KIND_ROLLOUT: QVT_TRY(put_rollout(out, image, names_all)); break;
-    default: QVT_TRY(buf_append_slice(out, image_value(image)));
+    case RECORD_KIND_SILO: put_silo(encoder, image, scope); break;
+    case RECORD_KIND_ROLLOUT: put_rollout(encoder, image, names_all); break;
+    default: encode_raw(encoder, image_value(image));
     }
-    QVT_TRY(wire_close(out, value));
-    return wire_close(out, record);
+    encode_end(encoder, image_field(image), value);
+    encode_end(encoder, field, record);
 }
 
 /* Puts the entry that is in draft_value. */
@@ -149,33 +151,29 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
     struct image *before = batch_image(draft->batch, name.kind, name.key);
     const bool names_all = name.kind == RECORD_KIND_ROLLOUT && after != NULL && names_all_types(event, before, after);
     uint64_t number = next_number(draft);
-    struct buf *out = draft_value(draft);
-    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_NUMBER, number));
-    QVT_TRY(wire_put_time_us(out, AUDIT_ENTRY_FIELD_TIME, change->time_us));
-    QVT_TRY(wire_put_text(out, AUDIT_ENTRY_FIELD_WHO, change->who));
-    QVT_TRY(wire_put_text(out, AUDIT_ENTRY_FIELD_WHY, change->why));
-    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_EVENT, event));
-    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_KIND, name.kind));
-    QVT_TRY(wire_put_text(out, AUDIT_ENTRY_FIELD_KEY, name.key));
-    QVT_TRY(put_record(out, AUDIT_ENTRY_FIELD_BEFORE, before, draft->audit, false));
-    QVT_TRY(put_record(out, AUDIT_ENTRY_FIELD_AFTER, after, draft->audit, names_all));
-    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_FORCED, draft->forced ? 1 : 0));
-    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_REVISION, change->position.revision));
+    struct encoder encoder = {.out = draft_value(draft)};
+    encode_uint(&encoder, AUDIT_ENTRY_FIELD_NUMBER, number);
+    encode_time_us(&encoder, AUDIT_ENTRY_FIELD_TIME, change->time_us);
+    encode_bytes(&encoder, AUDIT_ENTRY_FIELD_WHO, change->who);
+    encode_bytes(&encoder, AUDIT_ENTRY_FIELD_WHY, change->why);
+    encode_uint(&encoder, AUDIT_ENTRY_FIELD_EVENT, event);
+    encode_uint(&encoder, AUDIT_ENTRY_FIELD_KIND, name.kind);
+    encode_bytes(&encoder, AUDIT_ENTRY_FIELD_KEY, name.key);
+    put_record(&encoder, AUDIT_ENTRY_FIELD_BEFORE, before, draft->audit, false);
+    put_record(&encoder, AUDIT_ENTRY_FIELD_AFTER, after, draft->audit, names_all);
+    encode_uint(&encoder, AUDIT_ENTRY_FIELD_FORCED, draft->forced ? 1 : 0);
+    encode_uint(&encoder, AUDIT_ENTRY_FIELD_REVISION, change->position.revision);
+    QVT_TRY(encoder.status);
     return put_value(draft, number);
 }
 
 qvt_status audit_put_again(struct draft *draft, const struct image *entry)
 {
     uint64_t number = next_number(draft);
-    struct buf *out = draft_value(draft);
-    qvt_slice rest = image_value(entry);
-    struct wire_field field;
-    QVT_TRY(wire_put_uint(out, AUDIT_ENTRY_FIELD_NUMBER, number));
-    while (wire_next(&rest, &field)) {
-        if (field.number != AUDIT_ENTRY_FIELD_NUMBER) {
-            QVT_TRY(buf_append_slice(out, field.raw));
-        }
-    }
+    struct encoder encoder = {.out = draft_value(draft)};
+    encode_uint(&encoder, AUDIT_ENTRY_FIELD_NUMBER, number);
+    ENCODE_EXCEPT(&encoder, image_value(entry), AUDIT_ENTRY_FIELD_NUMBER);
+    QVT_TRY(encoder.status);
     return put_value(draft, number);
 }
 

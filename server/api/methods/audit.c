@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "base/check.h"
-#include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/home.h"
 #include "rules/validate.h"
@@ -223,34 +222,14 @@ API_HANDLER(handle_list_audit_entries, ListAuditEntries)
 /* A rollout has at most 100 steps, but operators may pause and resume it without end. */
 enum { TIMELINE_MAX = 500 };
 
-static bool is_record_field(uint32_t number)
-{
-    return number == AUDIT_ENTRY_FIELD_BEFORE || number == AUDIT_ENTRY_FIELD_AFTER;
-}
-
-static bool is_types_or_steps(uint32_t number)
-{
-    return number == ROLLOUT_FIELD_ACTOR_TYPES || number == ROLLOUT_FIELD_ACTOR_TYPES_LEFT_OUT ||
-           number == ROLLOUT_FIELD_STEPS;
-}
-
-static void copy_except(struct encoder *encoder, qvt_slice message, bool (*is_left_out)(uint32_t number))
-{
-    struct wire_field field;
-    while (wire_next(&message, &field)) {
-        if (!is_left_out(field.number)) {
-            encode_note(encoder, buf_append_slice(encoder->out, field.raw));
-        }
-    }
-}
-
 static void encode_short_entry(struct encoder *encoder, uint32_t field, const struct image *image)
 {
     size_t entry = encode_begin(encoder);
-    copy_except(encoder, image_value(image), is_record_field);
+    ENCODE_EXCEPT(encoder, image_value(image), AUDIT_ENTRY_FIELD_BEFORE, AUDIT_ENTRY_FIELD_AFTER);
     size_t record = encode_begin(encoder);
     size_t rollout = encode_begin(encoder);
-    copy_except(encoder, audit_view(image).after, is_types_or_steps);
+    ENCODE_EXCEPT(encoder, audit_view(image).after, ROLLOUT_FIELD_ACTOR_TYPES, ROLLOUT_FIELD_ACTOR_TYPES_LEFT_OUT,
+                  ROLLOUT_FIELD_STEPS);
     encode_end(encoder, AUDITED_RECORD_FIELD_ROLLOUT, rollout);
     encode_end(encoder, AUDIT_ENTRY_FIELD_AFTER, record);
     encode_end(encoder, field, entry);

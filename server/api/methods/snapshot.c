@@ -26,11 +26,7 @@
 
 /* ---- who cordoned, staged or drained a silo, and why ---- */
 
-/* Start from {0}. */
-struct silo_reasons {
-    struct table table;
-};
-
+/* The tables named `reasons` hold these, by silo id. */
 struct reason {
     const struct registry_silo *silo;
     struct change *change; /* NULL: the silo had another scheduling, or the change is not known */
@@ -48,21 +44,21 @@ static bool is_of(const void *item, const void *key)
     return qvt_slice_equal(((const struct reason *)item)->silo->id, *(const qvt_slice *)key);
 }
 
-static struct reason *find_reason(const struct silo_reasons *reasons, qvt_slice silo_id)
+static struct reason *find_reason(const struct table *reasons, qvt_slice silo_id)
 {
-    return table_find(&reasons->table, table_hash(silo_id, 0), is_of, &silo_id);
+    return table_find(reasons, table_hash(silo_id, 0), is_of, &silo_id);
 }
 
-/* Asks for the reason of the silo, which must stay in memory until silo_reasons_deinit. NO_MEMORY. */
-static qvt_status silo_reasons_add(struct silo_reasons *reasons, const struct registry_silo *silo)
+/* Asks for the reason of the silo, which must stay in memory as long as the table. NO_MEMORY. */
+static qvt_status silo_reasons_add(struct table *reasons, const struct registry_silo *silo)
 {
-    QVT_TRY(table_reserve(&reasons->table, 1));
+    QVT_TRY(table_reserve(reasons, 1));
     struct reason *reason = malloc(sizeof *reason);
     if (reason == NULL) {
         return QVT_NO_MEMORY;
     }
     *reason = (struct reason){silo, NULL};
-    table_add(&reasons->table, table_hash(silo->id, 0), reason);
+    table_add(reasons, table_hash(silo->id, 0), reason);
     return QVT_OK;
 }
 
@@ -72,7 +68,7 @@ static bool is_operators(const struct change *change)
     return change->event == CHANGE_EVENT_SILO_UPDATED || change->event == CHANGE_EVENT_SNAPSHOT_RESTORED;
 }
 
-static qvt_status note_put(struct silo_reasons *reasons, struct change *change, struct image *image)
+static qvt_status note_put(struct table *reasons, struct change *change, struct image *image)
 {
     struct reason *reason = find_reason(reasons, image_key(image));
     if (reason == NULL) {
@@ -93,9 +89,9 @@ static qvt_status note_put(struct silo_reasons *reasons, struct change *change, 
 }
 
 /* Reads the history once, up to the change with the revision `last`. DATA_LOSS. */
-static qvt_status silo_reasons_read(struct silo_reasons *reasons, const struct registry *registry, uint64_t last)
+static qvt_status silo_reasons_read(struct table *reasons, const struct registry *registry, uint64_t last)
 {
-    uint64_t revision = reasons->table.count == 0 ? last + 1 : registry_history_first(registry);
+    uint64_t revision = reasons->count == 0 ? last + 1 : registry_history_first(registry);
     for (; revision <= last; revision++) {
         struct change *change = registry_change(registry, revision);
         for (size_t i = 0; change != NULL && i < change->put_count; i++) {
@@ -107,19 +103,15 @@ static qvt_status silo_reasons_read(struct silo_reasons *reasons, const struct r
     return QVT_OK;
 }
 
-static void silo_reasons_deinit(struct silo_reasons *reasons)
+static void free_reason(void *item)
 {
-    size_t cursor = 0;
-    struct reason *reason;
-    while ((reason = table_next(&reasons->table, &cursor)) != NULL) {
-        change_unref(reason->change);
-        free(reason);
-    }
-    table_deinit(&reasons->table);
+    struct reason *reason = item;
+    change_unref(reason->change);
+    free(reason);
 }
 
 /* The change that gave the silo its scheduling, or NULL if the history no longer has it. Borrowed. */
-static const struct change *silo_reasons_find(const struct silo_reasons *reasons, qvt_slice silo_id)
+static const struct change *silo_reasons_find(const struct table *reasons, qvt_slice silo_id)
 {
     const struct reason *reason = find_reason(reasons, silo_id);
     return reason == NULL ? NULL : reason->change;
@@ -140,19 +132,6 @@ static void encode_silo(struct encoder *encoder, const struct registry_silo *sil
     encode_end(encoder, RECORD_FIELD_SILO, offset);
 }
 
-#define BIT(field) (UINT64_C(1) << (field))
-
-/* left_out: BIT of each field that is not copied. */
-static void copy_fields(struct encoder *encoder, qvt_slice rest, uint64_t left_out)
-{
-    struct wire_field field;
-    while (wire_next(&rest, &field)) {
-        if (field.number >= 64 || (left_out & BIT(field.number)) == 0) {
-            encode_note(encoder, buf_append_slice(encoder->out, field.raw));
-        }
-    }
-}
-
 /* Leaves out the fields of an open rollout and of an overflow, because they are true only for the silos that run now. */
 static void encode_type(struct encoder *encoder, const struct image *image)
 {
@@ -160,15 +139,16 @@ static void encode_type(struct encoder *encoder, const struct image *image)
     encode_bytes(encoder, RECORD_FIELD_KEY, image_key(image));
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, ACTOR_TYPE_STATE_FIELD_ACTOR_TYPE, image_key(image));
-    encode_bytes(encoder, ACTOR_TYPE_STATE_FIELD_CURRENT_VERSION,
-                 qvt_slice_text(type_state_current(image_message(image))));
-    copy_fields(encoder, image_value(image),
-                BIT(ACTOR_TYPE_STATE_FIELD_ACTOR_TYPE) | BIT(ACTOR_TYPE_STATE_FIELD_CURRENT_VERSION) |
-                    BIT(ACTOR_TYPE_STATE_FIELD_ROLLOUT) | BIT(ACTOR_TYPE_STATE_FIELD_TARGET_VERSION) |
-                    BIT(ACTOR_TYPE_STATE_FIELD_BASIS_POINTS) | BIT(ACTOR_TYPE_STATE_FIELD_SIZE) |
-                    BIT(ACTOR_TYPE_STATE_FIELD_SHORT_VERSION) | BIT(ACTOR_TYPE_STATE_FIELD_OVERFLOWS));
+    encode_text(encoder, ACTOR_TYPE_STATE_FIELD_CURRENT_VERSION, type_state_current(image_message(image)));
+    ENCODE_EXCEPT(encoder, image_value(image), ACTOR_TYPE_STATE_FIELD_ACTOR_TYPE,
+                  ACTOR_TYPE_STATE_FIELD_CURRENT_VERSION, ACTOR_TYPE_STATE_FIELD_ROLLOUT,
+                  ACTOR_TYPE_STATE_FIELD_TARGET_VERSION, ACTOR_TYPE_STATE_FIELD_BASIS_POINTS,
+                  ACTOR_TYPE_STATE_FIELD_SIZE, ACTOR_TYPE_STATE_FIELD_SHORT_VERSION, ACTOR_TYPE_STATE_FIELD_OVERFLOWS);
     encode_end(encoder, RECORD_FIELD_ACTOR_TYPE, offset);
 }
+
+/* A snapshot keeps all fields of a service from this number on. */
+enum { ALWAYS_COPIED_FROM = 64 };
 
 /* Has only what lasts longer than the silos and the open rollout. */
 static void encode_service(struct encoder *encoder, const struct registry *registry, const struct image *image)
@@ -179,13 +159,17 @@ static void encode_service(struct encoder *encoder, const struct registry *regis
     encode_uint(encoder, RECORD_FIELD_KIND, RECORD_KIND_SERVICE);
     encode_bytes(encoder, RECORD_FIELD_KEY, image_key(image));
     size_t offset = encode_begin(encoder);
-    copy_fields(encoder, rest, ~(BIT(SERVICE_FIELD_NAME) | BIT(SERVICE_FIELD_TEAM) | BIT(SERVICE_FIELD_CREATED_AT)));
+    for (qvt_slice all = rest; wire_next(&all, &field);) {
+        if (field.number == SERVICE_FIELD_NAME || field.number == SERVICE_FIELD_TEAM ||
+            field.number == SERVICE_FIELD_CREATED_AT || field.number >= ALWAYS_COPIED_FROM) {
+            encode_raw(encoder, field.raw);
+        }
+    }
     for (size_t i = 0; wire_next(&rest, &field);) {
         if (field.number == SERVICE_FIELD_BUILDS) {
             size_t build = encode_begin(encoder);
-            copy_fields(encoder, field.bytes,
-                        BIT(BUILD_FIELD_STANDING) | BIT(BUILD_FIELD_FIRST_RANK) | BIT(BUILD_FIELD_SLOTS) |
-                            BIT(BUILD_FIELD_SILOS));
+            ENCODE_EXCEPT(encoder, field.bytes, BUILD_FIELD_STANDING, BUILD_FIELD_FIRST_RANK, BUILD_FIELD_SLOTS,
+                          BUILD_FIELD_SILOS);
             encode_uint(encoder, BUILD_FIELD_STANDING,
                         service_lasting_standing(registry, service, service->builds[i++]));
             encode_end(encoder, SERVICE_FIELD_BUILDS, build);
@@ -204,8 +188,7 @@ static void end_item(struct encoder *encoder, size_t offset, const struct change
     encode_end(encoder, SNAPSHOT_FIELD_RECORDS, offset);
 }
 
-static void encode_silo_item(struct encoder *encoder, const struct silo_reasons *reasons,
-                             const struct registry_silo *silo)
+static void encode_silo_item(struct encoder *encoder, const struct table *reasons, const struct registry_silo *silo)
 {
     const struct change *change = silo_reasons_find(reasons, silo->id);
     size_t item = encode_begin(encoder);
@@ -262,7 +245,7 @@ struct snapshot {
     size_t next;
     size_t found; /* the first so many of `silos` belong to the snapshot */
     bool is_encoding;
-    struct silo_reasons reasons;
+    struct table reasons;
     uint64_t revision;
     size_t offset;     /* where the answer's body begins */
     struct buf others; /* the records that come behind the silos */
@@ -325,7 +308,7 @@ static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *i
     if (!*is_done) {
         return QVT_OK;
     }
-    encode_note(&read->encoder, buf_append_slice(read->encoder.out, buf_slice(&snapshot->others)));
+    encode_raw(&read->encoder, buf_slice(&snapshot->others));
     encode_end(&read->encoder, GET_SNAPSHOT_RESPONSE_FIELD_SNAPSHOT, snapshot->offset);
     return check_size(read, error);
 }
@@ -333,7 +316,7 @@ static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *i
 static void free_snapshot(struct read_rest *rest)
 {
     struct snapshot *snapshot = (struct snapshot *)rest;
-    silo_reasons_deinit(&snapshot->reasons);
+    table_release_all(&snapshot->reasons, free_reason);
     buf_deinit(&snapshot->others);
     free(snapshot->silos);
     free(snapshot);
@@ -342,7 +325,7 @@ static void free_snapshot(struct read_rest *rest)
 static void encode_head(struct read *read)
 {
     struct encoder *encoder = &read->encoder;
-    encode_bytes(encoder, SNAPSHOT_FIELD_CLUSTER, qvt_slice_text(read->cluster_name));
+    encode_text(encoder, SNAPSHOT_FIELD_CLUSTER, read->cluster_name);
     answer_position(encoder, SNAPSHOT_FIELD_POSITION, registry_head(read->registry));
     encode_time_us(encoder, SNAPSHOT_FIELD_TIME, store_wall_us(read->api->options.store));
 }

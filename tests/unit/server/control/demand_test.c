@@ -42,7 +42,9 @@ static bool has_rest(struct demand *demand, const char *actor_type)
 
 static qvt_status write_told(struct demand *demand, struct buf *out)
 {
-    return demand->exchange.subject->tell(demand, out);
+    struct encoder encoder = {.out = out};
+    demand->exchange.subject->tell(demand, &encoder);
+    return encoder.status;
 }
 
 static size_t told_bytes(struct demand *demand)

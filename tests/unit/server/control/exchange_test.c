@@ -41,7 +41,9 @@ static void expect_told(const struct exchange *exchange, const char *message, co
 {
     struct buf value = BUF_INIT;
     char decoded[DECODED_MAX];
-    CU_ASSERT_EQUAL_FATAL(exchange->subject->tell(exchange->data, &value), QVT_OK);
+    struct encoder encoder = {.out = &value};
+    exchange->subject->tell(exchange->data, &encoder);
+    CU_ASSERT_EQUAL_FATAL(encoder.status, QVT_OK);
     decode(message, buf_slice(&value), decoded);
     buf_deinit(&value);
     if (fnmatch(pattern, decoded, 0) != 0) {

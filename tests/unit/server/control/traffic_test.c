@@ -117,7 +117,9 @@ static void latency_is_estimated_within_its_bucket(void)
 static void pass_on(const struct exchange *from, struct traffic *to)
 {
     struct buf told = BUF_INIT;
-    CU_ASSERT_EQUAL_FATAL(from->subject->tell(from->data, &told), QVT_OK);
+    struct encoder encoder = {.out = &told};
+    from->subject->tell(from->data, &encoder);
+    CU_ASSERT_EQUAL_FATAL(encoder.status, QVT_OK);
     from->subject->hear(to, &(struct store_value){from->tracker, buf_slice(&told)}, 1);
     buf_deinit(&told);
 }
