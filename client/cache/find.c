@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "client/cache/lookup.h"
@@ -283,7 +284,7 @@ static void begin_pause(struct pursuit *pursuit)
     const uint32_t most_ms = left_ms(pursuit);
     list_push_back(&pursuit->client->pursuits, &pursuit->node);
     uv_timer_start(&pursuit->timer, on_pause_over, pursuit->pause_ms < most_ms ? pursuit->pause_ms : most_ms, 0);
-    pursuit->pause_ms *= pursuit->pause_ms < PAUSE_MAX_MS ? 2 : 1;
+    pursuit->pause_ms = backoff_next_ms(pursuit->pause_ms, 1, PAUSE_MAX_MS);
 }
 
 /* The callback of each attempt. The pursuit frees itself when it ends. */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "client/codec/decode.h"
 #include "client/codec/watch_message.h"
@@ -37,9 +38,7 @@ static void on_end(struct stream *stream, const qvt_error *error);
 
 static void back_off(struct qvt_watch *watch, uint32_t at_least_ms)
 {
-    uint32_t longest = watch->client->options.reconnect_max_ms;
-    uint32_t next = watch->pause_ms == 0 ? PAUSE_FIRST_MS : watch->pause_ms * 2;
-    watch->pause_ms = next < longest ? next : longest;
+    watch->pause_ms = backoff_next_ms(watch->pause_ms, PAUSE_FIRST_MS, watch->client->options.reconnect_max_ms);
     uv_timer_start(&watch->timer, on_timer, watch->pause_ms > at_least_ms ? watch->pause_ms : at_least_ms, 0);
 }
 

@@ -8,6 +8,7 @@
  * the contract's MoveFailures. The slot then stays. */
 #include <inttypes.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/minmax.h"
 #include "client/host/homes/state.h"
@@ -184,8 +185,7 @@ void move_hurry(struct slot *slot)
 
 static void step_after_pause(struct slot *slot, uint32_t first_ms)
 {
-    const uint32_t next_ms = slot->move.pause_ms == 0 ? first_ms : slot->move.pause_ms * 2;
-    slot->move.pause_ms = next_ms < HOST_PAUSE_MAX_MS ? next_ms : HOST_PAUSE_MAX_MS;
+    slot->move.pause_ms = backoff_next_ms(slot->move.pause_ms, first_ms, HOST_PAUSE_MAX_MS);
     step_at(slot, host_now_us(slot->type->host) + (int64_t)slot->move.pause_ms * 1000);
 }
 

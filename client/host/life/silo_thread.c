@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "qvt/actor_type.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/portable.h"
 #include "client/core/client.h"
@@ -274,11 +275,8 @@ static bool is_over(const qvt_silo *silo)
  * pause itself. */
 static uint32_t next_pause_ms(qvt_silo *silo, const qvt_error *error)
 {
-    uint32_t longest = silo->user.reconnect_max_ms;
-    uint32_t next = silo->pause_ms == 0 || error->status == QVT_DEADLINE_EXCEEDED ? PAUSE_FIRST_MS
-                    : silo->pause_ms > longest / 2                                ? longest
-                                                                                  : silo->pause_ms * 2;
-    silo->pause_ms = next < longest ? next : longest;
+    uint32_t last_ms = error->status == QVT_DEADLINE_EXCEEDED ? 0 : silo->pause_ms;
+    silo->pause_ms = backoff_next_ms(last_ms, PAUSE_FIRST_MS, silo->user.reconnect_max_ms);
     return error->retry_delay_ms > silo->pause_ms ? error->retry_delay_ms : silo->pause_ms;
 }
 

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/secret_file.h"
 #include "base/secrets.h"
@@ -681,8 +682,7 @@ static void conn_connect_soon(struct redis_conn *conn)
     /* The pause ends with the time for a move, so that waiters learn in time that it failed. */
     uint64_t left_ms = redis_conn_is_moving(conn) ? conn->moving_until_ms - uv_now(conn->options.loop) : PAUSE_LAST_MS;
     (void)uv_timer_start(&conn->timer, on_pause_over, conn->pause_ms < left_ms ? conn->pause_ms : left_ms, 0);
-    conn->pause_ms = conn->pause_ms == 0 ? PAUSE_FIRST_MS : conn->pause_ms * 2;
-    conn->pause_ms = conn->pause_ms > PAUSE_LAST_MS ? PAUSE_LAST_MS : conn->pause_ms;
+    conn->pause_ms = backoff_next_ms(conn->pause_ms, PAUSE_FIRST_MS, PAUSE_LAST_MS);
 }
 
 static bool is_same(const struct redis_address *one, const struct redis_address *other)
