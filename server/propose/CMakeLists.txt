@@ -10,6 +10,8 @@ qvt_library(qvt_propose
         draft.c
         drain.c
         homes.c
+        homes_move.c
+        homes_register.c
         lineup_edit.c
         liveness.c
         owner.c

@@ -356,7 +356,7 @@ inline end_hold() {
 
 proctype tracker() {
 end: do
-    /* propose_homes.c. Only a living holder ends a move, and it names the move's term. The hold stops it too. */
+    /* propose/homes_move.c. Only a living holder ends a move, and it names the move's term. The hold stops it too. */
     :: d_step { IS_MOVING && !HAS_ENDED(SLOT.holder) && !HAS_ENDED(SLOT.target) &&
                 (sent[SLOT.target_term].is_released || (sent[FIRST_MOVE].is_released && !RULE(TERM_IN_RELEASE))) &&
                 (MAY_PLAN || !RULE(HOLD_STOPS_RELEASES)) -> hand_over() }

@@ -87,13 +87,13 @@ qvt_mutant(stay_under_old_term common/rules/home_plan.c
 qvt_mutant(no_rest_after_load common/rules/home_load.c
     "< (uint64_t)REST_US"
     "< 1" --homes)
-qvt_mutant(release_of_any_move server/propose/homes.c
+qvt_mutant(release_of_any_move server/propose/homes_move.c
     " || slot->target_term != end->target_term"
     "" --homes)
 qvt_mutant(no_hold server/replica/homes.c
     "(int64_t)longest_ms * 1000"
     "(int64_t)longest_ms" --homes)
-qvt_mutant(claims_ignored server/propose/homes.c
+qvt_mutant(claims_ignored server/propose/homes_register.c
     "registration->n_homes > 0"
     "registration->n_homes > 1" --homes)
 qvt_mutant(lapsed_silo_keeps_actors client/host/homes/host.c
