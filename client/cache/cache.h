@@ -57,8 +57,7 @@ struct feed {
     struct mirror *mirror;
     qvt_position position; /* of the mirror */
     size_t type_count;
-    bool is_walking; /* the mirror is not complete */
-    bool is_broken;  /* a record was lost because memory ran out; the next walk clears this */
+    bool is_broken; /* a record was lost because memory ran out; the next walk clears this */
 };
 
 struct cache {

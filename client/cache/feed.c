@@ -56,7 +56,6 @@ static struct mirror *new_mirror(const struct cache *cache, const struct table *
 
 static void walk_again(struct feed *feed)
 {
-    feed->is_walking = true;
     watch_stream_walk_again(feed->watch);
 }
 
@@ -129,7 +128,6 @@ static void on_reset(void *data, const qvt_watch_reset *reset)
     struct mirror *mirror = new_mirror(cache, &feed->mirror->types, mirror_type_name);
     (void)reset;
     feed->is_broken = mirror == NULL;
-    feed->is_walking = true;
     if (mirror == NULL) {
         walk_again(feed);
         return;
@@ -195,7 +193,6 @@ static void on_walk_end(void *data, const qvt_position *position)
     if (feed->is_broken) {
         return;
     }
-    feed->is_walking = false;
     feed->position = *position;
     version_pool_trim(&feed->mirror->pool);
     note_heard(feed);
@@ -330,7 +327,6 @@ void cache_start(struct cache *cache)
         return;
     }
     feed->cache = cache;
-    feed->is_walking = true;
     feed->type_count = cache->wanted.count;
     feed->mirror = new_mirror(cache, &cache->wanted, cache_wanted_name);
     if (feed->mirror == NULL || open_watch(feed) != QVT_OK) {

@@ -69,7 +69,6 @@ struct utf8_word {
     char text[4 * sizeof(struct utf8_short) + 2];
 };
 #define UTF8_WORD(slice) utf8_quote((slice), &(struct utf8_word){""})
-#define UTF8_WORD_TEXT(text) UTF8_WORD(qvt_slice_text(text))
 const char *utf8_quote(qvt_slice text, struct utf8_word *room);
 
 #endif

@@ -62,14 +62,6 @@ void placement_ask_for_slot(struct placement_question *question, uint32_t slot)
     question->has_slot = true;
 }
 
-const struct semver *placement_home(const struct placement_state *state, qvt_slice actor_type, qvt_slice actor_id)
-{
-    if (state == NULL || actor_id.len == 0) {
-        return NULL;
-    }
-    return state->target == NULL ? state->current : placement_home_of_slot(state, rollout_slot(actor_type, actor_id));
-}
-
 /* Splits each group into the slots that have one of these ranks, and the others. */
 static void split_groups(struct placement_groups *groups, uint64_t slot_order, uint32_t first_rank, uint32_t slots)
 {

@@ -38,10 +38,7 @@ QVT_MUST_CHECK qvt_status placement_request_read(struct placement_asked *out, co
                                                  const struct placement_rules *rules,
                                                  const struct placement_state *state, qvt_error *error);
 
-/* The version that the actor belongs to; NULL: it may be placed on any. state may be NULL, actor_id empty. Pure. */
-const struct semver *placement_home(const struct placement_state *state, qvt_slice actor_type, qvt_slice actor_id);
-
-/* The same for all actors of a slot. */
+/* The version that the actors of the slot belong to; NULL: they may be placed on any. state may be NULL. Pure. */
 const struct semver *placement_home_of_slot(const struct placement_state *state, uint32_t slot);
 
 /* Makes the question one about an actor of this slot. */

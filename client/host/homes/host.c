@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "client/host/homes/state.h"
 #include "qvt/quark/version/v1/homes.fields.h"
@@ -408,9 +409,9 @@ int64_t host_advance(struct host *host)
         actor_settle(timer->actor);
     }
     while (take_due_step(host, now_us)) {}
-    int64_t next_us = host_earlier_us(first_due_us(&host->timers),
-                                      host_earlier_us(first_due_us(&host->moves), first_due_us(&host->pings)));
-    next_us = host_earlier_us(next_us, waking_advance(host, now_us));
+    int64_t next_us =
+        earlier_of(first_due_us(&host->timers), earlier_of(first_due_us(&host->moves), first_due_us(&host->pings)));
+    next_us = earlier_of(next_us, waking_advance(host, now_us));
     host->advance_us = next_us;
     pthread_mutex_unlock(&host->lock);
     return next_us;

@@ -272,7 +272,7 @@ static int64_t held_up_since_us(const struct slot *slot)
     int64_t since_us = later_of(slot->move.since_us, host->moved_us);
     for (struct list *node = host->busy.next; node != &host->busy; node = node->next) {
         const struct actor *actor = LIST_ENTRY(node, struct actor, in_ready);
-        since_us = actor->slot == slot ? host_earlier_us(since_us, actor->began_us) : since_us;
+        since_us = actor->slot == slot ? earlier_of(since_us, actor->began_us) : since_us;
     }
     return since_us;
 }

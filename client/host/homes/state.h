@@ -188,11 +188,6 @@ static inline int64_t host_now_us(const struct host *host)
     return clock_monotonic_us(host->driver.clock);
 }
 
-static inline int64_t host_earlier_us(int64_t a_us, int64_t b_us)
-{
-    return a_us < b_us ? a_us : b_us;
-}
-
 static inline int64_t host_ping_timeout_us(const struct host *host)
 {
     return (int64_t)host->options.ping_timeout_ms * 1000;

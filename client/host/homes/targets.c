@@ -6,6 +6,7 @@
  * The holder goes on pinging a barred target, which keeps no caller waiting. When it answers, the holder tells the tracker.
  * Before that, the target rests. Its rest grows with each failure, because a target may answer and yet take no packets. */
 #include "base/check.h"
+#include "base/minmax.h"
 #include "client/host/homes/state.h"
 
 #define PING_SOON_US 100000   /* after a failed ping, while moves wait for an answer */
@@ -78,7 +79,7 @@ void target_rest(struct host *host, struct target *target)
 {
     const int64_t now_us = host_now_us(host);
     if (target->rest_until_us <= now_us) {
-        target->rest_us = target->rest_us == 0 ? REST_FIRST_US : host_earlier_us(4 * target->rest_us, REST_LONGEST_US);
+        target->rest_us = target->rest_us == 0 ? REST_FIRST_US : shorter_of(4 * target->rest_us, REST_LONGEST_US);
         target->rest_until_us = now_us + target->rest_us;
     }
 }

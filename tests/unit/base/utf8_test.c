@@ -155,11 +155,11 @@ static void formatted_text_is_cut_between_characters(void)
 
 static void a_word_for_a_shell_is_quoted_if_it_has_special_characters(void)
 {
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD_TEXT("7f3a9c1+5d8f-rc.1"), "7f3a9c1+5d8f-rc.1");
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD_TEXT("x; rm $HOME"), "'x; rm $HOME'");
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD_TEXT("it's"), "'it'\\''s'");
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD_TEXT("größe"), "'größe'");
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD_TEXT(""), "''");
+    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("7f3a9c1+5d8f-rc.1")), "7f3a9c1+5d8f-rc.1");
+    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("x; rm $HOME")), "'x; rm $HOME'");
+    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("it's")), "'it'\\''s'");
+    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("größe")), "'größe'");
+    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("")), "''");
 }
 
 SUITE_MAIN("base/utf8", SUITE_CASE(a_word_for_a_shell_is_quoted_if_it_has_special_characters),
