@@ -24,13 +24,15 @@
 #include "client/cache/cached_query.h"
 #include "client/core/loop.h"
 
-#define CACHE_TYPES_MAX 4096u /* as many names as a watch may have */
+#define CACHE_TYPES_MAX 4096u /* a watch may name at most this many types */
 
+/* A query with the answers that it had when the snapshot was made. Readers must use these, because the loop thread
+ * replaces those in the query. */
 struct snapshot_query {
     uint64_t hash;
     struct cached_query *query; /* NULL: the slot is empty */
-    struct found *found;
-    struct choice *choice; /* as in the query */
+    struct found *found;        /* the prepared answer */
+    struct choice *choice;      /* an answer for each group of actors; NULL: all actors get `found` */
 };
 
 struct snapshot_type {
@@ -55,7 +57,7 @@ struct feed {
     struct cache *cache;
     qvt_watch *watch;
     struct mirror *mirror;
-    qvt_position position; /* of the mirror */
+    qvt_position position; /* the mirror has all changes up to here */
     size_t type_count;
     bool is_broken; /* a record was lost because memory ran out; the next walk clears this */
 };
@@ -65,33 +67,33 @@ struct cache {
     _Atomic(struct snapshot *) snapshot; /* NULL: nothing is known yet */
     _Atomic(uint32_t) telling;           /* finds that the loop thread has not yet noted */
     _Atomic(uint64_t) incarnation;       /* of the client's silo; 0: it was never registered */
-    /* Of the loop thread: */
+    /* Only the loop thread uses the members below. */
     struct mirror *mirror; /* the snapshot is made from it */
     struct feed *shown;    /* fills the mirror; NULL: none */
     struct feed *next;     /* replaces `shown` when its walk ends; NULL: none */
     struct table wanted;   /* the names of the types to watch */
-    struct list queries;
+    struct list queries;   /* struct cached_query */
     size_t query_count;
     struct retire_list replaced; /* objects that the current snapshot may show, but the next one will not */
-    struct retire_list retired;
+    struct retire_list retired;  /* objects that are freed when no reader can see them any more */
     struct job publishing;
-    uv_timer_t pace;
+    uv_timer_t pace; /* ends the rest after publishing */
     uv_timer_t tick;
     int64_t heard_us;      /* when the tracker was last heard, by the monotonic clock */
     int64_t loss_us;       /* when the cache last got the records of another store */
     int64_t lost_until_us; /* until then, the mirror keeps what that store lacks; 0: it is not kept any more */
-    int64_t reported_us;
-    int64_t report_us;   /* the time between two reports of demand; constant */
-    uint64_t tick_ms;    /* constant */
-    bool is_on;          /* constant */
-    bool is_refused;     /* the tracker has refused the watch */
-    bool is_publishing;  /* the job is posted, or the cache rests after publishing */
-    bool is_due;         /* something has changed since the last snapshot */
-    bool is_interrupted; /* since heard_us, the tracker is silent or cannot reach its store */
-    bool ticks_fast;
+    int64_t reported_us;   /* when the cache last reported its demand */
+    int64_t report_us;     /* the time between two reports of demand; constant */
+    uint64_t tick_ms;      /* the time between two ticks while the answers are current; constant */
+    bool is_on;            /* the client uses the cache; constant */
+    bool is_refused;       /* the tracker has refused the watch */
+    bool is_publishing;    /* the job is posted, or the cache rests after publishing */
+    bool is_due;           /* something has changed since the last snapshot */
+    bool is_interrupted;   /* since heard_us, the tracker is silent or cannot reach its store */
+    bool ticks_fast;       /* the answers are getting older, so the timer ticks more often */
 };
 
-/* Before the loop's thread runs. */
+/* Makes an empty cache. Call it before the loop thread runs. */
 void cache_init(struct cache *cache, qvt_client *client, bool is_on);
 
 /* Adds a type to watch; cache_start then watches it. NO_MEMORY. On the loop thread, or before that runs. */
@@ -106,7 +108,7 @@ void cache_start(struct cache *cache);
 /* Closes the timers; the watches are closed by watch_close_all. Loop thread. */
 void cache_close(struct cache *cache);
 
-/* After the loop ended. Results stay valid. */
+/* Frees what the cache holds. Call it after the loop has ended. Results stay valid. */
 void cache_deinit(struct cache *cache);
 
 /* Answers a find from the snapshot: OK, INVALID_ARGUMENT or NO_MEMORY in *error. False: only the tracker can answer it.
@@ -144,7 +146,7 @@ void cache_unpublish(struct cache *cache);
 /* ---- queries, loop thread ---- */
 
 /* Takes over a query, and watches its actor type. If the query is new, the cache prepares its answer. Otherwise
- * it adds its count to the equal one. */
+ * the cache adds the query's count to the equal query that it has. */
 void cache_note(struct cached_query *query);
 
 /* Tells the tracker how often each query was asked, and forgets those that nobody asks any more. */

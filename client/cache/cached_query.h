@@ -27,7 +27,7 @@ struct choice {
 struct cached_query {
     uint64_t hash;
     struct slot_key key; /* of the actor type */
-    bool has_more;       /* as find_has_more */
+    bool has_more;       /* the find sets a member that most finds leave out */
     struct list node;    /* in cache.queries */
     struct job noting;
     struct cache *cache;
@@ -79,7 +79,7 @@ static inline bool find_has_more(const qvt_find_request *request)
 bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked);
 uint64_t cached_query_hash_more(uint64_t hash, const qvt_find_request *request);
 
-/* The same for all finds that are one query; actor_type is not NULL. A version is short, so a loop is faster than strlen.
+/* All finds of one query have the same hash. actor_type is not NULL. A version is short, so a loop is faster than strlen.
  * The flags are left out, because few queries differ only in those. */
 static inline uint64_t cached_query_hash(const qvt_find_request *request)
 {
@@ -91,8 +91,8 @@ static inline uint64_t cached_query_hash(const qvt_find_request *request)
     return find_has_more(request) ? cached_query_hash_more(hash, request) : hash;
 }
 
-/* Whether the query is this find, whose actor_type is not NULL. has_actor: whether the find has an actor id. Finds for
- * different actors are one query, because an actor id only chooses among prepared answers. Inlined, because each find in
+/* Whether the find belongs to the query. Its actor_type is not NULL. has_actor: whether the find has an actor id. Finds for
+ * different actors share one query, because an actor id only chooses among prepared answers. Inlined, because each find in
  * the process runs it. */
 __attribute__((always_inline)) static inline bool cached_query_is(const struct cached_query *query,
                                                                   const qvt_find_request *asked, bool has_actor)

@@ -28,11 +28,11 @@ struct found {
     struct found *base;       /* from which silos and texts are borrowed; NULL: from none */
 };
 
-/* Makes the question from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be NULL. */
+/* Makes the placement_question from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be NULL. */
 QVT_MUST_CHECK qvt_status found_read_question(struct placement_asked *out, const struct type_table *table,
                                               const qvt_find_request *request, qvt_error *error);
 
-/* Answers the question from the table by the rules of docs/reference/versions.md, as the tracker would; keeps its own reference to
+/* Answers the request from the table by the rules of docs/reference/versions.md, as the tracker would; keeps its own reference to
  * the table. INVALID_ARGUMENT, NO_MEMORY, in the error too, which may be NULL. */
 QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *table, const qvt_find_request *request,
                                        qvt_error *error);
