@@ -52,7 +52,7 @@ qvt_library(qvtctl_commands
         output/table.c
     # qvt_client needs qvt_rpc, but leaves that to its users. So it comes first.
     LINK qvt_client qvt_base qvt_rules qvt_rpc qvt_rpc_codec qvt_messages qvt_tables qvt_json_messages qvt_standard_services
-         qvt_credentials dep::gnutls dep::uv dep::hiredis dep::yaml)
+         qvt_credentials qvt_guard_rules dep::gnutls dep::uv dep::hiredis dep::yaml)
 
 qvt_program(qvtctl SOURCES main.c LINK qvtctl_commands INSTALL)
 target_compile_definitions(qvtctl PRIVATE "QVT_VERSION=\"${PROJECT_VERSION}\"")

@@ -33,8 +33,8 @@ qvt_library(qvt_rules
         watch_names.c
     LINK qvt_base)
 
-# Only trackers need these, so they stay out of libqvt.
-qvt_library(qvt_guard_rules SOURCES builds.c comparison.c crashes.c readiness.c rollout_plan.c shares.c verdict.c
+# Only qvtd and qvtctl need these, so they stay out of libqvt.
+qvt_library(qvt_guard_rules SOURCES builds.c comparison.c crashes.c finding.c readiness.c rollout_plan.c shares.c verdict.c
     LINK qvt_rules m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.

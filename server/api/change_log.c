@@ -13,6 +13,7 @@
 
 #include "base/array.h"
 #include "base/utf8.h"
+#include "rules/finding.h"
 #include "server/mirror/audit.h"
 #include "server/propose/rollout_draft.h"
 #include "server/record/silo_view.h"
@@ -328,11 +329,6 @@ void drain_log_note(const struct cluster *cluster, const struct change *change)
 /* A change has only the new records. To see what is new in them, the cluster keeps the last record of each open
  * rollout and of each overflow. */
 
-static const char *verdict_name(const comparison_message *suspicion)
-{
-    return (int)suspicion->verdict == COMPARISON_SLOWER ? "SLOWER" : "FAILS_MORE";
-}
-
 static void write_suspicions(const struct cluster *cluster, const rollout_message *before, const rollout_message *now)
 {
     for (size_t i = 0; i < now->n_actor_types && i < before->n_actor_types; i++) {
@@ -342,7 +338,7 @@ static void write_suspicions(const struct cluster *cluster, const rollout_messag
                       raised != NULL ? "suspicion raised" : "suspicion cleared", log_text("cluster", cluster->name),
                       log_text("type", now->actor_types[i]->actor_type),
                       log_text("version", rollout_target(now, now->actor_types[i])),
-                      log_text("kind", verdict_name(raised != NULL ? raised : old)));
+                      log_text("kind", finding_kind_of((int)(raised != NULL ? raised : old)->verdict)->name));
         }
     }
 }

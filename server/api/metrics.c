@@ -234,15 +234,6 @@ static uint32_t read_share(const struct registry *registry, const rollout_messag
     return type == NULL ? 0 : type->placement.basis_points;
 }
 
-static unsigned read_findings(const rollout_message *rollout, const char *actor_type)
-{
-    unsigned findings = 0;
-    for (enum comparison_verdict kind = COMPARISON_FAILS_MORE; kind <= COMPARISON_CRASHES; kind++) {
-        findings |= rollout_has_accepted(rollout, actor_type, kind) ? 1u << kind : 0u;
-    }
-    return findings;
-}
-
 static struct rollout_side_metrics make_side(const build_message *build, const char *version,
                                              const struct comparison_calls *calls,
                                              const Quark__Version__V1__Crashes *crashes)
@@ -268,7 +259,7 @@ static struct rollout_type_metrics make_type(const struct cluster *cluster, cons
         .state = rollout_state_of(image),
         .changed_us = timestamp_us(rollout->changed_at),
         .basis_points = read_share(replica_registry(cluster->replica), rollout, type->actor_type),
-        .findings = read_findings(rollout, type->actor_type),
+        .findings = rollout_findings(rollout, type->actor_type),
         .is_suspected = type->suspicion != NULL,
         .is_stalled = status != NULL && status->is_stalled,
         .waits_for_approval = status != NULL && status->view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL,

@@ -343,12 +343,6 @@ static uint32_t count_actors(const struct measure *measure, const rollout_type_m
     return lately > before ? lately : before;
 }
 
-static unsigned find_accepted(const rollout_message *rollout, const rollout_type_message *type)
-{
-    return (rollout_has_accepted(rollout, type->actor_type, COMPARISON_FAILS_MORE) ? 1u << COMPARISON_FAILS_MORE : 0u) |
-           (rollout_has_accepted(rollout, type->actor_type, COMPARISON_SLOWER) ? 1u << COMPARISON_SLOWER : 0u);
-}
-
 static void judge_type(struct measure *measure, size_t index)
 {
     const rollout_message *rollout = rollout_of(measure);
@@ -359,7 +353,7 @@ static void judge_type(struct measure *measure, size_t index)
         .counts = &counts,
         .past = &type->past,
         .suspicion = rollout_read_comparison(record->suspicion),
-        .accepted = find_accepted(rollout, record),
+        .accepted = rollout_findings(rollout, record->actor_type),
         .types = rollout->n_actor_types,
         .now_us = measure->counted_us,
         .tolerance = rollout_read_tolerance(rollout),

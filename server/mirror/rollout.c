@@ -147,21 +147,26 @@ uint32_t rollout_count_approvals(const rollout_message *rollout)
     return rollout_lacks_approval(rollout) ? count - 1 : count;
 }
 
-static bool is_finding(const comparison_message *finding, const char *actor_type, enum comparison_verdict verdict)
+static unsigned bit_of_finding(const comparison_message *finding, const char *actor_type)
 {
-    return finding != NULL && (int)finding->verdict == (int)verdict &&
-           (actor_type == NULL || strcmp(finding->actor_type, actor_type) == 0);
+    const bool is_known = finding != NULL && (unsigned)finding->verdict < VERDICT_ARRAY_SIZE;
+    return is_known && (actor_type == NULL || strcmp(finding->actor_type, actor_type) == 0) ? 1u << finding->verdict
+                                                                                            : 0;
 }
 
-bool rollout_has_accepted(const rollout_message *rollout, const char *actor_type, enum comparison_verdict verdict)
+unsigned rollout_findings(const rollout_message *rollout, const char *actor_type)
 {
     const step_state_message *step = rollout_step_state(rollout);
+    unsigned findings = bit_of_finding(rollout->decision, actor_type);
     for (size_t i = 0; step != NULL && i < step->n_accepted; i++) {
-        if (is_finding(step->accepted[i], actor_type, verdict)) {
-            return true;
-        }
+        findings |= bit_of_finding(step->accepted[i], actor_type);
     }
-    return is_finding(rollout->decision, actor_type, verdict);
+    return findings;
+}
+
+bool rollout_has_accepted_crashes(const rollout_message *rollout)
+{
+    return (rollout_findings(rollout, NULL) & 1u << COMPARISON_CRASHES) != 0;
 }
 
 /* ---- calls and crashes ---- */
@@ -319,7 +324,7 @@ static bool crashes_too_often(const rollout_message *rollout, const struct rollo
     struct crashes current = rollout_read_crashes(rollout->current_crashes);
     target.run_us = evidence != NULL ? evidence->target_run_us : duration_us(rollout->target_run_time);
     current.run_us = evidence != NULL ? evidence->current_run_us : duration_us(rollout->current_run_time);
-    return crashes_are_too_many(&target, &current) && !rollout_has_accepted(rollout, NULL, COMPARISON_CRASHES);
+    return crashes_are_too_many(&target, &current) && !rollout_has_accepted_crashes(rollout);
 }
 
 static struct rollout_plan_question make_question(const rollout_message *rollout,

@@ -83,8 +83,11 @@ uint32_t rollout_count_approvals(const rollout_message *rollout);
 /* The share of the step that follows; 0: the last one runs. */
 uint32_t rollout_next_basis_points(const rollout_message *rollout);
 
-/* Whether a finding with this verdict has stopped the rollout in this step already. actor_type NULL: of any type. */
-bool rollout_has_accepted(const rollout_message *rollout, const char *actor_type, enum comparison_verdict verdict);
+/* Returns 1 << verdict for each finding that has stopped the rollout in this step already. actor_type NULL: of any type. */
+unsigned rollout_findings(const rollout_message *rollout, const char *actor_type);
+
+/* Whether crashes have stopped the rollout in this step already. */
+bool rollout_has_accepted_crashes(const rollout_message *rollout);
 
 /* ---- calls and crashes ---- */
 

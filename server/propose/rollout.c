@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "rules/finding.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/propose/rollout_action.h"
 #include "server/propose/rollout_draft.h"
@@ -319,11 +320,9 @@ static qvt_status stop_by_finding(struct rollout_draft *edit, const struct rollo
 {
     const struct verdict *verdict = &evidence->types[plan->type].verdict;
     struct comparison finding = plan->objection == ROLLOUT_WORSE ? verdict->reason : verdict->step;
-    const char *why = "the target version is worse than the current one";
-    if (plan->objection == ROLLOUT_CRASHES) {
-        finding.verdict = COMPARISON_CRASHES;
-        why = "silos of the target version crash";
-    } else if (plan->objection == ROLLOUT_UNREADABLE) {
+    finding.verdict = plan->objection == ROLLOUT_CRASHES ? COMPARISON_CRASHES : finding.verdict;
+    const char *why = finding_kind_of((int)finding.verdict)->why;
+    if (plan->objection == ROLLOUT_UNREADABLE) {
         why = "the current version cannot read the states that the target saves";
     } else if (plan->objection == ROLLOUT_LACKS_STATES) {
         why = "the target cannot read the saved states";

@@ -173,7 +173,7 @@ void rollout_draft_begin_step(struct rollout_draft *edit, uint32_t step)
         complete_rollout(edit);
         return;
     }
-    if (edit->rollout->crashes != NULL && rollout_has_accepted(edit->rollout, NULL, COMPARISON_CRASHES)) {
+    if (edit->rollout->crashes != NULL && rollout_has_accepted_crashes(edit->rollout)) {
         edit->rollout->crashes->accepted = edit->rollout->crashes->count;
     }
     edit->rollout->state = QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING;

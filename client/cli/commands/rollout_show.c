@@ -11,6 +11,7 @@
 
 #include "base/utf8.h"
 #include "client/cli/output/show.h"
+#include "rules/finding.h"
 
 typedef Quark__Version__V1__Comparison comparison_message;
 typedef Quark__Version__V1__ComparedCalls calls_message;
@@ -329,19 +330,20 @@ static void add_comparisons_in_short(struct table *table, const rollout_answer *
 static void add_why(struct table *table, const Quark__Version__V1__AuditEntry *entry, const rollout_message *after)
 {
     const comparison_message *finding = after->decision;
-    char room[12];
     bool stops = entry->event == QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_FROZEN ||
                  entry->event == QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
     if (!stops || finding == NULL || finding->target == NULL || finding->current == NULL || after->reason[0] != '\0') {
         table_add(table, entry->why);
-    } else if (finding->verdict == VERDICT(CRASHES)) {
-        table_add_format(table, "CRASHES: %s", entry->why);
-    } else {
-        bool is_slow = finding->verdict == VERDICT(SLOWER);
+        return;
+    }
+    const struct finding_kind *kind = finding_kind_of((int)finding->verdict);
+    const calls_message *target = finding->target, *current = finding->current;
+    if (finding_counts_calls(kind)) {
         table_add_format(table, "%s %s: %" PRIu64 " of %" PRIu64 " new calls, %" PRIu64 " of %" PRIu64 " old ones",
-                         finding->actor_type, show_verdict(finding, room),
-                         is_slow ? finding->target->slow : finding->target->failed, finding->target->calls,
-                         is_slow ? finding->current->slow : finding->current->failed, finding->current->calls);
+                         finding->actor_type, kind->name, finding_bad_calls(kind, target->failed, target->slow),
+                         target->calls, finding_bad_calls(kind, current->failed, current->slow), current->calls);
+    } else {
+        table_add_format(table, "%s: %s", kind->name, entry->why);
     }
 }
 
@@ -447,7 +449,7 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
     table_add_pair(&table, "actors", answer->effect);
     if (answer->progress != NULL) {
         add_progress(&table, answer);
-    } else if (rollout->decision != NULL && rollout->decision->verdict != VERDICT(STOPPED)) {
+    } else if (rollout->decision != NULL && finding_kind_of((int)rollout->decision->verdict)->basis != FINDING_NONE) {
         add_comparison(&table, rollout, rollout->decision);
         table_add_pair(&table, "  counted", "only the calls that the verdict rests on, not all calls of the rollout");
     }

@@ -5,12 +5,8 @@
 
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/finding.h"
 #include "server/api/advice.h"
-
-static const char *describe_calls(int verdict)
-{
-    return verdict == COMPARISON_SLOWER ? "take longer" : "fail more often";
-}
 
 /* Returns the first type that has the flag, or NULL. */
 static const rollout_type_message *find_flagged(const rollout_message *rollout, const struct rollout_view *view,
@@ -50,12 +46,12 @@ static void describe_frozen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
     char why[ROLLOUT_WAIT_TEXT_MAX / 2] = "";
     if (rollout->reason[0] != '\0') {
         utf8_format(why, sizeof why, ": %s", rollout->reason);
-    } else if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES) {
+    } else if (decision != NULL && finding_kind_of((int)decision->verdict)->basis == FINDING_BY_CRASHES) {
         utf8_format(why, sizeof why, ", because silos of %s %s crash", words.noun, words.target);
     } else if (decision != NULL) {
         utf8_format(why, sizeof why, ", because calls of \"%s\" %s at %s %s than before",
-                    UTF8_SHORT_TEXT(decision->actor_type), describe_calls((int)decision->verdict), words.noun,
-                    words.target);
+                    UTF8_SHORT_TEXT(decision->actor_type), finding_kind_of((int)decision->verdict)->calls_do,
+                    words.noun, words.target);
     } else if (lacking != NULL) {
         utf8_format(why, sizeof why, ", because its target cannot read the saved states of \"%s\"",
                     UTF8_SHORT_TEXT(lacking->actor_type));
@@ -94,8 +90,8 @@ static void describe_suspicion(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_me
     int verdict = type->suspicion != NULL ? (int)type->suspicion->verdict
                                           : (int)view->evidence->types[view->plan.type].verdict.reason.verdict;
     utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh calls: calls of \"%s\" seem to %s at %s %s than before",
-                UTF8_SHORT_TEXT(type->actor_type), describe_calls(verdict), rollout_words(rollout, type).noun,
-                rollout_words(rollout, type).target);
+                UTF8_SHORT_TEXT(type->actor_type), finding_kind_of(verdict)->calls_do,
+                rollout_words(rollout, type).noun, rollout_words(rollout, type).target);
 }
 
 void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "base/utf8.h"
+#include "rules/finding.h"
 #include "server/api/loads.h"
 #include "server/api/methods/rollout_wait.h"
 #include "server/api/problems/problems.h"
@@ -36,35 +37,41 @@ static struct advice advise_control(const struct subject *subject, const char *w
 
 /* ---- findings ---- */
 
-static double percent_of(const Quark__Version__V1__ComparedCalls *calls, bool is_slow)
+static double percent_of(const Quark__Version__V1__ComparedCalls *calls, const struct finding_kind *kind)
 {
     return calls == NULL || calls->calls == 0
                ? 0
-               : 100.0 * (double)(is_slow ? calls->slow : calls->failed) / (double)calls->calls;
+               : 100.0 * (double)finding_bad_calls(kind, calls->failed, calls->slow) / (double)calls->calls;
 }
 
 static void describe_calls(char out[PART_MAX], const char *actor_type, const comparison_message *finding)
 {
-    const bool is_slow = (int)finding->verdict == COMPARISON_SLOWER;
+    const struct finding_kind *kind = finding_kind_of((int)finding->verdict);
+    if (!finding_counts_calls(kind)) {
+        (void)utf8_append(out, PART_MAX, "its calls of \"%s\" %s than before", UTF8_SHORT_TEXT(actor_type),
+                          kind->calls_do);
+        return;
+    }
     char what[48] = "failed";
-    if (is_slow) {
+    if (kind->basis == FINDING_BY_SLOW_CALLS) {
         (void)utf8_format(what, sizeof what, "took over %" PRIu64 " ms", finding->slow_above_ms);
     }
     (void)utf8_append(out, PART_MAX, "%.3g%% of its calls of \"%s\" %s, against %.3g%% of the others",
-                      percent_of(finding->target, is_slow), UTF8_SHORT_TEXT(actor_type), what,
-                      percent_of(finding->current, is_slow));
+                      percent_of(finding->target, kind), UTF8_SHORT_TEXT(actor_type), what,
+                      percent_of(finding->current, kind));
 }
 
 /* Writes why the rollout was stopped, in brackets behind a blank. It writes nothing if the record does not say. */
 static const char *describe_decision(char out[PART_MAX], const rollout_message *rollout)
 {
     const comparison_message *decision = rollout->decision;
+    const enum finding_basis basis = decision != NULL ? finding_kind_of((int)decision->verdict)->basis : FINDING_NONE;
     out[0] = '\0';
     if (rollout->reason[0] != '\0') {
         (void)utf8_format(out, PART_MAX, " (%s)", UTF8_SHORT_TEXT(rollout->reason));
-    } else if (decision != NULL && (int)decision->verdict == COMPARISON_CRASHES && rollout->crashes != NULL) {
+    } else if (basis == FINDING_BY_CRASHES && rollout->crashes != NULL) {
         (void)utf8_format(out, PART_MAX, " (its silos crash, last \"%s\")", UTF8_SHORT_TEXT(rollout->crashes->silo_id));
-    } else if (decision != NULL && (int)decision->verdict != COMPARISON_STOPPED) {
+    } else if (basis != FINDING_NONE) {
         (void)utf8_format(out, PART_MAX, " (");
         describe_calls(out, decision->actor_type, decision);
         (void)utf8_append(out, PART_MAX, ")");

@@ -1,4 +1,5 @@
 /* The metrics of the last rollout and of the current version of each actor type, and of the builds of each service. */
+#include "rules/finding.h"
 #include "server/gateway/metrics/metrics.h"
 #include "server/api/metrics.h"
 
@@ -56,11 +57,12 @@ static void write_suspected(struct prometheus *prometheus, const void *row)
 static void write_findings(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
-    static const char *const KINDS[] = {
-        [COMPARISON_FAILS_MORE] = "FAILS_MORE", [COMPARISON_SLOWER] = "SLOWER", [COMPARISON_CRASHES] = "CRASHES"};
-    for (unsigned kind = COMPARISON_FAILS_MORE; kind <= COMPARISON_CRASHES; kind++) {
-        prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"kind", KINDS[kind]}),
-                        type->findings >> kind & 1u);
+    for (unsigned verdict = 0; verdict < VERDICT_ARRAY_SIZE; verdict++) {
+        const struct finding_kind *kind = finding_kind_of((int)verdict);
+        if (kind->basis != FINDING_NONE) {
+            prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"kind", kind->name}),
+                            type->findings >> verdict & 1u);
+        }
     }
 }
 

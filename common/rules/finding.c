@@ -1,0 +1,33 @@
+#include "rules/finding.h"
+
+#include "quark/version/v1/upgrade.fields.h"
+
+static const char IS_WORSE[] = "the target version is worse than the current one";
+
+/* The console has its texts in server/console/finding_kinds.js. */
+static const struct finding_kind KINDS[] = {
+    [VERDICT_UNSPECIFIED] = {"UNSPECIFIED", FINDING_NONE, "", ""},
+    [VERDICT_NOT_WORSE] = {"NOT_WORSE", FINDING_NONE, "", ""},
+    [VERDICT_FAILS_MORE] = {"FAILS_MORE", FINDING_BY_FAILED_CALLS, "fail more often", IS_WORSE},
+    [VERDICT_SLOWER] = {"SLOWER", FINDING_BY_SLOW_CALLS, "take longer", IS_WORSE},
+    [VERDICT_CRASHES] = {"CRASHES", FINDING_BY_CRASHES, "", "silos of the target version crash"},
+    [VERDICT_STOPPED] = {"STOPPED", FINDING_NONE, "", ""},
+};
+_Static_assert(sizeof KINDS / sizeof KINDS[0] == VERDICT_ARRAY_SIZE, "each Verdict needs a row in KINDS");
+_Static_assert(VERDICT_ARRAY_SIZE <= 32, "a set of findings has one bit for each Verdict");
+
+const struct finding_kind *finding_kind_of(int verdict)
+{
+    static const struct finding_kind UNKNOWN = {"UNKNOWN", FINDING_WITHOUT_NUMBERS, "do worse", IS_WORSE};
+    return (unsigned)verdict < VERDICT_ARRAY_SIZE ? &KINDS[verdict] : &UNKNOWN;
+}
+
+bool finding_counts_calls(const struct finding_kind *kind)
+{
+    return kind->basis == FINDING_BY_FAILED_CALLS || kind->basis == FINDING_BY_SLOW_CALLS;
+}
+
+uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uint64_t slow)
+{
+    return kind->basis == FINDING_BY_FAILED_CALLS ? failed : kind->basis == FINDING_BY_SLOW_CALLS ? slow : 0;
+}

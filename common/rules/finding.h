@@ -1,0 +1,33 @@
+/* The kinds of findings that stop a rollout, and how programs tell of them. Pure. */
+#ifndef QVT_RULES_FINDING_H
+#define QVT_RULES_FINDING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Which numbers show a finding. */
+enum finding_basis {
+    FINDING_NONE, /* the verdict is no finding of the guard */
+    FINDING_BY_FAILED_CALLS,
+    FINDING_BY_SLOW_CALLS,
+    FINDING_BY_CRASHES,
+    FINDING_WITHOUT_NUMBERS
+};
+
+struct finding_kind {
+    const char *name; /* for logs and metrics: the contract's name without VERDICT_ */
+    enum finding_basis basis;
+    const char *calls_do; /* completes "calls ... than before" */
+    const char *why;      /* the audit log's reason for the stop */
+};
+
+/* Takes a Verdict of the contract, and never returns NULL. A verdict of a newer tracker gets the kind UNKNOWN. */
+const struct finding_kind *finding_kind_of(int verdict);
+
+/* Whether a number of bad calls shows the finding. */
+bool finding_counts_calls(const struct finding_kind *kind);
+
+/* Chooses the number of a version's calls that are bad for this kind. 0: the kind counts no calls. */
+uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uint64_t slow);
+
+#endif
