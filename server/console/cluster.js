@@ -3,6 +3,7 @@ import { ask, askFor, askList, pause, renewAnswers } from './answers.js';
 import { clusterName, inCluster, read, watch } from './api.js';
 import { buildKeyOf } from './build_key.js';
 import { redraw } from './dom.js';
+import { findingKindOf } from './finding_kinds.js';
 import { byName, count, groupBy, versionKey, words } from './format.js';
 
 const POLL_MS = 2000;
@@ -235,7 +236,7 @@ export const isStopped = rollout => ['frozen', 'rolled back'].includes(words(rol
 
 /** The type whose calls have stopped the rollout, or else one that is under suspicion. @param {Rollout} rollout */
 export function blamedType(rollout) {
-  const isFinding = isStopped(rollout) && ['fails more', 'slower'].includes(words(rollout.decision?.verdict));
+  const isFinding = isStopped(rollout) && findingKindOf(rollout.decision?.verdict)?.fault;
   return isFinding ? rollout.decision?.actorType : rollout.actorTypes.find(type => type.suspicion && isOpen(rollout))?.actorType;
 }
 

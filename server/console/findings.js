@@ -1,5 +1,6 @@
 // What speaks against the target of a rollout, in words.
 import { nounOf, targetOf } from './cluster.js';
+import { findingKindOf } from './finding_kinds.js';
 import { count, firstFew, number, percent } from './format.js';
 
 /** @param {Message<'ComparedCalls'> | undefined} calls @param {'failed' | 'slow'} kind */
@@ -7,9 +8,10 @@ export const shareOf = (calls, kind) => percent(10000 * Number(calls?.[kind] ?? 
 
 /** @param {Rollout} rollout @param {Message<'Comparison'>} comparison one that speaks against the target */
 function describeCalls(rollout, { actorType, verdict, target, current, slowAboveMs }) {
-  const kind = verdict === 'VERDICT_SLOWER' ? 'slow' : 'failed';
-  return `${actorType}: ${shareOf(target, kind)} of the calls to ${targetOf(rollout, actorType)} ${
-    kind === 'slow' ? `took over ${slowAboveMs} ms` : 'failed'}, against ${shareOf(current, kind)} with the old ${nounOf(rollout)}.`;
+  const { fault, badCalls } = findingKindOf(verdict) ?? {};
+  if (!badCalls) return `${actorType} ${fault} at ${targetOf(rollout, actorType)}.`;
+  return `${actorType}: ${shareOf(target, badCalls)} of the calls to ${targetOf(rollout, actorType)} ${
+    badCalls === 'slow' ? `took over ${slowAboveMs} ms` : 'failed'}, against ${shareOf(current, badCalls)} with the old ${nounOf(rollout)}.`;
 }
 
 /** @param {Rollout} rollout */
@@ -23,8 +25,9 @@ export function crashesOf(rollout) {
 /** Why a rollout was stopped. @param {Rollout} rollout */
 export function decisionOf(rollout) {
   if (rollout.reason) return `The reason is "${rollout.reason}".`;
-  if (!rollout.decision || rollout.decision.verdict === 'VERDICT_STOPPED') return '';
-  return rollout.decision.verdict === 'VERDICT_CRASHES' ? crashesOf(rollout) : describeCalls(rollout, rollout.decision);
+  const kind = findingKindOf(rollout.decision?.verdict);
+  if (!rollout.decision || !kind) return '';
+  return kind.byCrashes ? crashesOf(rollout) : describeCalls(rollout, rollout.decision);
 }
 
 /** @param {Rollout} rollout */

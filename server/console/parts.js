@@ -2,6 +2,7 @@
 import { clusterName } from './api.js';
 import { identity, statesOf, versionsByType, wasRolledBack } from './cluster.js';
 import { h } from './dom.js';
+import { FINDING_KINDS } from './finding_kinds.js';
 import { number, shellWord, versionKey, words } from './format.js';
 import { boundTo, parameter, setParameters, to } from './route.js';
 
@@ -15,10 +16,11 @@ const TONES = {
   joining: 'busy', running: 'busy', draining: 'busy', staged: 'busy', 'shutting down': 'busy',
   announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy', overdue: 'bad', 'target of a rollout': 'busy',
   cordoned: 'held', unhealthy: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn', 'other build': 'bad',
-  suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', 'fails more': 'bad', slower: 'bad', lost: 'bad',
-  'gets no silo': 'bad', crashes: 'bad', stalled: 'warn', 'under suspicion': 'warn', 'waits for approval': 'warn',
+  suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', lost: 'bad',
+  'gets no silo': 'bad', stalled: 'warn', 'under suspicion': 'warn', 'waits for approval': 'warn',
   crashed: 'bad', 'fell silent': 'bad', 'saves fail': 'warn', 'rollout running': 'busy', 'rollout paused': 'warn', 'rollout frozen': 'bad',
   "the type's policy": 'busy', target: 'busy', rejected: 'bad', dead: 'bad',
+  ...Object.fromEntries(Object.entries(FINDING_KINDS).filter(([, kind]) => kind).map(([verdict]) => [words(verdict), 'bad'])),
 };
 
 /** @type {Record<string, string>} */

@@ -7,6 +7,7 @@ import {
 } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
+import { findingKindOf } from './finding_kinds.js';
 import { decisionOf } from './findings.js';
 import { byName, count, number, percent, sentence, time, words } from './format.js';
 import { badge, card, command, heading, note, row, serviceLink, table, typeLink, whenAnswered } from './parts.js';
@@ -19,15 +20,13 @@ import { sharesTables } from './shares.js';
 import { inWords } from './view_audit.js';
 import { endNotes, ifWorse, notices, silosText, waitText } from './view_rollouts.js';
 
-/** @type {Record<string, string>} */
-const FAULTS = { VERDICT_FAILS_MORE: 'fails more often', VERDICT_SLOWER: 'is slower' };
-
 /** @param {Rollout} rollout one that is stopped */
 function causeOf(rollout) {
-  const { verdict = '', actorType } = rollout.decision ?? {};
-  if (rollout.reason) return '';
-  if (verdict === 'VERDICT_CRASHES') return `, because silos of ${rollout.targetVersion} crash`;
-  return FAULTS[verdict] ? `, because ${actorType} ${FAULTS[verdict]} at ${targetOf(rollout, actorType)}` : '';
+  const { verdict, actorType } = rollout.decision ?? {};
+  const kind = findingKindOf(verdict);
+  if (rollout.reason || !kind) return '';
+  if (kind.byCrashes) return `, because silos of ${rollout.targetVersion} crash`;
+  return `, because ${actorType} ${kind.fault} at ${targetOf(rollout, actorType)}`;
 }
 
 /** What somebody who opens the page wants to know first. @param {Rollout} rollout */
@@ -35,7 +34,7 @@ function headline(rollout) {
   if (isStopped(rollout)) {
     const what = isOpen(rollout) ? `Frozen at ${shareNow(rollout)}` : rollout.undone ? 'Undone' : 'Rolled back';
     return h('div.notice.bad.headline', {}, h('h2', {}, what, causeOf(rollout)), h('p', {}, decisionOf(rollout),
-      FAULTS[rollout.decision?.verdict ?? ''] && !rollout.reason && ' These are only the last calls before the stop.',
+      findingKindOf(rollout.decision?.verdict)?.badCalls && !rollout.reason && ' These are only the last calls before the stop.',
       isOpen(rollout) && ` Roll back, or resume if the ${nounOf(rollout)} is not the cause.`));
   }
   if (isOpen(rollout)) {
@@ -119,7 +118,7 @@ function typesCard(rollout) {
   const comparisons = isOpen(rollout) ? progressOf(rollout)?.comparisons ?? [] : [];
   const verdicts = new Map([...comparisons, ...rollout.decision ? [rollout.decision] : []].map(one => [one.actorType, one.verdict]));
   /** @param {Message<'RolloutType'>} type */
-  const isWorse = type => Number(Object.hasOwn(FAULTS, verdicts.get(type.actorType) ?? ''));
+  const isWorse = type => findingKindOf(verdicts.get(type.actorType))?.fault ? 1 : 0;
   const rows = rollout.actorTypes.toSorted((a, b) => isWorse(b) - isWorse(a) || byName(a.actorType, b.actorType)).map(type => [
     row(h('a', { href: to('rollout', { number: rollout.number, type: type.actorType }) }, type.actorType),
       verdicts.has(type.actorType) && badge(words(verdicts.get(type.actorType)) || 'too few calls')),

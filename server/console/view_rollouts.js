@@ -4,6 +4,7 @@ import { askList } from './answers.js';
 import { drainOf, isOpen, livingSilos, nounOf, progressOf, rollouts, shareLeftOf, stepStateOf, warningsOf } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
+import { findingKindOf } from './finding_kinds.js';
 import { crashesOf, decisionOf, shareOf, suspicionsOf } from './findings.js';
 import { count, duration, firstFew, number, percent, sentence, stepsText, time, words } from './format.js';
 import { badge, card, command, facts, heading, note, row, siloLink, table } from './parts.js';
@@ -52,7 +53,7 @@ export function openRollout(rollout) {
       'New silos': progress && silosText(rollout),
       'Share of calls': progress?.calledBasisPoints !== undefined
         && `the new ${nounOf(rollout)} got ${percent(progress.calledBasisPoints)} of the calls in this step`,
-      Crashes: !(isFrozen && rollout.decision?.verdict === 'VERDICT_CRASHES') && crashesOf(rollout),
+      Crashes: !(isFrozen && findingKindOf(rollout.decision?.verdict)?.byCrashes) && crashesOf(rollout),
       Compared: comparisons !== all && `${number(all.filter(one => one.verdict).length)} of ${count(all.length, 'type')} had enough calls`,
       'If it does worse': ifWorse(rollout),
       Started: time(rollout.startedAt),
