@@ -16,6 +16,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "rules/finding.h"
 #include "rules/rollout.h"
 
 #define SECOND_US INT64_C(1000000)
@@ -210,60 +211,85 @@ static bool is_current_troubled(const struct verdict_question *question)
 /* Whether the target's share of bad calls is three times that of the current version. */
 static bool is_far_worse(const struct comparison *found)
 {
-    bool is_speed = found->verdict == COMPARISON_SLOWER;
-    return (double)(is_speed ? found->target_slow : found->target_failed) * (double)found->current_calls >=
-           3 * (double)(is_speed ? found->current_slow : found->current_failed) * (double)found->target_calls;
+    const struct finding_kind *kind = finding_kind_of((int)found->verdict);
+    double target_bad = (double)finding_bad_calls(kind, found->target_failed, found->target_slow);
+    double current_bad = (double)finding_bad_calls(kind, found->current_failed, found->current_slow);
+    return target_bad * (double)found->current_calls >= 3 * current_bad * (double)found->target_calls;
 }
 
-/* Silos report at different moments. A trouble of both versions therefore seems to begin or end earlier for one of them.
- *
- * A control may have too few calls to prove anything. If it shows no trouble in six reports, the past takes its place.
- * If it shows the trouble, only a far worse target is to blame.
- *
- * A slow machine may run a larger part of the target than of the current version. That moves the target's median, but the
- * current version's 99th percentile rises with it. So only that mark counts if both versions have become slower. */
-static bool confirms(const struct verdict_memory *memory, const struct verdict_question *question, int64_t age_us,
-                     struct comparison *out)
+/* Whether the current version has got actors back as a control, and has had the suspected trouble too. */
+static bool is_control_troubled(const struct verdict_memory *memory, const struct verdict_question *question)
+{
+    return question->asks_control && memory->is_trouble_shared;
+}
+
+/* Silos report at different moments. A trouble of both versions therefore seems to begin or end earlier for one of them. */
+static bool is_old_enough_to_confirm(const struct verdict_question *question, int64_t age_us)
 {
     const struct verdict_counts *counts = question->counts;
-    const struct comparison_sides wider = {counts->fresh.target, counts->doubted.current};
-    struct comparison_test test = test_of_suspicion(question);
     bool awaits_control =
         question->asks_control || (comparison_has_control(&counts->step) && !comparison_has_control(&counts->fresh));
     int reports = is_current_troubled(question) ? REPORTS_IN_TROUBLE : awaits_control ? REPORTS_TO_CLEAR : 0;
     if (reports > 0 && counts->interval_us == 0) {
         return false; /* the tracker has just started, and does not know yet how long the reports take */
     }
-    test.takes_any_control =
-        question->asks_control && (memory->is_trouble_shared || age_us < REPORTS_IN_TROUBLE * counts->interval_us);
-    test.is_tail_only = memory->is_trouble_shared;
-    return age_us >= reports * counts->interval_us && speaks_against(question, &wider, &test, out) &&
-           speaks_against(question, &counts->fresh, &test, out) &&
-           (!question->asks_control || !memory->is_trouble_shared || is_far_worse(out));
+    return age_us >= reports * counts->interval_us;
 }
 
-/* Each cleared suspicion doubles the time for the next one, so that a version which fails in bursts is found too.
- * The end of a shared trouble may be in the fresh calls of the target alone. So only the newest calls count after one. */
-static bool clears(const struct verdict_memory *memory, const struct verdict_question *question, int64_t age_us)
+/* The target's fresh calls must be worse than the current version's calls since the suspicion, and than its fresh ones. */
+static bool are_fresh_calls_worse(const struct verdict_memory *memory, const struct verdict_question *question,
+                                  int64_t age_us, struct comparison *out)
+{
+    const struct verdict_counts *counts = question->counts;
+    const struct comparison_sides wider = {counts->fresh.target, counts->doubted.current};
+    struct comparison_test test = test_of_suspicion(question);
+    /* A control may have too few calls to prove anything. If it shows no trouble in six reports, the past takes its place. */
+    bool is_control_new = question->asks_control && age_us < REPORTS_IN_TROUBLE * counts->interval_us;
+    test.takes_any_control = is_control_new || is_control_troubled(memory, question);
+    /* A slow machine may run a larger part of the target than of the current version. That moves the target's median, but the
+     * current version's 99th percentile rises with it. So only that mark counts if both versions have become slower. */
+    test.is_tail_only = memory->is_trouble_shared;
+    return speaks_against(question, &wider, &test, out) && speaks_against(question, &counts->fresh, &test, out);
+}
+
+/* If the control has the trouble too, only a far worse target is to blame. */
+static bool confirms(const struct verdict_memory *memory, const struct verdict_question *question, int64_t age_us,
+                     struct comparison *out)
+{
+    return is_old_enough_to_confirm(question, age_us) && are_fresh_calls_worse(memory, question, age_us, out) &&
+           (!is_control_troubled(memory, question) || is_far_worse(out));
+}
+
+/* Whether the target has had so many fresh calls that the suspected rate would have made BAD_CALLS_MISSED of them bad. */
+static bool has_enough_fresh_calls(const struct verdict_question *question)
 {
     const struct comparison *suspicion = &question->suspicion;
     const struct comparison_calls *fresh = &question->counts->fresh.target;
-    bool is_speed = suspicion->verdict == COMPARISON_SLOWER;
-    double bad = (double)(is_speed ? suspicion->target_slow : suspicion->target_failed);
-    double calls = (double)(is_speed ? comparison_count_timed(fresh) : comparison_count(fresh));
-    int64_t least_us =
-        (memory->is_trouble_shared ? REPORTS_IN_TROUBLE : REPORTS_TO_CLEAR) * question->counts->interval_us;
-    if (age_us >= SUSPICION_US && age_us >= 2 * least_us) {
-        return true;
-    }
+    const struct finding_kind *kind = finding_kind_of((int)suspicion->verdict);
+    double bad = (double)finding_bad_calls(kind, suspicion->target_failed, suspicion->target_slow);
+    uint64_t calls = kind->basis == FINDING_BY_SLOW_CALLS ? comparison_count_timed(fresh) : comparison_count(fresh);
+    return (double)calls * bad >= BAD_CALLS_MISSED * (double)suspicion->target_calls;
+}
+
+/* The end of a shared trouble may be in the fresh calls of the target alone. So only the newest calls count after one. */
+static bool is_still_worse(const struct verdict_memory *memory, const struct verdict_question *question)
+{
     const struct comparison_test test = test_of_suspicion(question);
     const struct comparison_sides window = memory->is_trouble_shared
                                                ? comparison_since(&question->counts->step, moments_ago(memory))
                                                : question->counts->fresh;
     struct comparison unused;
-    return age_us >= least_us << (memory->clearings < 8 ? memory->clearings : 8) &&
-           calls * bad >= BAD_CALLS_MISSED * (double)suspicion->target_calls &&
-           !speaks_against(question, &window, &test, &unused);
+    return speaks_against(question, &window, &test, &unused);
+}
+
+static bool clears(const struct verdict_memory *memory, const struct verdict_question *question, int64_t age_us)
+{
+    int64_t least_us =
+        (memory->is_trouble_shared ? REPORTS_IN_TROUBLE : REPORTS_TO_CLEAR) * question->counts->interval_us;
+    bool has_expired = age_us >= SUSPICION_US && age_us >= 2 * least_us;
+    /* Each cleared suspicion doubles the time for the next one, so that a version which fails in bursts is found too. */
+    bool is_old_enough = age_us >= least_us << (memory->clearings < 8 ? memory->clearings : 8);
+    return has_expired || (is_old_enough && has_enough_fresh_calls(question) && !is_still_worse(memory, question));
 }
 
 static enum verdict_move judge(struct verdict_memory *memory, const struct verdict_question *question,
@@ -284,7 +310,7 @@ static enum verdict_move judge(struct verdict_memory *memory, const struct verdi
         return VERDICT_FINDS;
     }
     /* The control may have got the few actors that are called. */
-    bool may_be_quiet = question->asks_control && memory->is_trouble_shared;
+    bool may_be_quiet = is_control_troubled(memory, question);
     if (quiet_us >= QUIET_US && quiet_us >= 2 * question->counts->interval_us && !may_be_quiet) {
         *reason = question->suspicion;
         return VERDICT_FINDS;
