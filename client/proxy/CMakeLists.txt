@@ -1,6 +1,7 @@
 # The daemon behind `qvtctl route haproxy`.
 target_sources(qvtctl_commands PRIVATE
     hosts.c
+    plan.c
     reporter.c
     roster.c
     router.c

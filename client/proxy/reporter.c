@@ -45,7 +45,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct roster_en
 }
 
 static void add_quiet_moves(report_request *request, struct arena *memory, const struct roster *roster,
-                            const struct backend_plan *plan)
+                            const struct plan *plan)
 {
     request->quiet_moves = command_alloc(memory, QVT_ROUTES_SLOTS * sizeof(quiet_move *));
     for (uint32_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
@@ -59,8 +59,7 @@ static void add_quiet_moves(report_request *request, struct arena *memory, const
 }
 
 /* Without a plan, it is the last report. */
-static void send_report(struct reporter *reporter, const struct roster *roster, const struct backend_plan *plan,
-                        int64_t now_ms)
+static void send_report(struct reporter *reporter, const struct roster *roster, const struct plan *plan, int64_t now_ms)
 {
     struct arena *memory = &reporter->call.memory;
     report_request *request = command_alloc(memory, sizeof *request);
@@ -105,7 +104,7 @@ static uint64_t mix(uint64_t digest, uint64_t value)
 }
 
 /* It changes when a silo may have something to learn, or the router from the answer. */
-static uint64_t digest_of(const struct roster *roster, const struct backend_plan *plan)
+static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
 {
     uint64_t digest = 0;
     for (size_t i = 0; i < roster->count; i++) {
@@ -119,8 +118,7 @@ static uint64_t digest_of(const struct roster *roster, const struct backend_plan
     return digest;
 }
 
-void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct backend_plan *plan,
-                   int64_t now_ms)
+void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct plan *plan, int64_t now_ms)
 {
     const uint64_t digest = digest_of(roster, plan);
     if (reporter->call.is_running || (digest == reporter->digest && now_ms - reporter->sent_ms < REPORT_EVERY_MS)) {

@@ -26,7 +26,6 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster);
 bool reporter_hear(struct reporter *reporter, struct roster *roster);
 
 /* HAProxy has the plan. Begins a report if a second has passed, or if a silo may wait for what has changed. */
-void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct backend_plan *plan,
-                   int64_t now_ms);
+void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct plan *plan, int64_t now_ms);
 
 #endif

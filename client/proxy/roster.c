@@ -50,7 +50,7 @@ static struct roster_entry *add_entry(struct roster *roster, const char *server)
 }
 
 /* The tracker compares the totals of an incarnation with the last ones. So they go along if the silo gets a new server. */
-static struct roster_entry *enter_server(struct roster *roster, const struct backend_server *server)
+static struct roster_entry *enter_server(struct roster *roster, const struct plan_server *server)
 {
     struct roster_entry *entry = roster_find(roster, server->name);
     entry = entry != NULL ? entry : add_entry(roster, server->name);
@@ -83,16 +83,16 @@ static void forget_needless(struct roster *roster, int64_t now_ms)
     roster->count = kept;
 }
 
-static bool must_hold(const struct roster_entry *holder, const struct backend_slot *slot, int64_t now_ms)
+static bool must_hold(const struct roster_entry *holder, const struct plan_slot *slot, int64_t now_ms)
 {
     const bool is_moving_out =
         holder->is_draining && holder->moving_ms != 0 && now_ms - holder->moving_ms < DRAIN_GAP_MS;
     return (holder->holds_moves && slot->move != 0) || (holder->holds_drain && is_moving_out);
 }
 
-void roster_follow(struct roster *roster, struct backend_plan *plan, bool may_hold, int64_t now_ms)
+void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms)
 {
-    struct roster_entry *entries[BACKEND_SERVERS_MAX];
+    struct roster_entry *entries[PLAN_SERVERS_MAX];
     for (size_t i = 0; i < plan->server_count; i++) {
         entries[i] = enter_server(roster, &plan->servers[i]);
         entries[i]->needed_ms = now_ms;
@@ -101,15 +101,14 @@ void roster_follow(struct roster *roster, struct backend_plan *plan, bool may_ho
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->is_routed = false;
     }
-    for (const struct backend_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
+    for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         if (slot->move != 0 && slot->count > 0) {
             entries[slot->servers[0]]->moving_ms = now_ms;
         }
     }
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
-        const struct backend_slot *slot = &plan->slots[number];
-        backend_plan_hold(plan, number,
-                          may_hold && slot->count > 0 && must_hold(entries[slot->servers[0]], slot, now_ms));
+        const struct plan_slot *slot = &plan->slots[number];
+        plan_hold(plan, number, may_hold && slot->count > 0 && must_hold(entries[slot->servers[0]], slot, now_ms));
         for (size_t place = 0; place < slot->count && !slot->is_held; place++) {
             entries[slot->servers[place]]->is_routed = true;
         }

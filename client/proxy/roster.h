@@ -2,7 +2,7 @@
 #ifndef QVT_CLIENT_PROXY_ROSTER_H
 #define QVT_CLIENT_PROXY_ROSTER_H
 
-#include "client/proxy/haproxy/backend.h"
+#include "client/proxy/plan.h"
 #include "rules/comparison.h"
 
 struct roster_entry {
@@ -33,7 +33,7 @@ struct roster_entry *roster_find(const struct roster *roster, const char *server
 
 /* Adds the plan's servers, and forgets those that have not been needed for a while. Then it holds the plan's slots for which
  * the silos ask that, if may_hold. Call it before each backend_apply. */
-void roster_follow(struct roster *roster, struct backend_plan *plan, bool may_hold, int64_t now_ms);
+void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms);
 
 /* Forgets which servers are idle, and which slots are quiet. */
 void roster_forget_usage(struct roster *roster);

@@ -38,7 +38,8 @@ struct router {
     uint32_t timeout_ms;
     qvt_client *client;
     struct hosts hosts;
-    struct backend_plan *plan; /* NULL: the routes are not known yet */
+    struct plan *plan; /* NULL: the routes are not known yet */
+    struct backend_map map;
     bool is_plan_due;
     bool is_log_due; /* the map has changed; while slots move, the log waits for the end */
     bool is_current; /* as in backend_state */
@@ -71,7 +72,7 @@ static qvt_status try_haproxy(struct router *router, qvt_error *error)
     struct haproxy_socket socket;
     struct backend_state state = {.others = BUF_INIT};
     qvt_status status = haproxy_open(&socket, router->config->socket, router->timeout_ms, error);
-    status = status == QVT_OK ? backend_apply(&socket, router->config, NULL, &state, error) : status;
+    status = status == QVT_OK ? backend_apply(&socket, router->config, NULL, NULL, &state, error) : status;
     haproxy_close(&socket);
     if (status == QVT_OK) {
         note_configuration(router, &state);
@@ -134,10 +135,10 @@ static void make_plan(struct router *router)
         (void)report(EXIT_DONE, "warning: %s", error.message);
         return;
     }
-    struct backend_plan *plan = backend_plan_new(routes, &router->hosts, router->config);
+    struct plan *plan = plan_new(routes, &router->hosts, backend_name_server, router->config);
     qvt_routes_free(routes);
     if (plan != NULL) {
-        backend_plan_free(router->plan);
+        plan_free(router->plan);
         router->plan = plan;
         router->is_plan_due = false;
         roster_forget_usage(&router->roster);
@@ -169,7 +170,7 @@ static qvt_status steer_haproxy(struct router *router, struct haproxy_socket *so
     if (router->is_current) {
         QVT_TRY(requests_open(&router->requests, router->config, router->timeout_ms, error));
     }
-    QVT_TRY(backend_apply(socket, router->config, router->plan, state, error));
+    QVT_TRY(backend_apply(socket, router->config, router->plan, &router->map, state, error));
     note_configuration(router, state);
     if (state->was_empty && was_open) {
         requests_close(&router->requests);
@@ -185,7 +186,7 @@ static void on_count_timer(uv_timer_t *timer)
     }
 }
 
-static bool has_moves(const struct backend_plan *plan)
+static bool has_moves(const struct plan *plan)
 {
     size_t slot = 0;
     while (slot < QVT_ROUTES_SLOTS && plan->slots[slot].move == 0) {
@@ -203,7 +204,7 @@ static void follow_routes(struct router *router)
     if (router->is_plan_due) {
         make_plan(router);
     }
-    struct backend_plan *plan = router->plan;
+    struct plan *plan = router->plan;
     if (plan == NULL || router->stop_due_ms != 0) {
         return;
     }
@@ -341,7 +342,7 @@ static enum exit_code follow_until_signal(struct router *router, qvt_client_opti
     (void)uv_run(&router->loop, UV_RUN_DEFAULT);
     qvt_client_free(router->client);
     router->client = NULL;
-    backend_plan_free(router->plan);
+    plan_free(router->plan);
     return EXIT_DONE;
 }
 
@@ -366,6 +367,7 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     requests_close(&router->requests);
     reporter_deinit(&router->reporter, &router->roster);
     close_loop(router);
+    buf_deinit(&router->map.lines);
     roster_deinit(&router->roster);
     return code;
 }

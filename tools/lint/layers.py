@@ -53,7 +53,11 @@ MAY_INCLUDE = {
     "client/client_new.c": THIN_CLIENT + ["client/local"],
     "client/cli": BELOW_CLI,
     "client/wrapper": BELOW_CLI + ["client/cli"],
-    "client/proxy": BELOW_CLI + ["client/cli", "client/wrapper/process.h"],
+    "client/proxy": BELOW_CLI + ["client/cli"],
+    "client/proxy/haproxy": BELOW_CLI + ["client/cli", "client/proxy", "client/wrapper/process.h"],
+    # Only the router joins the general parts with those for HAProxy.
+    "client/proxy/router.c": BELOW_CLI + ["client/cli", "client/proxy"],
+    "client/proxy/router.h": BELOW_CLI + ["client/cli", "client/proxy"],
     "client/cli/commands": BELOW_CLI + ["client/cli", "client/proxy", "client/wrapper"],
     "examples": ["common/base/include", "common/rpc/include", "client/include"],
 }
@@ -130,7 +134,7 @@ def check_quoted(root, path, layer, name):
         return None
     if layer in REGISTRY and inside(target, "generated") and not target.endswith((".pb-c.h", ".encode.h")):
         return f"layer {layer} must not include {target}: only messages"
-    if inside(target, layer):
+    if layer_of(target) == layer:
         return None
     if any(inside(target, folder) for folder in MAY_INCLUDE[layer]):
         return None

@@ -132,6 +132,10 @@ class Layers(Scratch):
     def test_paths_are_rooted(self):
         self.expect_fault("common/rpc/wire/a.c", '"frame.h"', "is no path from the source root")
 
+    def test_general_parts_of_the_proxy_do_not_include_those_for_haproxy(self):
+        self.write("client/proxy/haproxy/backend.h", "")
+        self.expect_fault("client/proxy/a.c", '"client/proxy/haproxy/backend.h"', "must not include client/proxy/haproxy")
+
     def test_every_folder_has_a_layer(self):
         self.write("server/extra/a.c", "")
         self.assertEqual(layers.check(self.root), ["server/extra/a.c:1: in no layer"])

@@ -1,6 +1,6 @@
-/* Plans the servers and the map of a backend, and brings them into HAProxy.
+/* Brings a plan into HAProxy, as the servers and the map of a backend.
  *
- * backend_apply remembers nothing, and reads HAProxy's state each time. So it does not matter which side has restarted,
+ * backend_apply reads HAProxy's state each time. So it does not matter which side has restarted,
  * or where an earlier attempt failed. It adds the servers that are missing, then replaces the map in one step, and then
  * disables the other servers. So the map never names a server that HAProxy lacks. usage.h deletes these servers. */
 #include "client/proxy/haproxy/backend.h"
@@ -24,20 +24,11 @@ static void need_memory(bool is_there)
     }
 }
 
-/* ---- the plan ---- */
+/* ---- the plan in HAProxy's format ---- */
 
-enum { NO_SERVER = UINT16_MAX };
-
-struct planning {
-    struct backend_plan *plan;
-    struct hosts *hosts;
-    const struct haproxy_config *config;
-    bool is_pending;
-    const qvt_found_silo *silos[BACKEND_SERVERS_MAX]; /* of plan->servers */
-};
-
-static char *name_server(const struct haproxy_config *config, const qvt_found_silo *silo, const char *ip)
+char *backend_name_server(const void *data, const qvt_found_silo *silo, const char *ip)
 {
+    const struct haproxy_config *config = data;
     const struct slot_key key = slot_key_make(qvt_slice_text("options"));
     struct buf name = BUF_INIT;
     haproxy_encode(&name, silo->silo_id);
@@ -50,110 +41,30 @@ static char *name_server(const struct haproxy_config *config, const qvt_found_si
     return (char *)name.data;
 }
 
-/* The index of the silo's server, which is added if it is new. NO_SERVER: the silo's IP address is not known. */
-static uint16_t server_of(struct planning *planning, const qvt_found_silo *silo)
-{
-    struct backend_plan *plan = planning->plan;
-    char ip[INET6_ADDRSTRLEN];
-    for (uint16_t i = 0; i < plan->server_count; i++) {
-        if (planning->silos[i] == silo) {
-            return i;
-        }
-    }
-    const enum host_state state = hosts_find(planning->hosts, silo, ip);
-    planning->is_pending = planning->is_pending || state == HOST_PENDING;
-    if (state != HOST_KNOWN) {
-        return NO_SERVER;
-    }
-    planning->silos[plan->server_count] = silo;
-    struct backend_server *server = &plan->servers[plan->server_count];
-    server->name = name_server(planning->config, silo, ip);
-    server->incarnation = silo->incarnation;
-    snprintf(server->address, sizeof server->address, strchr(ip, ':') != NULL ? "[%s]:%u" : "%s:%u", ip, silo->port);
-    return plan->server_count++;
-}
-
-static void plan_slot(struct planning *planning, const qvt_routes *routes, uint32_t number)
-{
-    struct backend_plan *plan = planning->plan;
-    struct backend_slot *slot = &plan->slots[number];
-    const qvt_found_silo *silo;
-    slot->move = qvt_routes_move(routes, number);
-    for (size_t place = 0; slot->count < HAPROXY_PLACES && (silo = qvt_routes_silo(routes, number, place)) != NULL;
-         place++) {
-        slot->servers[slot->count] = server_of(planning, silo);
-        if (slot->servers[slot->count] != NO_SERVER) {
-            slot->count++;
-        }
-    }
-    if (slot->count == 0) {
-        plan->unserved_slots++;
-    } else if (!plan->servers[slot->servers[0]].has_slots) {
-        plan->servers[slot->servers[0]].has_slots = true;
-        plan->serving_count++;
-    }
-}
-
-struct backend_plan *backend_plan_new(const qvt_routes *routes, struct hosts *hosts,
-                                      const struct haproxy_config *config)
-{
-    struct backend_plan *plan = calloc(1, sizeof *plan);
-    need_memory(plan != NULL);
-    struct planning planning = {.plan = plan, .hosts = hosts, .config = config};
-    plan->answer = *qvt_routes_answer(routes);
-    for (uint32_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
-        plan_slot(&planning, routes, slot);
-    }
-    hosts_forget_unused(hosts);
-    if (planning.is_pending) {
-        backend_plan_free(plan);
-        return NULL;
-    }
-    return plan;
-}
-
-void backend_plan_hold(struct backend_plan *plan, uint32_t slot, bool is_held)
-{
-    if (plan->slots[slot].is_held != is_held) {
-        plan->slots[slot].is_held = is_held;
-        buf_clear(&plan->map);
-    }
-}
-
-static void write_place(struct backend_plan *plan, uint32_t place)
+static void write_place(struct backend_map *map, const struct plan *plan, uint32_t place)
 {
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
-        const struct backend_slot *slot = &plan->slots[number];
+        const struct plan_slot *slot = &plan->slots[number];
         const char *name = place >= slot->count ? HAPROXY_NO_SERVER
                            : slot->is_held      ? HAPROXY_WAIT_SERVER
                                                 : plan->servers[slot->servers[place]].name;
         need_memory((place > 0 && place >= slot->count) ||
-                    buf_printf(&plan->map, "%u %s\n", number + place * HAPROXY_PLACE_STEP, name) == QVT_OK);
+                    buf_printf(&map->lines, "%u %s\n", number + place * HAPROXY_PLACE_STEP, name) == QVT_OK);
     }
 }
 
 /* HAProxy searches the map from its beginning, and each connection looks for the digest. So the digest comes first. */
-static void write_map(struct backend_plan *plan)
+static void write_map(struct backend_map *map, const struct plan *plan)
 {
     const struct slot_key key = slot_key_make(qvt_slice_text("digest"));
-    const size_t digest_len = sizeof plan->digest - 1;
-    need_memory(buf_printf(&plan->map, HAPROXY_DIGEST_KEY " %*s\n", (int)digest_len, "") == QVT_OK);
-    for (uint32_t place = 0; place < HAPROXY_PLACES; place++) {
-        write_place(plan, place);
+    const size_t digest_len = sizeof map->digest - 1;
+    buf_clear(&map->lines);
+    need_memory(buf_printf(&map->lines, HAPROXY_DIGEST_KEY " %*s\n", (int)digest_len, "") == QVT_OK);
+    for (uint32_t place = 0; place < PLAN_PLACES; place++) {
+        write_place(map, plan, place);
     }
-    *hex_write_u64(plan->digest, slot_hash(&key, buf_slice(&plan->map))) = '\0';
-    memcpy(plan->map.data + sizeof HAPROXY_DIGEST_KEY, plan->digest, digest_len);
-}
-
-void backend_plan_free(struct backend_plan *plan)
-{
-    if (plan != NULL) {
-        for (uint32_t i = 0; i < plan->server_count; i++) {
-            free(plan->servers[i].name);
-        }
-        buf_deinit(&plan->map);
-        free(plan);
-    }
+    *hex_write_u64(map->digest, slot_hash(&key, buf_slice(&map->lines))) = '\0';
+    memcpy(map->lines.data + sizeof HAPROXY_DIGEST_KEY, map->digest, digest_len);
 }
 
 /* ---- what HAProxy has ---- */
@@ -163,12 +74,13 @@ enum server_state { SERVER_MISSING, SERVER_DISABLED, SERVER_READY };
 struct applying {
     struct haproxy_socket *socket;
     const struct haproxy_config *config;
-    const struct backend_plan *plan; /* NULL: none */
+    const struct plan *plan; /* NULL: none */
+    const struct backend_map *wanted;
     struct backend_state *out;
     qvt_error *error;
     char map[HAPROXY_MAP_NAME_MAX];
-    bool has_map;                                  /* of the plan */
-    enum server_state states[BACKEND_SERVERS_MAX]; /* of plan->servers */
+    bool has_map;                               /* of the plan */
+    enum server_state states[PLAN_SERVERS_MAX]; /* of plan->servers */
 };
 
 static qvt_status refuse_configuration(const struct applying *applying, const char *what)
@@ -182,7 +94,7 @@ static qvt_status refuse_configuration(const struct applying *applying, const ch
 static void read_server(struct applying *applying, char *line)
 {
     enum { NAME = 3, ADMIN_STATE = 6 };
-    const struct backend_plan *plan = applying->plan;
+    const struct plan *plan = applying->plan;
     char *columns[ADMIN_STATE + 1], *rest;
     for (int i = 0; i <= ADMIN_STATE; i++) {
         columns[i] = strtok_r(i == 0 ? line : NULL, " ", &rest);
@@ -219,7 +131,7 @@ static qvt_status read_state(struct applying *applying)
         return refuse_configuration(applying, "the map of the backend");
     }
     applying->out->was_empty = strstr(socket->answer, "found=no") != NULL;
-    applying->has_map = applying->plan != NULL && strstr(socket->answer, applying->plan->digest) != NULL;
+    applying->has_map = applying->plan != NULL && strstr(socket->answer, applying->wanted->digest) != NULL;
     return QVT_OK;
 }
 
@@ -230,7 +142,7 @@ static qvt_status add_servers(struct applying *applying)
     struct haproxy_socket *socket = applying->socket;
     const char *backend = applying->config->backend, *options = applying->config->server_options;
     for (uint32_t i = 0; i < applying->plan->server_count; i++) {
-        const struct backend_server *server = &applying->plan->servers[i];
+        const struct plan_server *server = &applying->plan->servers[i];
         if (applying->states[i] == SERVER_MISSING) {
             QVT_TRY(haproxy_ask(socket, applying->error, "add server %s/%s %s%s %s weight 0", backend, server->name,
                                 server->address, applying->config->is_grpc ? " proto h2" : "", options));
@@ -252,7 +164,7 @@ static qvt_status replace_map(struct applying *applying)
 {
     static const char CREATED[] = "New version created: ";
     struct haproxy_socket *socket = applying->socket;
-    const struct buf *lines = &applying->plan->map;
+    const struct buf *lines = &applying->wanted->lines;
     QVT_TRY(haproxy_ask(socket, applying->error, "prepare map %s", applying->map));
     QVT_TRY(haproxy_expect(socket, CREATED, applying->error));
     const unsigned long version = strtoul(socket->answer + strlen(CREATED), NULL, 10);
@@ -281,13 +193,15 @@ static qvt_status disable_others(struct applying *applying)
     return QVT_OK;
 }
 
-qvt_status backend_apply(struct haproxy_socket *socket, const struct haproxy_config *config, struct backend_plan *plan,
-                         struct backend_state *out, qvt_error *error)
+qvt_status backend_apply(struct haproxy_socket *socket, const struct haproxy_config *config, struct plan *plan,
+                         struct backend_map *map, struct backend_state *out, qvt_error *error)
 {
-    struct applying applying = {.socket = socket, .config = config, .plan = plan, .out = out, .error = error};
+    struct applying applying = {
+        .socket = socket, .config = config, .plan = plan, .wanted = map, .out = out, .error = error};
     haproxy_map_name(applying.map, config->backend);
-    if (plan != NULL && plan->map.len == 0) {
-        write_map(plan);
+    if (plan != NULL && !plan->is_translated) {
+        write_map(map, plan);
+        plan->is_translated = true;
     }
     QVT_TRY(read_state(&applying));
     if (plan == NULL) {

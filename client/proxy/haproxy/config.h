@@ -26,7 +26,6 @@
 enum {
     HAPROXY_MAP_NAME_MAX = 80,
     HAPROXY_RING_NAME_MAX = sizeof "qvt.0123456789abcdef",
-    HAPROXY_PLACES = 3,       /* the silos of a route that a request tries */
     HAPROXY_PLACE_STEP = 2048 /* the map has the silo at each place under the key slot + place * this */
 };
 

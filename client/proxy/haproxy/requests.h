@@ -8,6 +8,8 @@
 #ifndef QVT_CLIENT_PROXY_HAPROXY_REQUESTS_H
 #define QVT_CLIENT_PROXY_HAPROXY_REQUESTS_H
 
+#include "client/proxy/haproxy/config.h"
+#include "client/proxy/haproxy/socket.h"
 #include "client/proxy/roster.h"
 
 /* Starts zeroed. */

@@ -21,7 +21,7 @@ struct session_line {
 struct survey {
     struct haproxy_socket *socket;
     const char *backend;
-    const struct backend_plan *plan;
+    const struct plan *plan;
     struct roster *roster;
     qvt_error *error;
     struct buf text;               /* the answer to `show sess` */
@@ -145,7 +145,7 @@ static void take_stream(struct survey *survey, char *key, long requests)
     if (client == NULL || survey->count == 0) {
         return;
     }
-    const struct backend_slot *slot = &survey->plan->slots[strtoul(number, NULL, 10) % QVT_ROUTES_SLOTS];
+    const struct plan_slot *slot = &survey->plan->slots[strtoul(number, NULL, 10) % QVT_ROUTES_SLOTS];
     const bool has_left = slot->count == 0 || strcmp(survey->plan->servers[slot->servers[0]].name, server) != 0;
     if (slot->is_held || (has_left && entry != NULL && entry->is_rolled_back)) {
         doom_sessions(survey, client, server);
@@ -200,9 +200,8 @@ static qvt_status run_survey(struct survey *survey, const struct backend_state *
     return delete_unused(survey, &state->others);
 }
 
-qvt_status usage_survey(struct haproxy_socket *socket, const struct haproxy_config *config,
-                        const struct backend_plan *plan, const struct backend_state *state, struct roster *roster,
-                        qvt_error *error)
+qvt_status usage_survey(struct haproxy_socket *socket, const struct haproxy_config *config, const struct plan *plan,
+                        const struct backend_state *state, struct roster *roster, qvt_error *error)
 {
     struct survey survey = {
         .socket = socket, .backend = config->backend, .plan = plan, .roster = roster, .error = error};
@@ -216,14 +215,14 @@ qvt_status usage_survey(struct haproxy_socket *socket, const struct haproxy_conf
     return status;
 }
 
-bool usage_is_wanted(const struct roster *roster, const struct backend_plan *plan, const struct backend_state *state)
+bool usage_is_wanted(const struct roster *roster, const struct plan *plan, const struct backend_state *state)
 {
     bool is_wanted = state->others.len > 0;
     for (size_t i = 0; i < roster->count; i++) {
         const struct roster_entry *entry = roster->entries[i];
         is_wanted |= !entry->is_routed || entry->is_draining || entry->is_rolled_back;
     }
-    for (const struct backend_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
+    for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         is_wanted |= slot->is_held || (slot->move != 0 && slot->count == 0);
     }
     return is_wanted;

@@ -1,0 +1,43 @@
+/* The servers that a proxy should have, and the servers that the requests of each slot go to. */
+#ifndef QVT_CLIENT_PROXY_PLAN_H
+#define QVT_CLIENT_PROXY_PLAN_H
+
+#include "qvt/routes.h"
+#include "client/proxy/hosts.h"
+
+enum {
+    PLAN_PLACES = 3, /* how many silos of its route a request tries */
+    PLAN_SERVERS_MAX = PLAN_PLACES * QVT_ROUTES_SLOTS
+};
+
+struct plan {
+    qvt_answer answer; /* names the snapshot that the routes came from */
+    uint32_t unserved_slots;
+    uint32_t serving_count; /* the servers with has_slots */
+    bool is_translated;     /* the slots are unchanged since they were last written in the proxy's format */
+    struct plan_slot {
+        uint16_t servers[PLAN_PLACES]; /* indexes, best first */
+        uint16_t count;
+        uint64_t move; /* the term that names the slot's move; 0: it does not move */
+        bool is_held;  /* its requests wait in the proxy */
+    } slots[QVT_ROUTES_SLOTS];
+    uint16_t server_count;
+    struct plan_server {
+        char *name;
+        char address[INET6_ADDRSTRLEN + sizeof "[]:65535"];
+        uint64_t incarnation;
+        bool has_slots; /* it is the first server of some slot */
+    } servers[PLAN_SERVERS_MAX];
+};
+
+/* Returns the name that the silo's server has in the proxy. The plan frees it. */
+typedef char *plan_namer(const void *data, const qvt_found_silo *silo, const char *ip);
+
+/* Each slot gets the first silos of its route whose IP addresses are known. NULL: an address is pending, so try again soon. */
+struct plan *plan_new(const qvt_routes *routes, struct hosts *hosts, plan_namer *name_server, const void *data);
+
+void plan_free(struct plan *plan); /* NULL is fine */
+
+void plan_hold(struct plan *plan, uint32_t slot, bool is_held);
+
+#endif
