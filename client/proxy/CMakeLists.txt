@@ -8,6 +8,7 @@ target_sources(qvtctl_commands PRIVATE
     haproxy/backend.c
     haproxy/child.c
     haproxy/config.c
+    haproxy/driver.c
     haproxy/requests.c
     haproxy/socket.c
     haproxy/usage.c)

@@ -16,37 +16,29 @@
 
 #include "base/check.h"
 #include "client/cli/ask.h"
-#include "client/proxy/reporter.h"
-#include "client/proxy/haproxy/requests.h"
-#include "client/proxy/haproxy/usage.h"
 #include "client/cli/library.h"
 #include "client/cli/output/report.h"
+#include "client/proxy/haproxy/driver.h"
+#include "client/proxy/reporter.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
 enum {
     COMPARE_EVERY_MS = 200,
     COUNT_EVERY_MS = 20, /* while requests come; waking for each of them would cost far more than counting it */
-    START_PAUSE_MS = 20,
     RECONNECT_MAX_MS = 2000,
-    SURVEY_REST_FACTOR = 4, /* HAProxy spends at most a fifth of its time on surveys */
     STOP_PATIENCE_MS = 30000
 };
 
 struct router {
     const struct router_options *options;
-    const struct haproxy_config *config;
-    uint32_t timeout_ms;
+    struct driver driver;
     qvt_client *client;
     struct hosts hosts;
     struct plan *plan; /* NULL: the routes are not known yet */
-    struct backend_map map;
     bool is_plan_due;
     bool is_log_due; /* the map has changed; while slots move, the log waits for the end */
-    bool is_current; /* as in backend_state */
     struct roster roster;
-    struct requests requests;
     struct reporter reporter;
-    int64_t survey_due_ms;
     int64_t stop_due_ms; /* when its own HAProxy is killed; 0: no signal has come */
     qvt_error failure;   /* the last one that was reported; OK: HAProxy has worked since */
     uv_loop_t loop;
@@ -54,51 +46,6 @@ struct router {
     uv_timer_t timer, count_timer;
     uv_signal_t signals[2];
 };
-
-/* ---- checks at the start ---- */
-
-static void note_configuration(struct router *router, const struct backend_state *state)
-{
-    if (router->is_current && !state->is_current) {
-        (void)report(EXIT_DONE,
-                     "warning: an earlier release printed HAProxy's configuration; until you print it again, "
-                     "the tracker does not count these requests, and drains and moves do not wait for them");
-    }
-    router->is_current = state->is_current;
-}
-
-static qvt_status try_haproxy(struct router *router, qvt_error *error)
-{
-    struct haproxy_socket socket;
-    struct backend_state state = {.others = BUF_INIT};
-    qvt_status status = haproxy_open(&socket, router->config->socket, router->timeout_ms, error);
-    status = status == QVT_OK ? backend_apply(&socket, router->config, NULL, NULL, &state, error) : status;
-    haproxy_close(&socket);
-    if (status == QVT_OK) {
-        note_configuration(router, &state);
-    }
-    return status;
-}
-
-/* HAProxy may be starting too, so its socket gets the time of --timeout to appear. */
-static enum exit_code check_haproxy(struct router *router)
-{
-    struct child *child = router->options->child;
-    const int64_t end_ms = session_now_ms() + router->timeout_ms;
-    qvt_status status;
-    qvt_error error;
-    if (child != NULL && !child_start(child, router->config)) {
-        return EXIT_REFUSED;
-    }
-    while ((status = try_haproxy(router, &error)) == QVT_UNAVAILABLE && session_now_ms() < end_ms) {
-        if (child != NULL && !child_runs(child)) {
-            return EXIT_REFUSED;
-        }
-        uv_sleep(START_PAUSE_MS);
-    }
-    return status == QVT_OK ? EXIT_DONE
-                            : report(session_is_away(status) ? EXIT_UNREACHABLE : EXIT_REFUSED, "%s", error.message);
-}
 
 /* libqvt would try a refused token for ever. This asks for the policy, because a find would make drains wait for the cache
  * time. A tracker that is away is no error. */
@@ -135,7 +82,7 @@ static void make_plan(struct router *router)
         (void)report(EXIT_DONE, "warning: %s", error.message);
         return;
     }
-    struct plan *plan = plan_new(routes, &router->hosts, backend_name_server, router->config);
+    struct plan *plan = plan_new(routes, &router->hosts, backend_name_server, router->driver.config);
     qvt_routes_free(routes);
     if (plan != NULL) {
         plan_free(router->plan);
@@ -145,43 +92,10 @@ static void make_plan(struct router *router)
     }
 }
 
-static qvt_status survey_if_due(struct router *router, struct haproxy_socket *socket, const struct backend_state *state,
-                                qvt_error *error)
-{
-    const int64_t began_ms = session_now_ms();
-    const bool is_wanted = usage_is_wanted(&router->roster, router->plan, state);
-    if (state->is_changed || !is_wanted) {
-        roster_forget_usage(&router->roster);
-    }
-    if (!is_wanted || began_ms < router->survey_due_ms) {
-        return QVT_OK;
-    }
-    QVT_TRY(usage_survey(socket, router->config, router->plan, state, &router->roster, error));
-    router->survey_due_ms = session_now_ms() + (session_now_ms() - began_ms) * SURVEY_REST_FACTOR;
-    return QVT_OK;
-}
-
-/* After a reload, the connection for the log still leads to the old process, and would keep that alive. */
-static qvt_status steer_haproxy(struct router *router, struct haproxy_socket *socket, struct backend_state *state,
-                                qvt_error *error)
-{
-    const bool was_open = router->requests.is_open;
-    QVT_TRY(haproxy_open(socket, router->config->socket, router->timeout_ms, error));
-    if (router->is_current) {
-        QVT_TRY(requests_open(&router->requests, router->config, router->timeout_ms, error));
-    }
-    QVT_TRY(backend_apply(socket, router->config, router->plan, &router->map, state, error));
-    note_configuration(router, state);
-    if (state->was_empty && was_open) {
-        requests_close(&router->requests);
-    }
-    return survey_if_due(router, socket, state, error);
-}
-
 static void on_count_timer(uv_timer_t *timer)
 {
     struct router *router = timer->data;
-    if (requests_count(&router->requests, &router->roster, session_now_ms())) {
+    if (requests_count(&router->driver.requests, &router->roster, session_now_ms())) {
         (void)uv_timer_start(timer, on_count_timer, COUNT_EVERY_MS, 0);
     }
 }
@@ -197,8 +111,7 @@ static bool has_moves(const struct plan *plan)
 
 static void follow_routes(struct router *router)
 {
-    struct haproxy_socket socket;
-    struct backend_state state = {.others = BUF_INIT};
+    struct backend_state state;
     qvt_error error;
     on_count_timer(&router->count_timer);
     if (router->is_plan_due) {
@@ -208,16 +121,13 @@ static void follow_routes(struct router *router)
     if (plan == NULL || router->stop_due_ms != 0) {
         return;
     }
-    roster_follow(&router->roster, plan, router->is_current, session_now_ms());
-    const qvt_status status = steer_haproxy(router, &socket, &state, &error);
-    haproxy_close(&socket);
-    buf_deinit(&state.others);
-    if (status != QVT_OK) {
+    roster_follow(&router->roster, plan, router->driver.is_current, session_now_ms());
+    if (driver_apply(&router->driver, plan, &router->roster, &state, &error) != QVT_OK) {
         roster_forget_usage(&router->roster);
         report_once(router, &error);
         return;
     }
-    if (router->is_current) {
+    if (router->driver.is_current) {
         reporter_tell(&router->reporter, &router->roster, plan, session_now_ms());
     }
     /* If memory is out, the next acknowledgement covers this one. */
@@ -225,7 +135,7 @@ static void follow_routes(struct router *router)
     router->is_log_due |= state.is_changed;
     if ((router->is_log_due && !has_moves(plan)) || state.was_empty || router->failure.status != QVT_OK) {
         (void)report(EXIT_DONE, "HAProxy has the routes of %s: revision %" PRIu64 ", silos %u, slots without a silo %u",
-                     router->config->actor_type, plan->answer.position.revision, plan->serving_count,
+                     router->driver.config->actor_type, plan->answer.position.revision, plan->serving_count,
                      plan->unserved_slots);
         router->is_log_due = false;
     }
@@ -239,7 +149,7 @@ static void on_timer(uv_timer_t *timer)
     if (router->stop_due_ms != 0 && (!child_runs(child) || session_now_ms() >= router->stop_due_ms)) {
         uv_stop(&router->loop);
     } else if (router->stop_due_ms == 0 && child != NULL) {
-        child_supervise(child, router->config);
+        child_supervise(child, router->driver.config);
     }
     follow_routes(router);
 }
@@ -289,7 +199,7 @@ static void on_signal(uv_signal_t *signal, int number)
         return;
     }
     router->stop_due_ms = session_now_ms() + STOP_PATIENCE_MS;
-    requests_close(&router->requests);
+    requests_close(&router->driver.requests);
     child_stop(router->options->child);
 }
 
@@ -351,11 +261,11 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     struct router *router = command_alloc(invocation->memory, sizeof *router);
     qvt_client_options client_options;
     router->options = options;
-    router->config = &options->config;
-    router->timeout_ms = command_milliseconds(invocation->settings->timeout, 0);
-    router->is_current = true;
+    router->driver.config = &options->config;
+    router->driver.child = options->child;
+    router->driver.timeout_ms = command_milliseconds(invocation->settings->timeout, 0);
     enum exit_code code = library_options(&client_options, invocation);
-    code = code == EXIT_DONE ? check_haproxy(router) : code;
+    code = code == EXIT_DONE ? driver_start(&router->driver) : code;
     if (code != EXIT_DONE) {
         return code;
     }
@@ -363,11 +273,10 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     open_loop(router);
     code = session_run(invocation, check_tracker);
     code = code == EXIT_DONE ? follow_until_signal(router, &client_options) : code;
-    (void)requests_count(&router->requests, &router->roster, session_now_ms());
-    requests_close(&router->requests);
+    (void)requests_count(&router->driver.requests, &router->roster, session_now_ms());
+    driver_deinit(&router->driver);
     reporter_deinit(&router->reporter, &router->roster);
     close_loop(router);
-    buf_deinit(&router->map.lines);
     roster_deinit(&router->roster);
     return code;
 }
