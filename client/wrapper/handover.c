@@ -1,4 +1,4 @@
-/* libqvt asks again and again whether a slot may leave, or has been taken. The first question makes a slot_state, and the wrapper's
+/* libqvt asks again and again whether a slot may leave, or has been taken. The first question makes a transfer, and the wrapper's
  * thread takes it through its stages.
  *
  *   a slot leaves:  WAITING for the proxies and for --on-drain, QUEUED, RUNNING --give, DONE
@@ -26,7 +26,7 @@ enum {
     STATE_BYTES_MAX = 64 << 20
 };
 
-static size_t slot_state_count(const struct handover *handover)
+static size_t transfer_count(const struct handover *handover)
 {
     return handover->silo->version_count * HOME_SLOTS;
 }
@@ -50,7 +50,7 @@ void handover_init(struct handover *handover, struct arena *memory, const qvt_si
                                   .give = with_variables(memory, give),
                                   .take = with_variables(memory, take),
                                   .lock = PTHREAD_MUTEX_INITIALIZER};
-    handover->slot_states = command_alloc(memory, slot_state_count(handover) * sizeof *handover->slot_states);
+    handover->transfers = command_alloc(memory, transfer_count(handover) * sizeof *handover->transfers);
     for (size_t i = 0; i < HANDOVER_RUNNERS; i++) {
         handover->runners[i].command.timeout_ms = timeout_ms;
     }
@@ -58,10 +58,10 @@ void handover_init(struct handover *handover, struct arena *memory, const qvt_si
 
 static void free_runner(struct runner *runner)
 {
-    if (runner->slot_state != NULL) {
+    if (runner->transfer != NULL) {
         (void)periodic_command_advance(&runner->command, false, 0);
         (void)close(runner->file);
-        runner->slot_state = NULL;
+        runner->transfer = NULL;
     }
 }
 
@@ -70,67 +70,66 @@ void handover_deinit(struct handover *handover)
     for (size_t i = 0; i < HANDOVER_RUNNERS; i++) {
         free_runner(&handover->runners[i]);
     }
-    for (size_t i = 0; i < slot_state_count(handover); i++) {
-        buf_deinit(&handover->slot_states[i].bytes);
+    for (size_t i = 0; i < transfer_count(handover); i++) {
+        buf_deinit(&handover->transfers[i].bytes);
     }
 }
 
 /* --- on the thread of libqvt --- */
 
-static struct slot_state *slot_states_of(const struct handover *handover, const char *actor_type)
+static struct transfer *transfers_of(const struct handover *handover, const char *actor_type)
 {
     size_t type = 0;
     while (strcmp(handover->silo->versions[type].actor_type, actor_type) != 0) {
         type++;
     }
-    return &handover->slot_states[type * HOME_SLOTS];
+    return &handover->transfers[type * HOME_SLOTS];
 }
 
-static void clear_slot_state(struct slot_state *slot_state)
+static void clear_transfer(struct transfer *transfer)
 {
-    buf_deinit(&slot_state->bytes);
-    *slot_state = (struct slot_state){.was_here = slot_state->was_here};
+    buf_deinit(&transfer->bytes);
+    *transfer = (struct transfer){.was_here = transfer->was_here};
 }
 
-static void finish(struct slot_state *slot_state, qvt_status result)
+static void finish(struct transfer *transfer, qvt_status result)
 {
-    slot_state->stage = STAGE_DONE;
-    slot_state->result = result;
-    if (!slot_state->is_leaving) {
-        buf_deinit(&slot_state->bytes);
+    transfer->stage = STAGE_DONE;
+    transfer->result = result;
+    if (!transfer->is_leaving) {
+        buf_deinit(&transfer->bytes);
     }
 }
 
-/* True: the slot_state is of a new move. */
-static bool open_slot_state(struct handover *handover, struct slot_state *slot_state, const qvt_move *move,
-                            bool is_leaving)
+/* True: the transfer is of a new move. */
+static bool open_transfer(struct handover *handover, struct transfer *transfer, const qvt_move *move, bool is_leaving)
 {
-    if (slot_state->term == move->term) {
+    if (transfer->term == move->term) {
         return false;
     }
-    clear_slot_state(slot_state);
-    slot_state->term = move->term;
-    slot_state->is_leaving = is_leaving;
-    slot_state->stage = is_leaving ? STAGE_WAITING : STAGE_QUEUED;
-    slot_state->since_ms = session_now_ms();
+    clear_transfer(transfer);
+    transfer->term = move->term;
+    transfer->is_leaving = is_leaving;
+    transfer->stage = is_leaving ? STAGE_WAITING : STAGE_QUEUED;
+    transfer->since_ms = session_now_ms();
     handover->wake(handover->data);
     return true;
 }
 
-static qvt_status result_of(const struct slot_state *slot_state)
+static qvt_status result_of(const struct transfer *transfer)
 {
-    return slot_state->stage == STAGE_DONE ? slot_state->result : QVT_UNAVAILABLE;
+    return transfer->stage == STAGE_DONE ? transfer->result : QVT_UNAVAILABLE;
 }
 
-/* Only this thread frees the bytes of a slot_state that is DONE, so libqvt may copy it without the lock. */
+/* Only this thread frees the bytes of a transfer that is DONE, so libqvt may copy it without the lock. */
 qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, qvt_slice *state)
 {
-    struct slot_state *slot_state = &slot_states_of(handover, move->actor_type)[move->slot];
+    struct transfer *transfer = &transfers_of(handover, move->actor_type)[move->slot];
     pthread_mutex_lock(&handover->lock);
-    (void)open_slot_state(handover, slot_state, move, true);
-    const qvt_status status = result_of(slot_state);
-    if (status == QVT_OK && slot_state->has_state) {
-        *state = slot_state->bytes.len > 0 ? buf_slice(&slot_state->bytes) : qvt_slice_text("");
+    (void)open_transfer(handover, transfer, move, true);
+    const qvt_status status = result_of(transfer);
+    if (status == QVT_OK && transfer->has_state) {
+        *state = transfer->bytes.len > 0 ? buf_slice(&transfer->bytes) : qvt_slice_text("");
     }
     pthread_mutex_unlock(&handover->lock);
     return status;
@@ -139,17 +138,17 @@ qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, q
 /* An empty state needs no command, unless it must replace an older one. */
 qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, qvt_slice state)
 {
-    struct slot_state *slot_state = &slot_states_of(handover, move->actor_type)[move->slot];
+    struct transfer *transfer = &transfers_of(handover, move->actor_type)[move->slot];
     pthread_mutex_lock(&handover->lock);
-    if (open_slot_state(handover, slot_state, move, false)) {
-        if (buf_append_slice(&slot_state->bytes, state) != QVT_OK) {
-            finish(slot_state, QVT_NO_MEMORY);
-        } else if (state.len == 0 && !slot_state->was_here) {
-            finish(slot_state, QVT_OK);
+    if (open_transfer(handover, transfer, move, false)) {
+        if (buf_append_slice(&transfer->bytes, state) != QVT_OK) {
+            finish(transfer, QVT_NO_MEMORY);
+        } else if (state.len == 0 && !transfer->was_here) {
+            finish(transfer, QVT_OK);
         }
-        slot_state->was_here |= state.len > 0;
+        transfer->was_here |= state.len > 0;
     }
-    const qvt_status status = result_of(slot_state);
+    const qvt_status status = result_of(transfer);
     pthread_mutex_unlock(&handover->lock);
     return status;
 }
@@ -158,17 +157,17 @@ void handover_on_move(struct handover *handover, const qvt_move *move)
 {
     if (move->step == QVT_MOVE_PACKED || move->step == QVT_MOVE_LEFT || move->step == QVT_MOVE_STAYED) {
         pthread_mutex_lock(&handover->lock);
-        clear_slot_state(&slot_states_of(handover, move->actor_type)[move->slot]);
+        clear_transfer(&transfers_of(handover, move->actor_type)[move->slot]);
         pthread_mutex_unlock(&handover->lock);
     }
 }
 
 void handover_on_held(struct handover *handover, const qvt_held_slots *held)
 {
-    struct slot_state *slot_states = slot_states_of(handover, held->actor_type);
+    struct transfer *transfers = transfers_of(handover, held->actor_type);
     pthread_mutex_lock(&handover->lock);
     for (size_t slot = 0; slot < HOME_SLOTS; slot++) {
-        slot_states[slot].was_here |= held->is_held[slot];
+        transfers[slot].was_here |= held->is_held[slot];
     }
     pthread_mutex_unlock(&handover->lock);
 }
@@ -184,21 +183,21 @@ static bool may_complain(struct handover *handover, int64_t now_ms)
 }
 
 /* Only an answer from after the beginning of the move tells of it. */
-static void follow_waiting(struct handover *handover, struct slot_state *slot_state, const struct handover_facts *facts)
+static void follow_waiting(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
 {
-    const size_t index = (size_t)(slot_state - handover->slot_states), slot = index % HOME_SLOTS;
+    const size_t index = (size_t)(transfer - handover->transfers), slot = index % HOME_SLOTS;
     const struct proxies_view *view = &facts->lookout->views[index / HOME_SLOTS];
-    const bool is_known = view->asked_ms > slot_state->since_ms;
+    const bool is_known = view->asked_ms > transfer->since_ms;
     const bool awaits_save = facts->save != SAVE_NEEDLESS && (facts->is_draining || view->is_draining);
-    const bool is_quiet = view->is_complete && (!view->has_proxies || view->quiet_moves[slot] == slot_state->term);
+    const bool is_quiet = view->is_complete && (!view->has_proxies || view->quiet_moves[slot] == transfer->term);
     if (awaits_save && facts->save == SAVE_FAILED) {
-        finish(slot_state, QVT_INTERNAL);
+        finish(transfer, QVT_INTERNAL);
     } else if (is_known && !awaits_save && handover->give == NULL) {
-        finish(slot_state, QVT_OK);
+        finish(transfer, QVT_OK);
     } else if (is_known && !awaits_save && is_quiet) {
-        slot_state->stage = STAGE_QUEUED;
-    } else if (facts->save != SAVE_RUNNING && facts->now_ms - slot_state->since_ms >= PROXIES_PATIENCE_MS) {
-        finish(slot_state, QVT_DEADLINE_EXCEEDED);
+        transfer->stage = STAGE_QUEUED;
+    } else if (facts->save != SAVE_RUNNING && facts->now_ms - transfer->since_ms >= PROXIES_PATIENCE_MS) {
+        finish(transfer, QVT_DEADLINE_EXCEEDED);
         if (may_complain(handover, facts->now_ms)) {
             (void)report(EXIT_DONE, "slot %zu stays for now: a proxy may still have a request in flight", slot);
         }
@@ -207,10 +206,10 @@ static void follow_waiting(struct handover *handover, struct slot_state *slot_st
 
 static void give_up_queued(struct handover *handover, bool is_leaving)
 {
-    for (struct slot_state *slot_state = handover->slot_states;
-         slot_state < handover->slot_states + slot_state_count(handover); slot_state++) {
-        if (slot_state->stage == STAGE_QUEUED && slot_state->is_leaving == is_leaving) {
-            finish(slot_state, QVT_INTERNAL);
+    for (struct transfer *transfer = handover->transfers; transfer < handover->transfers + transfer_count(handover);
+         transfer++) {
+        if (transfer->stage == STAGE_QUEUED && transfer->is_leaving == is_leaving) {
+            finish(transfer, QVT_INTERNAL);
         }
     }
 }
@@ -218,118 +217,117 @@ static void give_up_queued(struct handover *handover, bool is_leaving)
 static void fail_run(struct handover *handover, struct runner *runner, const char *fault,
                      const struct handover_facts *facts)
 {
-    finish(runner->slot_state, QVT_INTERNAL);
+    finish(runner->transfer, QVT_INTERNAL);
     qvt_client_note_calls(facts->client, runner->command.arguments[1], 0, 1);
     runner->command.has_complained = !may_complain(handover, facts->now_ms);
     periodic_command_complain(&runner->command, fault);
     if (!runner->command.has_exited) {
-        give_up_queued(handover, runner->slot_state->is_leaving);
+        give_up_queued(handover, runner->transfer->is_leaving);
     }
 }
 
-static bool read_state(struct slot_state *slot_state, int file, size_t len)
+static bool read_state(struct transfer *transfer, int file, size_t len)
 {
-    slot_state->has_state = len == 0 || (buf_reserve(&slot_state->bytes, len) == QVT_OK &&
-                                         pread(file, slot_state->bytes.data, len, 0) == (ssize_t)len);
-    slot_state->bytes.len = slot_state->has_state ? len : 0;
-    return slot_state->has_state;
+    transfer->has_state = len == 0 || (buf_reserve(&transfer->bytes, len) == QVT_OK &&
+                                       pread(file, transfer->bytes.data, len, 0) == (ssize_t)len);
+    transfer->bytes.len = transfer->has_state ? len : 0;
+    return transfer->has_state;
 }
 
 static void follow_run(struct handover *handover, struct runner *runner, const struct handover_facts *facts)
 {
-    struct slot_state *slot_state = runner->slot_state;
+    struct transfer *transfer = runner->transfer;
     struct stat file = {.st_size = 0};
-    if (slot_state->term != runner->term || slot_state->stage != STAGE_RUNNING) {
+    if (transfer->term != runner->term || transfer->stage != STAGE_RUNNING) {
         free_runner(runner);
         return;
     }
     const enum periodic_result result = runner->result;
     if (result == PERIODIC_FAILED) {
         fail_run(handover, runner, runner->command.fault, facts);
-    } else if (slot_state->is_leaving && (fstat(runner->file, &file) != 0 || file.st_size > STATE_BYTES_MAX)) {
+    } else if (transfer->is_leaving && (fstat(runner->file, &file) != 0 || file.st_size > STATE_BYTES_MAX)) {
         fail_run(handover, runner, "printed more than 64 MiB", facts);
     } else if (result == PERIODIC_PASSED) {
-        const bool is_read = !slot_state->is_leaving || read_state(slot_state, runner->file, (size_t)file.st_size);
-        finish(slot_state, is_read ? QVT_OK : QVT_NO_MEMORY);
+        const bool is_read = !transfer->is_leaving || read_state(transfer, runner->file, (size_t)file.st_size);
+        finish(transfer, is_read ? QVT_OK : QVT_NO_MEMORY);
     }
-    if (slot_state->stage == STAGE_DONE) {
+    if (transfer->stage == STAGE_DONE) {
         free_runner(runner);
     }
 }
 
 /* -1: out of memory or descriptors. */
-static int open_file(const struct slot_state *slot_state)
+static int open_file(const struct transfer *transfer)
 {
     const int file = memfd_create("state", MFD_CLOEXEC);
-    const size_t len = slot_state->bytes.len;
-    if (file >= 0 && len > 0 && pwrite(file, slot_state->bytes.data, len, 0) != (ssize_t)len) {
+    const size_t len = transfer->bytes.len;
+    if (file >= 0 && len > 0 && pwrite(file, transfer->bytes.data, len, 0) != (ssize_t)len) {
         (void)close(file);
         return -1;
     }
     return file;
 }
 
-static void begin_run(struct handover *handover, struct runner *runner, struct slot_state *slot_state)
+static void begin_run(struct handover *handover, struct runner *runner, struct transfer *transfer)
 {
-    const size_t index = (size_t)(slot_state - handover->slot_states);
-    runner->file = open_file(slot_state);
+    const size_t index = (size_t)(transfer - handover->transfers);
+    runner->file = open_file(transfer);
     if (runner->file < 0) {
-        finish(slot_state, QVT_NO_MEMORY);
+        finish(transfer, QVT_NO_MEMORY);
         return;
     }
     snprintf(runner->slot, sizeof runner->slot, "%zu", index % HOME_SLOTS);
     runner->command = (struct periodic_command){
-        .flag = slot_state->is_leaving ? "--give" : "--take",
-        .text = slot_state->is_leaving ? handover->give : handover->take,
+        .flag = transfer->is_leaving ? "--give" : "--take",
+        .text = transfer->is_leaving ? handover->give : handover->take,
         .timeout_ms = runner->command.timeout_ms,
         .arguments = {runner->slot, handover->silo->versions[index / HOME_SLOTS].actor_type},
-        .input = slot_state->is_leaving ? 0 : runner->file,
-        .result = slot_state->is_leaving ? runner->file : 0,
+        .input = transfer->is_leaving ? 0 : runner->file,
+        .result = transfer->is_leaving ? runner->file : 0,
     };
-    runner->slot_state = slot_state;
-    runner->term = slot_state->term;
+    runner->transfer = transfer;
+    runner->term = transfer->term;
     runner->result = PERIODIC_NO_RESULT;
-    slot_state->stage = STAGE_RUNNING;
+    transfer->stage = STAGE_RUNNING;
 }
 
 /* The oldest one. A slot that comes goes first, because its callers have waited for --give already. NULL: none is queued. */
-static struct slot_state *next_queued(const struct handover *handover)
+static struct transfer *next_queued(const struct handover *handover)
 {
-    struct slot_state *next = NULL;
-    for (struct slot_state *slot_state = handover->slot_states;
-         slot_state < handover->slot_states + slot_state_count(handover); slot_state++) {
-        if (slot_state->stage == STAGE_QUEUED &&
+    struct transfer *next = NULL;
+    for (struct transfer *transfer = handover->transfers; transfer < handover->transfers + transfer_count(handover);
+         transfer++) {
+        if (transfer->stage == STAGE_QUEUED &&
             (next == NULL ||
-             (slot_state->is_leaving == next->is_leaving ? slot_state->since_ms < next->since_ms : next->is_leaving))) {
-            next = slot_state;
+             (transfer->is_leaving == next->is_leaving ? transfer->since_ms < next->since_ms : next->is_leaving))) {
+            next = transfer;
         }
     }
     return next;
 }
 
-static void follow_slot_state(struct handover *handover, struct slot_state *slot_state,
-                              const struct handover_facts *facts)
+static void follow_transfer(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
 {
-    if (slot_state->stage == STAGE_NONE || slot_state->stage == STAGE_DONE) {
+    if (transfer->stage == STAGE_NONE || transfer->stage == STAGE_DONE) {
         return;
     }
     handover->is_busy = true;
     if (facts->is_program_down) {
-        finish(slot_state, slot_state->is_leaving ? QVT_OK : QVT_FAILED_PRECONDITION);
-    } else if (slot_state->stage == STAGE_WAITING) {
-        follow_waiting(handover, slot_state, facts);
-    } else if (slot_state->stage == STAGE_QUEUED &&
-               facts->now_ms - slot_state->since_ms >= (slot_state->is_leaving ? GIVE_PATIENCE_MS : TAKE_PATIENCE_MS)) {
-        finish(slot_state, QVT_DEADLINE_EXCEEDED);
+        finish(transfer, transfer->is_leaving ? QVT_OK : QVT_FAILED_PRECONDITION);
+    } else if (transfer->stage == STAGE_WAITING) {
+        follow_waiting(handover, transfer, facts);
+    } else if (transfer->stage == STAGE_QUEUED &&
+               facts->now_ms - transfer->since_ms >= (transfer->is_leaving ? GIVE_PATIENCE_MS : TAKE_PATIENCE_MS)) {
+        finish(transfer, QVT_DEADLINE_EXCEEDED);
     }
-    handover->has_waiting |= slot_state->stage == STAGE_WAITING;
+    handover->has_waiting |= transfer->stage == STAGE_WAITING;
 }
 
 /* Without the lock, because a fork takes long, and libqvt's thread also sends the heartbeats. */
 static void advance_commands(struct handover *handover)
 {
     for (struct runner *runner = handover->runners; runner < handover->runners + HANDOVER_RUNNERS; runner++) {
-        if (runner->slot_state != NULL && runner->result == PERIODIC_NO_RESULT) {
+        if (runner->transfer != NULL && runner->result == PERIODIC_NO_RESULT) {
             runner->result = periodic_command_advance(&runner->command, true, session_now_ms());
         }
     }
@@ -338,20 +336,20 @@ static void advance_commands(struct handover *handover)
 void handover_advance(struct handover *handover, const struct handover_facts *facts)
 {
     struct runner *const runners = handover->runners;
-    struct slot_state *next;
+    struct transfer *next;
     advance_commands(handover);
     pthread_mutex_lock(&handover->lock);
     handover->is_busy = handover->has_waiting = false;
-    for (size_t i = 0; i < slot_state_count(handover); i++) {
-        follow_slot_state(handover, &handover->slot_states[i], facts);
+    for (size_t i = 0; i < transfer_count(handover); i++) {
+        follow_transfer(handover, &handover->transfers[i], facts);
     }
     for (struct runner *runner = runners; runner < runners + HANDOVER_RUNNERS; runner++) {
-        if (runner->slot_state != NULL) {
+        if (runner->transfer != NULL) {
             follow_run(handover, runner, facts);
         }
     }
     for (struct runner *runner = runners; runner < runners + HANDOVER_RUNNERS; runner++) {
-        if (runner->slot_state == NULL && (next = next_queued(handover)) != NULL) {
+        if (runner->transfer == NULL && (next = next_queued(handover)) != NULL) {
             begin_run(handover, runner, next);
         }
     }

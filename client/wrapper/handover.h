@@ -10,7 +10,7 @@
 enum { HANDOVER_RUNNERS = 8 }; /* commands at a time */
 
 /* One slot's state on its way to or from the program, in the slot's last move. */
-struct slot_state {
+struct transfer {
     uint64_t term; /* names the move */
     enum { STAGE_NONE, STAGE_WAITING, STAGE_QUEUED, STAGE_RUNNING, STAGE_DONE } stage;
     bool is_leaving;
@@ -26,18 +26,18 @@ struct handover {
     char *give, *take; /* NULL: no state moves */
     void (*wake)(void *data);
     void *data;
-    pthread_mutex_t lock;           /* guards the slot_states */
-    struct slot_state *slot_states; /* HOME_SLOTS for each of the silo's types */
+    pthread_mutex_t lock;       /* guards the transfers */
+    struct transfer *transfers; /* HOME_SLOTS for each of the silo's types */
     struct runner {
         struct periodic_command command;
         enum periodic_result result;
-        struct slot_state *slot_state; /* NULL: it is free */
+        struct transfer *transfer; /* NULL: it is free */
         uint64_t term;
         int file; /* in memory: the input of --take, or the output of --give */
         char slot[8];
     } runners[HANDOVER_RUNNERS];
     int64_t complained_ms;
-    bool has_waiting; /* a slot_state is WAITING */
+    bool has_waiting; /* a transfer is WAITING */
     bool is_busy;     /* handover_advance must be called again soon */
 };
 
