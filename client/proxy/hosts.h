@@ -1,4 +1,4 @@
-/* The IP addresses of silos. HAProxy looks up no names for servers that are added while it runs, so qvtctl does. */
+/* The IP addresses of silos. A proxy may not look up the names of servers that are added while it runs, so qvtctl does. */
 #ifndef QVT_CLIENT_PROXY_HOSTS_H
 #define QVT_CLIENT_PROXY_HOSTS_H
 

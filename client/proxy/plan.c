@@ -14,7 +14,7 @@ struct planning {
     plan_namer *name_server;
     const void *data;
     bool is_pending;
-    const qvt_found_silo *silos[PLAN_SERVERS_MAX]; /* of plan->servers */
+    const qvt_found_silo *silos[PLAN_SERVERS_MAX]; /* the silo behind each of plan->servers */
 };
 
 /* The index of the silo's server, which is added if it is new. NO_SERVER: the silo's IP address is not known. */

@@ -58,7 +58,7 @@ static void add_quiet_moves(report_request *request, struct arena *memory, const
     }
 }
 
-/* Without a plan, it is the last report. */
+/* Without a plan, the report says that this proxy leaves. */
 static void send_report(struct reporter *reporter, const struct roster *roster, const struct plan *plan, int64_t now_ms)
 {
     struct arena *memory = &reporter->call.memory;
@@ -103,7 +103,7 @@ static uint64_t mix(uint64_t digest, uint64_t value)
     return (digest ^ value) * UINT64_C(0x100000001B3);
 }
 
-/* It changes when a silo may have something to learn, or the router from the answer. */
+/* The digest changes when a report may tell a silo something new, or when its answer may tell the router something new. */
 static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
 {
     uint64_t digest = 0;
@@ -144,7 +144,7 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster)
 
 /* ---- hearing ---- */
 
-/* libqvt logs that the tracker is away. */
+/* A tracker that is away gets no warning here, because libqvt logs that. */
 static void note_failure(struct reporter *reporter, const qvt_error *error)
 {
     if (error->status == QVT_PERMISSION_DENIED) {

@@ -9,14 +9,14 @@ struct reporter {
     struct async_call call;
     char *actor_type;
     uint64_t proxy_id;
-    uint64_t number;   /* of the last report */
-    uint64_t digest;   /* of what silos wait for in that report */
-    int64_t sent_ms;   /* 0: never */
+    uint64_t number;   /* the sequence number of the last report */
+    uint64_t digest;   /* a hash of the facts in that report that silos wait for; if it changes, a report is due */
+    int64_t sent_ms;   /* when the last call to the tracker began; 0: never */
     int64_t denied_ms; /* when the tracker last refused a report for lack of permission; 0: it takes them */
     qvt_status warned; /* the failure that the log has last told of */
 };
 
-/* As async_call_init. The actor type is borrowed. */
+/* Call this before the invocation opens a session. The reporter must not move. The actor type is borrowed. */
 void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type);
 
 /* Sends a last report, so that no silo waits for this proxy any more. Takes 4 s at most. */
@@ -25,7 +25,8 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster);
 /* Takes the answer to the last report, if it has come. True: it has changed the roster. */
 bool reporter_hear(struct reporter *reporter, struct roster *roster);
 
-/* HAProxy has the plan. Begins a report if a second has passed, or if a silo may wait for what has changed. */
+/* Call this when the proxy has the plan. It begins a report if a second has passed, or if something has changed
+ * that a silo may wait for. */
 void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct plan *plan, int64_t now_ms);
 
 #endif

@@ -6,7 +6,7 @@
 #include "client/cli/command.h"
 
 enum {
-    KEPT_MS = 3000,      /* an entry that is not needed; its last calls are reported meanwhile */
+    KEPT_MS = 3000,      /* an entry that is not needed stays so long, so that its last calls are reported */
     DRAIN_GAP_MS = 2000, /* the slots of a drain leave in waves, and all are held in between too */
     BUSY_S = 60
 };

@@ -1,4 +1,4 @@
-/* What the router knows of the silo behind each server: from the plan, from HAProxy and from the tracker. Pure. */
+/* What the router knows of the silo behind each server: from the plan, from the proxy and from the tracker. Pure. */
 #ifndef QVT_CLIENT_PROXY_ROSTER_H
 #define QVT_CLIENT_PROXY_ROSTER_H
 
@@ -9,14 +9,15 @@ struct roster_entry {
     uint64_t incarnation; /* 0: the silo has another server now */
     struct comparison_calls totals;
     uint32_t called_s[QVT_ROUTES_SLOTS]; /* when each slot last had a call; 0: never */
-    /* As the contract's ProxiedSilo: */
-    bool is_draining, is_rolled_back, holds_moves, holds_drain;
-    bool is_routed;    /* the plan sends requests to it */
-    bool is_idle;      /* it was seen without open requests since the map last changed */
-    int64_t open;      /* requests, while usage.c counts them */
-    int64_t moving_ms; /* when a slot was last seen moving away from it; 0: never */
-    int64_t needed_ms; /* when it was last in the plan, or not idle */
-    char server[];     /* the name */
+    bool is_draining, is_rolled_back;    /* what the tracker says of the silo */
+    bool holds_moves;                    /* the proxy holds the requests of each slot that moves away from the silo */
+    bool holds_drain;                    /* the proxy holds all its requests while it drains and its slots move */
+    bool is_routed;                      /* the plan sends requests to it */
+    bool is_idle;                        /* it was seen without open requests since the plan last changed */
+    int64_t open;                        /* its open requests; valid only while they are being counted */
+    int64_t moving_ms;                   /* when a slot was last seen moving away from it; 0: never */
+    int64_t needed_ms;                   /* when it was last in the plan, or not idle */
+    char server[];                       /* the server's name */
 };
 
 /* Starts zeroed. */
@@ -32,7 +33,7 @@ void roster_deinit(struct roster *roster);
 struct roster_entry *roster_find(const struct roster *roster, const char *server);
 
 /* Adds the plan's servers, and forgets those that have not been needed for a while. Then it holds the plan's slots for which
- * the silos ask that, if may_hold. Call it before each backend_apply. */
+ * the silos ask that, if may_hold. Call it each time before the proxy gets the plan. */
 void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms);
 
 /* Forgets which servers are idle, and which slots are quiet. */

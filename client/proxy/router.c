@@ -24,7 +24,7 @@
 
 enum {
     COMPARE_EVERY_MS = 200,
-    COUNT_EVERY_MS = 20, /* while requests come; waking for each of them would cost far more than counting it */
+    COUNT_EVERY_MS = 20, /* requests are counted in batches, because waking for each one would cost far more */
     RECONNECT_MAX_MS = 2000,
     STOP_PATIENCE_MS = 30000
 };
@@ -39,8 +39,8 @@ struct router {
     bool is_log_due; /* the map has changed; while slots move, the log waits for the end */
     struct roster roster;
     struct reporter reporter;
-    int64_t stop_due_ms; /* when its own HAProxy is killed; 0: no signal has come */
-    qvt_error failure;   /* the last one that was reported; OK: HAProxy has worked since */
+    int64_t stop_due_ms; /* when the router's own HAProxy is killed; 0: no signal has come */
+    qvt_error failure;   /* the last failure that was reported; OK: HAProxy has worked since */
     uv_loop_t loop;
     uv_async_t snapshot, answer;
     uv_timer_t timer, count_timer;
@@ -169,7 +169,7 @@ static void on_woken(uv_async_t *snapshot)
     on_routes_changed(snapshot->data);
 }
 
-/* On libqvt's thread. */
+/* This runs on libqvt's thread. */
 static void on_snapshot(void *data)
 {
     (void)uv_async_send(&((struct router *)data)->snapshot);
@@ -183,13 +183,13 @@ static void on_answer(uv_async_t *answer)
     }
 }
 
-/* On the call's thread. */
+/* This runs on the thread of the reporter's call. */
 static void on_call_done(void *data)
 {
     (void)uv_async_send(&((struct router *)data)->answer);
 }
 
-/* Its own HAProxy gets time for the open requests. A second signal does not wait. */
+/* The router's own HAProxy gets time for the open requests. A second signal does not wait. */
 static void on_signal(uv_signal_t *signal, int number)
 {
     struct router *router = signal->data;

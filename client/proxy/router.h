@@ -10,7 +10,7 @@ struct router_options {
     struct haproxy_config config;
     qvt_find_request request;
     char *actor_type;
-    struct child *child; /* after child_init; NULL: somebody else runs HAProxy */
+    struct child *child; /* the HAProxy to start, after child_init; NULL: somebody else runs HAProxy */
 };
 
 /* Runs until SIGINT or SIGTERM. Any result but EXIT_DONE was reported. */

@@ -1,4 +1,4 @@
-/* libqvt asks again and again whether a slot may leave, or has been taken. The first question makes a transfer, and the wrapper's
+/* libqvt asks again and again whether a slot may leave, or has been taken. The first question begins a transfer, and the wrapper's
  * thread takes it through its stages.
  *
  *   a slot leaves:  WAITING for the proxies and for --on-drain, QUEUED, RUNNING --give, DONE
@@ -18,8 +18,8 @@
 
 enum {
     PROXIES_PATIENCE_MS = 12000, /* longer than the tracker remembers a silent proxy */
-    /* Since its move began, and since its state came. A slot that waits longer for a runner stays for now, because proxies
-     * hold its requests only for 20 s. */
+    /* How long a slot waits for a runner: for --give since its move began, and for --take since its state came. Then it stays
+     * for now, because proxies hold its requests only for 20 s. */
     GIVE_PATIENCE_MS = 13000,
     TAKE_PATIENCE_MS = 5000,
     COMPLAINT_PAUSE_MS = 5000,
@@ -101,7 +101,7 @@ static void finish(struct transfer *transfer, qvt_status result)
     }
 }
 
-/* True: the transfer is of a new move. */
+/* Begins the transfer for this move. False: it has begun before. */
 static bool open_transfer(struct handover *handover, struct transfer *transfer, const qvt_move *move, bool is_leaving)
 {
     if (transfer->term == move->term) {
@@ -121,7 +121,7 @@ static qvt_status result_of(const struct transfer *transfer)
     return transfer->stage == STAGE_DONE ? transfer->result : QVT_UNAVAILABLE;
 }
 
-/* Only this thread frees the bytes of a transfer that is DONE, so libqvt may copy it without the lock. */
+/* Only this thread frees the bytes of a transfer that is DONE, so libqvt may copy them without the lock. */
 qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, qvt_slice *state)
 {
     struct transfer *transfer = &transfers_of(handover, move->actor_type)[move->slot];
@@ -182,7 +182,7 @@ static bool may_complain(struct handover *handover, int64_t now_ms)
     return may;
 }
 
-/* Only an answer from after the beginning of the move tells of it. */
+/* The tracker's answer about the proxies counts only if the wrapper asked after the move began. */
 static void follow_waiting(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
 {
     const size_t index = (size_t)(transfer - handover->transfers), slot = index % HOME_SLOTS;
@@ -256,7 +256,7 @@ static void follow_run(struct handover *handover, struct runner *runner, const s
     }
 }
 
-/* -1: out of memory or descriptors. */
+/* Returns a file in memory with the transfer's bytes. -1: out of memory or descriptors. */
 static int open_file(const struct transfer *transfer)
 {
     const int file = memfd_create("state", MFD_CLOEXEC);
@@ -291,7 +291,8 @@ static void begin_run(struct handover *handover, struct runner *runner, struct t
     transfer->stage = STAGE_RUNNING;
 }
 
-/* The oldest one. A slot that comes goes first, because its callers have waited for --give already. NULL: none is queued. */
+/* Returns the oldest queued transfer. A slot that comes goes first, because its callers have waited for --give already.
+ * NULL: none is queued. */
 static struct transfer *next_queued(const struct handover *handover)
 {
     struct transfer *next = NULL;
@@ -323,7 +324,7 @@ static void follow_transfer(struct handover *handover, struct transfer *transfer
     handover->has_waiting |= transfer->stage == STAGE_WAITING;
 }
 
-/* Without the lock, because a fork takes long, and libqvt's thread also sends the heartbeats. */
+/* Call this without the lock, because a fork takes long, and libqvt's thread also sends the heartbeats. */
 static void advance_commands(struct handover *handover)
 {
     for (struct runner *runner = handover->runners; runner < handover->runners + HANDOVER_RUNNERS; runner++) {

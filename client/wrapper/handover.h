@@ -7,16 +7,16 @@
 #include "client/wrapper/periodic_command.h"
 #include "client/wrapper/lookout.h"
 
-enum { HANDOVER_RUNNERS = 8 }; /* commands at a time */
+enum { HANDOVER_RUNNERS = 8 }; /* so many commands run at a time */
 
 /* One slot's state on its way to or from the program, in the slot's last move. */
 struct transfer {
     uint64_t term; /* names the move */
     enum { STAGE_NONE, STAGE_WAITING, STAGE_QUEUED, STAGE_RUNNING, STAGE_DONE } stage;
     bool is_leaving;
-    bool has_state;    /* it has come from --give, or goes to --take; it may be empty */
+    bool has_state;    /* `bytes` has the output of --give, which may be empty */
     bool was_here;     /* the program may have a state of this slot */
-    qvt_status result; /* when it is DONE */
+    qvt_status result; /* how the transfer has ended, once it is DONE */
     int64_t since_ms;
     struct buf bytes;
 };
@@ -33,7 +33,7 @@ struct handover {
         enum periodic_result result;
         struct transfer *transfer; /* NULL: it is free */
         uint64_t term;
-        int file; /* in memory: the input of --take, or the output of --give */
+        int file; /* a file in memory: the input of --take, or the output of --give */
         char slot[8];
     } runners[HANDOVER_RUNNERS];
     int64_t complained_ms;
@@ -48,7 +48,9 @@ void handover_init(struct handover *handover, struct arena *memory, const qvt_si
 /* Kills the commands that run. The silo must have ended. */
 void handover_deinit(struct handover *handover);
 
-/* As the callbacks of qvt_homes_options with these names, on the thread of libqvt. */
+/* libqvt calls these on its thread, through qvt_homes_options. The first two begin the transfer of a slot that leaves or comes,
+ * and return UNAVAILABLE until it is done. The third forgets the transfer of a slot that has left or stays. The last one notes
+ * which slots the program has had. */
 qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, qvt_slice *state);
 qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, qvt_slice state);
 void handover_on_move(struct handover *handover, const qvt_move *move);
@@ -60,13 +62,13 @@ enum handover_save { SAVE_NEEDLESS, SAVE_DUE, SAVE_RUNNING, SAVE_FAILED };
 struct handover_facts {
     const struct lookout *lookout;
     enum handover_save save;
-    bool is_draining;     /* as far as the wrapper knows itself */
+    bool is_draining;     /* the wrapper knows that its silo drains */
     bool is_program_down; /* it has no state to give, and takes none */
     qvt_client *client;   /* counts the commands that fail */
     int64_t now_ms;
 };
 
-/* Lets slots go on that have waited, and starts and ends commands. The wrapper's thread. */
+/* Lets slots go on that have waited, and starts and ends commands. Call it on the wrapper's thread. */
 void handover_advance(struct handover *handover, const struct handover_facts *facts);
 
 #endif

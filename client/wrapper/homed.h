@@ -6,7 +6,7 @@
 #include "client/wrapper/handover.h"
 #include "client/wrapper/slots_file.h"
 
-/* Who hears of the slots. Both may be NULL. */
+/* The parts that libqvt tells when the silo's slots change. Both may be NULL. */
 struct homed {
     struct slots_file *file;
     struct handover *handover;

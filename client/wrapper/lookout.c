@@ -74,7 +74,7 @@ static char *copy_type(struct lookout *lookout, size_t type)
     return memcpy(command_alloc(&lookout->call.memory, strlen(name) + 1), name, strlen(name));
 }
 
-/* Linearizable, because the answer must show the drain that has caused a move. */
+/* The read is linearizable, because the answer must show the drain that has caused a move. */
 void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, int64_t now_ms)
 {
     struct async_call *call = &lookout->call;

@@ -9,11 +9,13 @@
 
 /* The last answer about the proxies of one actor type. A tracker of an earlier release knows no proxies. */
 struct proxies_view {
-    int64_t asked_ms; /* 0: there is no answer */
+    int64_t asked_ms; /* when the wrapper asked; 0: there is no answer */
     bool is_complete; /* the tracker knows all proxies */
     bool has_proxies;
-    bool is_draining, is_routed, is_busy; /* as the contract's ProxiedSilo */
-    uint64_t quiet_moves[HOME_SLOTS];     /* the term of the slot's move, if all proxies report it as quiet */
+    bool is_draining;                 /* the silo is DRAINING */
+    bool is_routed;                   /* some proxy may send new requests to the silo */
+    bool is_busy;                     /* some proxy may have an open request on it */
+    uint64_t quiet_moves[HOME_SLOTS]; /* the term of the slot's move, if all proxies report it as quiet */
 };
 
 /* The other living silos of the silo's first type. */
@@ -22,14 +24,14 @@ enum others { OTHERS_UNKNOWN, OTHERS_NONE, OTHERS_UNWELL, OTHERS_WELL };
 struct lookout {
     struct async_call call;
     const qvt_silo_options *silo;
-    struct proxies_view *views; /* for each of the silo's types */
+    struct proxies_view *views; /* one for each of the silo's types */
     bool has_failed;            /* the last question about proxies got no answer */
     enum others others;         /* WELL: at least one is offered and healthy. The wrapper clears it */
-    size_t type;                /* of the last question about proxies */
+    size_t type;                /* the index of the type that the last question about proxies named */
     int64_t asked_ms;
 };
 
-/* As async_call_init. The silo is borrowed. */
+/* Call this before the invocation opens a session. The lookout must not move. The silo is borrowed. */
 void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo);
 
 /* Takes the answer that has come. */
@@ -41,7 +43,7 @@ void lookout_ask_others(struct lookout *lookout, int64_t now_ms);
 
 /* The views of all types as one, without quiet_moves. Only those count that are complete, and were asked for since that moment. */
 struct proxies_summary {
-    bool is_known; /* all of them count */
+    bool is_known; /* the views of all types count */
     bool is_draining, is_routed, is_busy;
 };
 

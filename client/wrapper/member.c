@@ -105,7 +105,7 @@ bool member_init(struct member *member, const struct member_options *options)
     return sem_init(&member->may_pass, 0, 0) == 0 && pipe2(member->events, O_CLOEXEC | O_NONBLOCK) == 0;
 }
 
-/* Its last events must not count for the next silo. */
+/* The silo's last events are dropped, because they must not count for the next silo. */
 static void free_silo(struct member *member)
 {
     struct event event;

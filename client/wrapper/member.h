@@ -28,13 +28,13 @@ struct member_state {
     qvt_drain_phase drain;
     bool is_offered; /* it has passed GATE_OFFER, so callers may know it */
     bool has_lease;
-    uint32_t renewals; /* of the lease, at member_ask_tracker */
-    bool wants_drain;  /* member_drain was called */
+    uint32_t renewals; /* how often the lease had been renewed at the last member_ask_tracker */
+    bool wants_drain;  /* the wrapper has asked for a drain */
     bool is_unheard;   /* no tracker took that drain */
-    bool is_leaving;   /* member_leave was called */
-    bool is_unhealthy; /* member_set_unhealthy */
+    bool is_leaving;   /* the wrapper has begun to unregister the silo */
+    bool is_unhealthy; /* heartbeats report the worst health */
     bool is_superseded;
-    bool has_left; /* also by itself, because it was refused or superseded */
+    bool has_left; /* the silo has left; it does so by itself if it is refused or superseded */
 };
 
 struct member {
@@ -43,7 +43,7 @@ struct member {
     struct slots_file *slots_file;
     qvt_silo *silo; /* NULL: it has not joined */
     struct member_state state;
-    int events[2]; /* a pipe */
+    int events[2]; /* the pipe from libqvt's threads */
     sem_t may_pass;
 };
 

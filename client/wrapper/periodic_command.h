@@ -1,4 +1,5 @@
-/* A shell command that the wrapper runs again and again, one run at a time, such as --check. */
+/* A shell command that the wrapper runs again and again, one run at a time, such as --check. The handover uses it
+ * for single runs of --give and --take too. */
 #ifndef QVT_CLIENT_WRAPPER_PERIODIC_COMMAND_H
 #define QVT_CLIENT_WRAPPER_PERIODIC_COMMAND_H
 
@@ -11,9 +12,9 @@ enum { PERIODIC_OUTPUT_MAX = 200 };
 
 /* Set the members before `process`, and leave the others zero. */
 struct periodic_command {
-    const char *flag;         /* for the log */
+    const char *flag;         /* the command's name in the log */
     char *text;               /* NULL: there is nothing to run */
-    uint32_t pause_ms;        /* from the end of a run to the next one */
+    uint32_t pause_ms;        /* the time from the end of a run to the next one */
     uint32_t timeout_ms;      /* a run that takes longer is killed, and has failed */
     bool shows_errors;        /* its stderr is that of the wrapper, and not a part of the output */
     const char *arguments[2]; /* $1 and $2; may be NULL */
@@ -25,10 +26,10 @@ struct periodic_command {
     bool is_wanted;
     bool has_exited;
     int exit_code;
-    char output[PERIODIC_OUTPUT_MAX + 1]; /* the beginning of it */
+    char output[PERIODIC_OUTPUT_MAX + 1]; /* the beginning of what the run has printed */
     size_t output_len;
     char fault[100];     /* why the last run failed */
-    bool has_complained; /* since the last good run */
+    bool has_complained; /* a fault was logged since the last good run */
 };
 
 enum periodic_result { PERIODIC_NO_RESULT, PERIODIC_PASSED, PERIODIC_FAILED };

@@ -6,8 +6,8 @@
 
 enum port_state {
     PORT_CLOSED,  /* all addresses of the host refuse a TCP connection */
-    PORT_UNKNOWN, /* such as when the program is too busy to take it */
-    PORT_OPEN     /* one of them takes it at once */
+    PORT_UNKNOWN, /* there is no clear answer, such as when the program is too busy */
+    PORT_OPEN     /* one address takes the connection at once */
 };
 
 /* The host may be in brackets. Blocks while a name is looked up. */

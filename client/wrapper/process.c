@@ -15,7 +15,7 @@ static bool kill_group_at_close(int end)
            fcntl(end, F_SETFL, O_ASYNC) == 0;
 }
 
-/* In the child. Returns only if it fails, with errno set. */
+/* This runs in the child. It returns only if it fails, with errno set. */
 static void become(const struct process *process, char *const *argv, const int streams[3])
 {
     sigset_t none;
@@ -36,7 +36,7 @@ static void become(const struct process *process, char *const *argv, const int s
     (void)execvp(argv[0], argv);
 }
 
-/* The child writes its errno into a pipe. If exec succeeds, the pipe closes without a word. */
+/* The child writes its errno into a pipe. If exec succeeds, the pipe closes and stays empty. */
 static int fork_and_exec(struct process *process, char *const *argv, const int streams[3])
 {
     int outcome[2];

@@ -21,7 +21,7 @@ void process_end(struct process *process);
 /* Sends the signal to all that is left of the process and its group. */
 void process_signal_group(const struct process *process, int number);
 
-/* Whether anything is left of them. */
+/* Whether anything is left of the process and its group. */
 bool process_group_lives(const struct process *process);
 
 /* What a shell would report for this status of waitpid: the exit code, or 128 plus the number of the signal. */

@@ -50,7 +50,7 @@ static bool replace_file(const struct slots_file *file, qvt_slice text)
     return close(descriptor) == 0 && is_written && rename(file->temporary, file->path) == 0;
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static bool write_slots(struct slots_file *file, int64_t until_ms)
 {
     struct buf text = BUF_INIT;

@@ -1,5 +1,5 @@
 /* The file that tells the program which slots its silo holds: {"until":SECONDS-SINCE-1970,"slots":{"TYPE":[0,7]}}.
- * A reader never sees half of it. Any thread. */
+ * A reader never sees half of it. Any thread may call these functions. */
 #ifndef QVT_CLIENT_WRAPPER_SLOTS_FILE_H
 #define QVT_CLIENT_WRAPPER_SLOTS_FILE_H
 
@@ -14,7 +14,7 @@ struct slots_file {
     char *temporary; /* the path of the next version */
     const qvt_silo_options *silo;
     pthread_mutex_t lock;     /* guards what follows, and both files */
-    bool (*held)[HOME_SLOTS]; /* for each of the silo's types */
+    bool (*held)[HOME_SLOTS]; /* the slots that the silo holds, for each of its types */
     bool is_frozen;
     bool has_complained;
 };
@@ -23,10 +23,10 @@ struct slots_file {
  * That was reported. */
 bool slots_file_init(struct slots_file *file, struct arena *memory, const char *path, const qvt_silo_options *silo);
 
-/* If the file cannot be written, it is deleted. */
+/* Writes the slots that the silo holds of one type. If the file cannot be written, it is deleted. */
 void slots_file_set(struct slots_file *file, const qvt_held_slots *held);
 
-/* The same for no slots at all. Does nothing for NULL. */
+/* Writes that the silo holds no slot. Does nothing for NULL. */
 void slots_file_clear(struct slots_file *file);
 
 /* While the file is frozen, slots_file_set does nothing. Does nothing for NULL. */

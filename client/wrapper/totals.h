@@ -8,7 +8,7 @@
 /* The last reading. Starts zeroed. */
 struct totals {
     bool are_known;
-    uint64_t calls; /* the failed ones too */
+    uint64_t calls; /* all calls, including the failed ones */
     uint64_t failures;
 };
 

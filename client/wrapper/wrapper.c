@@ -33,13 +33,13 @@
 #include "client/cli/session.h"
 
 enum {
-    FAILURES_TO_WITHDRAW = 2,  /* checks in a row */
+    FAILURES_TO_WITHDRAW = 2,  /* the silo may withdraw after so many failed checks in a row */
     FAILURES_AMONG_OTHERS = 4, /* by then, other silos with the same trouble have said so */
-    ZEROS_TO_WARN = 30,        /* readings of --calls */
+    ZEROS_TO_WARN = 30,        /* the wrapper warns after so many readings of --calls without a call */
     PORT_PAUSE_MS = 100,
-    LOOK_EVERY_MS = 50,       /* while the wrapper waits for something that does not wake it */
-    START_PATIENCE_MS = 3000, /* so long, the log does not mention that a new program is not ready */
-    EXIT_CANNOT_RUN = 126,    /* this and the next one as in a shell */
+    LOOK_EVERY_MS = 50,       /* how often the wrapper looks for something that does not wake it */
+    START_PATIENCE_MS = 3000, /* for so long, the log does not mention that a new program is not ready */
+    EXIT_CANNOT_RUN = 126,    /* a shell uses the same two exit codes */
     EXIT_NO_PROGRAM = 127
 };
 
@@ -55,20 +55,20 @@ struct wrapper {
     struct totals totals;
     int signals;
     int wake;        /* an eventfd for the lookout and the handover */
-    bool is_waiting; /* for something that does not wake it */
+    bool is_waiting; /* the wrapper waits for something that does not wake it */
     enum stage stage;
     int64_t now_ms;
     int64_t started_ms;
-    int64_t deadline_ms; /* of the stage; INT64_MAX: none */
+    int64_t deadline_ms; /* when the stage's time is over; INT64_MAX: none */
     int64_t port_due_ms;
     int64_t drain_since_ms; /* when the wrapper learned of the drain; 0: the silo does not drain */
     int64_t alone_since_ms; /* when the last caller stopped choosing the silo; 0: callers may choose it */
-    int stop_signal;        /* what began DRAINING */
-    unsigned failures;      /* of the check, in a row */
+    int stop_signal;        /* the signal that began DRAINING */
+    unsigned failures;      /* how many checks in a row have failed */
     unsigned zeros;         /* readings of --calls before the first call */
     bool is_ready;          /* the last check has passed */
     bool was_ready;
-    bool has_named_port; /* in the log */
+    bool has_named_port; /* the log has said that the silo waits for its port */
     bool has_named_others;
     bool is_saved;   /* --on-drain has passed in this drain */
     bool is_drained; /* nothing is left to wait for in this drain */
@@ -94,7 +94,7 @@ static void note_check(struct wrapper *wrapper, bool has_passed)
     wrapper->has_named_others &= !has_passed;
     wrapper->options->lookout->others = OTHERS_UNKNOWN;
     if (wrapper->failures == 1 && wrapper->member.state.is_offered) {
-        member_ask_tracker(&wrapper->member); /* for withdraw */
+        member_ask_tracker(&wrapper->member); /* withdraw needs to know whether the silo drains */
     }
 }
 
@@ -480,7 +480,7 @@ static void await_work(const struct wrapper *wrapper)
     (void)eventfd_read(wrapper->wake, &wakes);
 }
 
-/* Any thread. */
+/* Any thread may call this. */
 static void wake_loop(void *data)
 {
     (void)eventfd_write(((const struct wrapper *)data)->wake, 1);

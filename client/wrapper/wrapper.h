@@ -11,7 +11,7 @@ struct wrapper_options {
     struct member_options member;
     struct lookout *lookout;
     struct handover *handover; /* NULL: slots move at once, if the types have homes */
-    int stop_signal;           /* 0: the one that the wrapper got */
+    int stop_signal;           /* the signal that stops the program; 0: the one that the wrapper got */
     char *check;
     char *calls;
     char *on_drain;

@@ -2,7 +2,7 @@
  *
  * backend_apply reads HAProxy's state each time. So it does not matter which side has restarted,
  * or where an earlier attempt failed. It adds the servers that are missing, then replaces the map in one step, and then
- * disables the other servers. So the map never names a server that HAProxy lacks. usage.h deletes these servers. */
+ * disables the other servers. So the map never names a server that HAProxy lacks. usage_survey deletes the disabled servers. */
 #include "client/proxy/haproxy/backend.h"
 
 #include <inttypes.h>
@@ -79,8 +79,8 @@ struct applying {
     struct backend_state *out;
     qvt_error *error;
     char map[HAPROXY_MAP_NAME_MAX];
-    bool has_map;                               /* of the plan */
-    enum server_state states[PLAN_SERVERS_MAX]; /* of plan->servers */
+    bool has_map;                               /* HAProxy has the wanted map already */
+    enum server_state states[PLAN_SERVERS_MAX]; /* the state of each of plan->servers */
 };
 
 static qvt_status refuse_configuration(const struct applying *applying, const char *what)

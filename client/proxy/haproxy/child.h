@@ -10,7 +10,7 @@
 struct child {
     char folder[HAPROXY_SOCKET_PATH_MAX - sizeof "/admin.sock" + 2]; /* only this user can enter it; "": none */
     char socket[HAPROXY_SOCKET_PATH_MAX + 1];                        /* a path in the folder */
-    char file[HAPROXY_SOCKET_PATH_MAX + 2];                          /* of the configuration */
+    char file[HAPROXY_SOCKET_PATH_MAX + 2];                          /* the path of the configuration */
     struct process process;
     int64_t started_ms;
 };

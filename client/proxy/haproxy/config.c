@@ -129,7 +129,7 @@ struct names {
     char map[HAPROXY_MAP_NAME_MAX];
     char ring[HAPROXY_RING_NAME_MAX];
     char inner[sizeof "abns@qvt.0123456789abcdef"]; /* how the addresses of the second frontend begin */
-    const char *idle;                               /* the time-out */
+    const char *idle;                               /* how long a connection may be silent */
 };
 
 /* In the mode http, HAProxy does not delay a request that is complete. So both frontends begin in the mode tcp. HAProxy 2.6

@@ -18,7 +18,7 @@
  * next silo of its route. The other one tries the map again a moment later, and the map names it for a slot that is held. */
 #define HAPROXY_NEXT_SERVER "qvt:next"
 #define HAPROXY_WAIT_SERVER "qvt:wait"
-#define HAPROXY_OPTIONS_SERVER "qvt:options" /* never used; only with server options */
+#define HAPROXY_OPTIONS_SERVER "qvt:options" /* a server without requests; it loads the files of the server options */
 
 /* Behind the backend's name: the table of WebSockets and event streams. Its keys are SLOT/SERVER/CLIENT-ADDRESS:PORT. */
 #define HAPROXY_STREAMS ":streams"
@@ -29,7 +29,7 @@ enum {
     HAPROXY_PLACE_STEP = 2048 /* the map has the silo at each place under the key slot + place * this */
 };
 
-/* Everything borrowed. */
+/* All texts are borrowed. */
 struct haproxy_config {
     const char *actor_type;
     const char *backend;

@@ -13,7 +13,7 @@ enum field { CHOSEN, SERVER, SLOT, STATUS, ANSWER_MS, TOTAL_MS, ENDING, GRPC_STA
 
 enum {
     HANG_MS = 1000, /* if a client gives up after this time, the silo has failed */
-    READS_MAX = 64  /* at once, so that the routes get their turn */
+    READS_MAX = 64  /* requests_count stops after so many reads, so that the routes get their turn */
 };
 
 /* UNKNOWN, DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE and DATA_LOSS. The other codes blame the caller. */

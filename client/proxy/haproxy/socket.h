@@ -8,16 +8,16 @@
 
 enum {
     HAPROXY_SOCKET_PATH_MAX = 96, /* HAProxy binds no longer path */
-    HAPROXY_COMMAND_MAX = 12288   /* with its payload; it must fit into a buffer of HAProxy, which has 16 KiB */
+    HAPROXY_COMMAND_MAX = 12288   /* a command and its payload must fit into HAProxy's buffer of 16 KiB */
 };
 
 struct haproxy_socket {
     const char *path;
-    uint32_t timeout_ms; /* for each command */
+    uint32_t timeout_ms; /* how long each command may take */
     int fd;
     char command[HAPROXY_COMMAND_MAX];
     struct buf received;
-    char *answer; /* to the last command, without line ends around it; points into `received` */
+    char *answer; /* the last answer, without line ends around it; points into `received` */
 };
 
 /* Connects, and checks that HAProxy answers and gives admin rights. Close the socket also after a failure.

@@ -25,7 +25,7 @@ struct survey {
     struct roster *roster;
     qvt_error *error;
     struct buf text;               /* the answer to `show sess` */
-    struct buf lines;              /* holds the next member */
+    struct buf lines;              /* the memory of `sessions` */
     struct session_line *sessions; /* in the order of their clients */
     size_t count;
     struct buf doomed; /* the ids of the sessions to close, as const char * */
