@@ -127,7 +127,8 @@ class WebSocket:
 class Haproxy:
     """One process, with the configurations that qvtctl prints."""
 
-    def __init__(self, folder: str) -> None:
+    def __init__(self, folder: str, qvtctl: Path = harness.BIN_DIR / "qvtctl") -> None:
+        self.qvtctl = str(qvtctl)
         self.folder = Path(folder)
         self.socket = str(self.folder / "admin.sock")
         self.config = self.folder / "haproxy.cfg"
@@ -137,7 +138,7 @@ class Haproxy:
     def configure(self, actor_type: str, *flags: str) -> int:
         """Adds an actor type, and returns the port for its requests."""
         port: int = harness.free_port()
-        command = [str(harness.BIN_DIR / "qvtctl"), "route", "haproxy", actor_type, "--print-config"]
+        command = [self.qvtctl, "route", "haproxy", actor_type, "--print-config"]
         with open(self.config, "a") as config:
             subprocess.run([*command, "--socket", self.socket, "--listen", f"127.0.0.1:{port}", *flags],
                            stdout=config, check=True)
@@ -190,7 +191,7 @@ class Router:
     """A running `qvtctl route haproxy`."""
 
     def __init__(self, haproxy: Haproxy, endpoint: str, actor_type: str, *flags: str) -> None:
-        command = [str(harness.BIN_DIR / "qvtctl"), "route", "haproxy", actor_type, "--socket", haproxy.socket]
+        command = [haproxy.qvtctl, "route", "haproxy", actor_type, "--socket", haproxy.socket]
         self.process = subprocess.Popen([*command, "--endpoint", endpoint, *flags], stdout=subprocess.PIPE,
                                         stderr=subprocess.STDOUT)
         self.lines = harness.LineStream(self.process)

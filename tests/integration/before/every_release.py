@@ -139,14 +139,14 @@ class Libraries:
     def test_program_built_before_runs_with_the_library_of_today(self):
         self.run_silo(self.before, TODAY, TODAY)
 
-    def test_an_old_library_asks_the_tracker_when_a_service_offers_its_type(self):
+    def test_an_old_library_finds_no_silo_of_a_rejected_build(self):
         server = self.run_tracker(TODAY, "memory")
         register_build(server, "good")
         finds = self.run_finder(server)
         self.assertEqual("found good", finds.read_line())
         register_build(server, "bad")
         self.assertEqual(200, server.curl("POST", "/v1/actor-types/orders/rollout", {"action": "ROLL_BACK"}).status)
-        # From its snapshot, the library would name all three silos.
+        # A library that knows no services must ask the tracker. From its snapshot, it would name all three silos.
         register_build(server, "more", "good")
         until(lambda: set(finds.read_line().split()) == {"found", "good", "more"})
 
