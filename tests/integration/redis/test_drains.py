@@ -47,6 +47,7 @@ class TestDrains(redis_harness.TestCase, DrainCase):
         harness.until(both_have_told, 18)  # without a loss, they tell only every 20 s
 
     def test_after_a_loss_a_drain_gives_other_trackers_time_to_tell_of_their_callers(self):
+        """A slow machine may need 3.5 s anyway. So tests/unit/server/replica/restore_test.c checks the wait on virtual time."""
         redis = self.use(RedisServer())
         tracker = self.start(harness.LONG_LEASES, "--cache-ttl=10m", store=redis.url)
         self.register(tracker, "a")

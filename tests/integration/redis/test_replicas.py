@@ -67,14 +67,13 @@ class TestReplicas(redis_harness.TestCase):
             request = self.messages.GetSiloRequest(silo_id="s1", linearizable=True)
             self.assertEqual(reader.stub().GetSilo(request, timeout=10).silo.labels["n"], str(i))
 
-    def test_a_position_that_does_not_come_is_unavailable_in_bounded_time(self):
+    def test_a_position_that_does_not_come_is_unavailable(self):
+        """tests/unit/server/replica/commit_test.c checks on virtual time how long the tracker waits."""
         written = register(self.one)
         position = self.messages.Position(store_id=written["position"]["storeId"], revision=1000, token=1)
-        began = time.monotonic()
         with self.assertRaises(grpc.RpcError) as raised:
-            self.two.stub().ListSilos(self.messages.ListSilosRequest(min_position=position), timeout=20)
+            self.two.stub().ListSilos(self.messages.ListSilosRequest(min_position=position), timeout=harness.PATIENCE_S)
         self.assertEqual(harness.error_info(raised.exception)[1], "BEHIND")
-        self.assertLess(time.monotonic() - began, 8)
 
     def test_a_silo_displaces_another_one_on_every_replica(self):
         answer = lambda server: server.curl("GET", "/v1/actor-types/T/compatible-silos").json
@@ -93,13 +92,20 @@ class TestReplicas(redis_harness.TestCase):
             self.assertGreater(answer.lease_remaining_ms, 10000)
 
     def test_a_replica_that_came_later_shows_the_last_heartbeat_too(self):
-        register(self.one)
-        request = self.messages.GetSiloRequest(silo_id="s1", linearizable=True)
-        self.one.stub().Heartbeat(self.messages.HeartbeatRequest(silo_id="s1"), timeout=10)
-        heard = self.one.stub().GetSilo(request, timeout=10).silo.last_heartbeat
-        shown = self.replica(self.redis.url).stub().GetSilo(request, timeout=10).silo
-        self.assertTrue(shown.HasField("last_heartbeat"))
-        self.assertLess(abs(shown.last_heartbeat.ToMilliseconds() - heard.ToMilliseconds()), 2000)
+        def last_heartbeat_ms(server):
+            request = self.messages.GetSiloRequest(silo_id="s1")
+            return server.stub().GetSilo(request, timeout=harness.PATIENCE_S).silo.last_heartbeat.ToMilliseconds()
+
+        incarnation = register(self.one, leaseTtl="600s")["silo"]["incarnation"]
+        began_ms = time.time() * 1000
+        self.assertEqual(200, self.one.curl("POST", "/v1/silos/s1/heartbeat", {}).status)
+        # Make the heartbeat older, so that its time differs from the time at which the replica starts.
+        age_ms = 200_000
+        self.redis.cli("ZINCRBY", "{qvt:default}:leases", str(-age_ms * 1000), incarnation)
+        later = self.replica(self.redis.url)
+        shown_ms = until(lambda: last_heartbeat_ms(later), what="the lookup of the lease")
+        # The heartbeat's way to Redis and the replica's reading of Redis's clock add errors. Both happened since began_ms.
+        self.assertAlmostEqual(began_ms - age_ms, shown_ms, delta=time.time() * 1000 - began_ms)
 
     def test_heartbeats_preserve_the_versions(self):
         register(self.one)

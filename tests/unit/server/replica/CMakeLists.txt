@@ -4,6 +4,7 @@ foreach(module IN ITEMS append_delay commit deletion expiry_delay live_silo live
     qvt_test(server_replica_${module}_test SOURCES ${module}_test.c LINK replica_world test_support)
 endforeach()
 
+target_link_libraries(server_replica_restore_test PRIVATE qvt_control)
 target_link_libraries(server_replica_memory_test PRIVATE test_alloc)
 qvt_repeat_without_memory(server_replica_memory_test)
 

@@ -326,6 +326,33 @@ static void a_linearisable_read_does_not_fail_when_news_do_not_come(void)
     end_pair();
 }
 
+static void on_sync_refused(void *data, qvt_status status, const qvt_error *error)
+{
+    CU_ASSERT_EQUAL_FATAL(status, QVT_UNAVAILABLE);
+    EXPECT_TEXT(error->reason, "BEHIND");
+    *(bool *)data = true;
+}
+
+static void a_read_waits_two_seconds_for_a_position_that_does_not_come(void)
+{
+    bool is_refused = false;
+    given_pair(true);
+    submit(0);
+    replica_turn(pair.replica);
+    pair.held.base.shared = true;
+    struct position ahead = *registry_head(replica_registry(pair.replica));
+    ahead.revision += 1000;
+    replica_sync(pair.replica, &ahead, on_sync_refused, &is_refused);
+    virtual_clock_advance_ms(&pair.world.clock, 1999);
+    replica_turn(pair.replica);
+    CU_ASSERT_FALSE(is_refused);
+    virtual_clock_advance_ms(&pair.world.clock, 1);
+    CU_ASSERT(replica_deadline_us(pair.replica) <= pair.world.clock.monotonic_us);
+    replica_turn(pair.replica);
+    CU_ASSERT_TRUE(is_refused);
+    end_pair();
+}
+
 static void an_uncertain_append_is_told_and_its_repetition_is_safe(void)
 {
     static const enum held_fate fates[] = {HELD_UNCERTAIN_DONE, HELD_UNCERTAIN_LOST};
@@ -724,6 +751,7 @@ SUITE_MAIN(
     SUITE_CASE(a_refusal_where_the_store_is_shared_speaks_of_the_head), SUITE_CASE(news_that_do_not_come_are_fetched),
     SUITE_CASE(a_linearisable_read_does_not_take_an_emptied_store_for_the_past),
     SUITE_CASE(a_linearisable_read_does_not_fail_when_news_do_not_come),
+    SUITE_CASE(a_read_waits_two_seconds_for_a_position_that_does_not_come),
     SUITE_CASE(an_uncertain_append_is_told_and_its_repetition_is_safe),
     SUITE_CASE(a_clock_put_forward_keeps_history_and_requests),
     SUITE_CASE(a_replica_that_is_not_loaded_answers_warming_up_and_tries_again),

@@ -198,6 +198,17 @@ static void forget(struct store_log *base, const struct position *seen, store_on
     store_forget(as_held(base)->inner, seen, on_head, data);
 }
 
+static qvt_status publish(struct store_log *base, const char *replica, const char *key, qvt_slice value,
+                          uint32_t ttl_ms)
+{
+    return store_publish(as_held(base)->inner, replica, key, value, ttl_ms);
+}
+
+static void collect(struct store_log *base, const char *key, store_on_collect on_collect, void *data)
+{
+    store_collect(as_held(base)->inner, key, on_collect, data);
+}
+
 static const struct store_ops held_ops = {
     .close = close_held,
     .list = list_inner,
@@ -208,6 +219,8 @@ static const struct store_ops held_ops = {
     .head = head,
     .forget = forget,
     .leases = &local_lease_ops,
+    .publish = publish,
+    .collect = collect,
 };
 
 void held_store_init(struct held_store *held, struct store *inner)

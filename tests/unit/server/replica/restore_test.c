@@ -1,6 +1,7 @@
 /* The store was emptied and another replica began it anew: what this one still knows comes back. */
 #include <CUnit/CUnit.h>
 
+#include "server/control/drain.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/held_store.h"
 #include "tests/unit/server/replica/world.h"
@@ -312,12 +313,59 @@ static void steps_wait_during_and_after_a_silence_of_the_store(void)
     scene_end(&scene);
 }
 
+static void see_no_callers(void *data, struct acks_state *out)
+{
+    (void)data;
+    *out = (struct acks_state){.revision = UINT64_MAX, .found_us = INT64_MIN, .left_us = INT64_MIN};
+}
+
+/* Whether a drain that begins now must wait, although no tracker has told of a caller. */
+static bool drain_waits_for_callers(struct scene *scene)
+{
+    struct acks acks;
+    const int64_t now_us = scene->lost.clock.monotonic_us;
+    const uint64_t revision = registry_head(replica_registry(scene->replica))->revision;
+    acks_init(&acks, &(struct acks_source){.look = see_no_callers}, scene->replica, &scene->held.base, "one");
+    acks_turn(&acks, now_us, true);
+    return acks_held_until_us(&acks, revision, now_us, INT64_MIN) > now_us;
+}
+
+static void drains_wait_until_all_trackers_had_time_to_tell_of_their_callers(void)
+{
+    struct scene scene;
+    scene_lose(&scene, 0);
+    for (int elapsed_ms = 0; elapsed_ms <= 3500; elapsed_ms += 100) {
+        replica_turn(scene.replica);
+        CU_ASSERT_EQUAL(drain_waits_for_callers(&scene), elapsed_ms < 3500);
+        virtual_clock_advance_ms(&scene.lost.clock, 100);
+    }
+    scene_end(&scene);
+}
+
+static void a_tracker_tells_of_its_callers_at_once_after_a_load(void)
+{
+    struct scene scene;
+    struct drains drains;
+    scene_lose(&scene, 0);
+    const int64_t now_us = scene.lost.clock.monotonic_us;
+    drains_init(&drains, &(struct acks_source){.look = see_no_callers}, &(struct drains_gate){.data = NULL},
+                scene.replica, &scene.held.base, "one");
+    drains_turn(&drains, now_us);
+    CU_ASSERT(acks_deadline_us(&drains.acks) > now_us);
+    drains_note(&drains, NULL);
+    CU_ASSERT(acks_deadline_us(&drains.acks) <= now_us);
+    drains_deinit(&drains);
+    scene_end(&scene);
+}
+
 SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_comes_back),
            SUITE_CASE(a_lost_policy_comes_back_if_a_fail_over_has_closed_the_new_history),
            SUITE_CASE(a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted),
            SUITE_CASE(a_replica_that_starts_after_a_loss_waits_for_silos),
            SUITE_CASE(the_view_follows_policies_of_the_new_history),
            SUITE_CASE(steps_wait_until_all_trackers_had_time_to_put_back),
+           SUITE_CASE(drains_wait_until_all_trackers_had_time_to_tell_of_their_callers),
+           SUITE_CASE(a_tracker_tells_of_its_callers_at_once_after_a_load),
            SUITE_CASE(steps_wait_during_and_after_a_silence_of_the_store),
            SUITE_CASE(an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied),
            SUITE_CASE(a_policy_that_was_set_meanwhile_stays),
