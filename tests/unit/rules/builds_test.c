@@ -1,4 +1,4 @@
-/* The standing of builds, and when a rollout starts or is undone. lineups.h explains the texts. */
+/* The standing of builds, and when a rollout starts or is undone. */
 #include "rules/builds.h"
 
 #include <CUnit/CUnit.h>
@@ -7,6 +7,10 @@
 #include "tests/unit/rules/lineups.h"
 
 #define NOW_US INT64_C(5000)
+
+struct change_case {
+    const char *before, *after;
+};
 
 static void pass_time(struct lineup *lineup, int64_t elapsed_us)
 {
@@ -28,32 +32,37 @@ static struct build *start_silo(struct lineup *lineup, uint64_t key, int64_t sta
 
 static void builds_are_sorted_by_trust(void)
 {
-    struct lineup *lineup = given_lineup("a=A1 b=R1 c=T1 d=U1 e=P1 f=P1");
+    struct lineup *lineup = given_lineup("absolutely rejected a: 1 silo, rejected b: 1 silo, target c: 1 silo, untried "
+                                         "d: 1 silo, proven e: 1 silo, proven f: 1 silo");
     lineup_sort(lineup);
-    EXPECT_TEXT(lineup_text(lineup), "e=P1 f=P1 d=U1 c=T1 b=R1 a=A1");
+    EXPECT_TEXT(lineup_text(lineup), "proven e: 1 silo, proven f: 1 silo, untried d: 1 silo, target c: 1 silo, "
+                                     "rejected b: 1 silo, absolutely rejected a: 1 silo");
 }
 
 static void a_completion_keeps_four_proven_builds_and_forgets_untried_ones_without_silos(void)
 {
-    struct lineup *lineup = given_lineup("d=P1 c=P0 b=P0 a=P1 u=U1 v=U0 t=T9 r=R0");
+    struct lineup *lineup =
+        given_lineup("proven d: 1 silo, proven c: 0 silos, proven b: 0 silos, proven a: 1 silo, untried u: 1 silo, "
+                     "untried v: 0 silos, target t: 9 silos, rejected r: 0 silos");
     lineup_complete(lineup, 't', NOW_US);
-    EXPECT_TEXT(lineup_text(lineup), "t=P9 d=P1 c=P0 b=P0 a=U1 u=U1 r=R0");
+    EXPECT_TEXT(lineup_text(lineup), "proven t: 9 silos, proven d: 1 silo, proven c: 0 silos, proven b: 0 silos, "
+                                     "untried a: 1 silo, untried u: 1 silo, rejected r: 0 silos");
     CU_ASSERT(lineup_find(lineup, 'a')->left_us == NOW_US && lineup_find(lineup, 'u')->left_us == NOW_US);
 }
 
 static void a_rollback_after_the_end_makes_the_build_before_current(void)
 {
-    struct lineup *lineup = given_lineup("b=P9 a=P1");
+    struct lineup *lineup = given_lineup("proven b: 9 silos, proven a: 1 silo");
     lineup_reject(lineup, 'b', true, NOW_US);
-    EXPECT_TEXT(lineup_text(lineup), "a=P1 b=A9");
+    EXPECT_TEXT(lineup_text(lineup), "proven a: 1 silo, absolutely rejected b: 9 silos");
     lineup_open(lineup, (struct lineup_rollout){.target = 'b', .state = ROLLOUT_STATE_RUNNING});
     lineup_give_up(lineup, NOW_US);
-    EXPECT_TEXT(lineup_text(lineup), "a=P1 b=U9");
+    EXPECT_TEXT(lineup_text(lineup), "proven a: 1 silo, untried b: 9 silos");
 }
 
 static void an_old_silo_starts_no_rollout_after_the_clock_was_set_back(void)
 {
-    struct lineup *lineup = given_lineup("a=P9 t=T1");
+    struct lineup *lineup = given_lineup("proven a: 9 silos, target t: 1 silo");
     lineup_find(lineup, 't')->started_us = NOW_US + 100;
     lineup_give_up(lineup, NOW_US);
     CU_ASSERT_PTR_NULL(lineup_next_start(lineup));
@@ -63,37 +72,44 @@ static void an_old_silo_starts_no_rollout_after_the_clock_was_set_back(void)
 
 static void only_a_frozen_target_is_rejected_when_it_is_given_up(void)
 {
-    static const char *const CASES[][2] = {{"a=P9 b=T1", "a=P9 b=U1"}, {"a=P9 b=F1", "a=P9 b=R1"}};
+    static const struct change_case CASES[] = {
+        {.before = "proven a: 9 silos, target b: 1 silo", .after = "proven a: 9 silos, untried b: 1 silo"},
+        {.before = "proven a: 9 silos, frozen b: 1 silo", .after = "proven a: 9 silos, rejected b: 1 silo"},
+    };
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
-        struct lineup *lineup = given_lineup(CASES[i][0]);
+        struct lineup *lineup = given_lineup(CASES[i].before);
         lineup_give_up(lineup, NOW_US);
-        EXPECT_TEXT(lineup_text(lineup), CASES[i][1]);
+        EXPECT_TEXT(lineup_text(lineup), CASES[i].after);
     }
 }
 
 static void a_current_build_that_is_gone_yields_to_the_last_proven_one_that_can_serve(void)
 {
-    static const char *const CASES[][2] = {
-        {"c=P0 b=P3 a=P7", "b=P3 a=P7 c=U0"},
-        {"c=P0 b=P0 a=P7", "a=P7 c=U0 b=U0"},
-        {"c=P0 b=P3! a=P7", "a=P7 c=U0 b=U3"},
-        {"c=P0 b=U3 a=R7", "c=P0 b=U3 a=R7"},
-        {"c=P1 b=P9", "c=P1 b=P9"},
+    static const struct change_case CASES[] = {
+        {.before = "proven c: 0 silos, proven b: 3 silos, proven a: 7 silos",
+         .after = "proven b: 3 silos, proven a: 7 silos, untried c: 0 silos"},
+        {.before = "proven c: 0 silos, proven b: 0 silos, proven a: 7 silos",
+         .after = "proven a: 7 silos, untried c: 0 silos, untried b: 0 silos"},
+        {.before = "proven c: 0 silos, proven b: 3 silos (lacks states), proven a: 7 silos",
+         .after = "proven a: 7 silos, untried c: 0 silos, untried b: 3 silos"},
+        {.before = "proven c: 0 silos, untried b: 3 silos, rejected a: 7 silos",
+         .after = "proven c: 0 silos, untried b: 3 silos, rejected a: 7 silos"},
+        {.before = "proven c: 1 silo, proven b: 9 silos", .after = "proven c: 1 silo, proven b: 9 silos"},
     };
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
-        struct lineup *lineup = given_lineup(CASES[i][0]);
+        struct lineup *lineup = given_lineup(CASES[i].before);
         pass_time(lineup, GIVEN_GONE_US - 1);
         CU_ASSERT(!lineup_follow_current(lineup, NOW_US));
         pass_time(lineup, 1);
         const bool has_changed = lineup_follow_current(lineup, NOW_US);
         CU_ASSERT_EQUAL(has_changed, lineup_current(lineup)->key != 'c');
-        EXPECT_TEXT(lineup_text(lineup), CASES[i][1]);
+        EXPECT_TEXT(lineup_text(lineup), CASES[i].after);
     }
 }
 
 static void a_rollout_is_undone_when_only_its_target_is_gone(void)
 {
-    struct lineup *lineup = given_lineup("a=P0 b=T0");
+    struct lineup *lineup = given_lineup("proven a: 0 silos, target b: 0 silos");
     pass_time(lineup, GIVEN_GONE_US);
     (void)start_silo(lineup, 'a', NOW_US);
     CU_ASSERT(!lineup_is_undone(lineup));
@@ -108,7 +124,7 @@ static void a_rollout_is_undone_when_only_its_target_is_gone(void)
 
 static void a_new_build_replaces_a_rollout_unless_that_is_paused_or_one_way(void)
 {
-    struct lineup *lineup = given_lineup("a=P9 b=F1");
+    struct lineup *lineup = given_lineup("proven a: 9 silos, frozen b: 1 silo");
     const struct build *fix = start_silo(lineup, 'c', NOW_US);
     CU_ASSERT_PTR_EQUAL(lineup_next_start(lineup), fix);
     lineup->rollout.state = ROLLOUT_STATE_PAUSED;
@@ -122,7 +138,7 @@ static void a_new_build_replaces_a_rollout_unless_that_is_paused_or_one_way(void
 
 static void an_untried_build_starts_again_only_with_a_new_silo(void)
 {
-    struct lineup *lineup = given_lineup("a=P8 b=U1 c=U1 r=R1");
+    struct lineup *lineup = given_lineup("proven a: 8 silos, untried b: 1 silo, untried c: 1 silo, rejected r: 1 silo");
     (void)start_silo(lineup, 'a', NOW_US);
     (void)start_silo(lineup, 'r', NOW_US);
     (void)start_silo(lineup, 'b', GIVEN_LEFT_US);
@@ -134,7 +150,7 @@ static void an_untried_build_starts_again_only_with_a_new_silo(void)
 
 static void an_untried_build_replaces_only_a_stuck_rollout_and_only_while_it_grows(void)
 {
-    struct lineup *lineup = given_lineup("a=P8 b=U1 c=T1");
+    struct lineup *lineup = given_lineup("proven a: 8 silos, untried b: 1 silo, target c: 1 silo");
     const struct build *growing = start_silo(lineup, 'b', NOW_US);
     lineup->rollout.lacked_us = GIVEN_GONE_US - 1;
     CU_ASSERT(!build_starts(growing, lineup));
@@ -146,26 +162,27 @@ static void an_untried_build_replaces_only_a_stuck_rollout_and_only_while_it_gro
 
 static void of_builds_from_another_history_the_largest_becomes_current(void)
 {
-    struct lineup *lineup = given_lineup("a=P2 b=P7 c=P0");
+    struct lineup *lineup = given_lineup("proven a: 2 silos, proven b: 7 silos, proven c: 0 silos");
     lineup->is_settling = true;
     CU_ASSERT_EQUAL(start_silo(lineup, 'd', NOW_US)->standing, STANDING_PROVEN);
     lineup_settle(lineup, NOW_US);
-    EXPECT_TEXT(lineup_text(lineup), "b=P7 a=U2 d=U1");
+    EXPECT_TEXT(lineup_text(lineup), "proven b: 7 silos, untried a: 2 silos, untried d: 1 silo");
     CU_ASSERT_PTR_EQUAL(lineup_next_start(lineup), lineup_find(lineup, 'd'));
 }
 
 static void a_newcomer_gets_a_rollout_although_it_is_the_largest(void)
 {
-    struct lineup *lineup = given_lineup("a=P2 b=P7");
+    struct lineup *lineup = given_lineup("proven a: 2 silos, proven b: 7 silos");
     lineup_find(lineup, 'b')->is_newcomer = true;
     lineup_settle(lineup, NOW_US);
-    EXPECT_TEXT(lineup_text(lineup), "a=P2 b=U7");
+    EXPECT_TEXT(lineup_text(lineup), "proven a: 2 silos, untried b: 7 silos");
     CU_ASSERT_PTR_EQUAL(lineup_next_start(lineup), lineup_find(lineup, 'b'));
 }
 
 static void a_full_lineup_forgets_untried_builds_before_rejected_ones_and_none_with_silos(void)
 {
-    struct lineup *lineup = given_lineup("a=P0 u=U0 t=T0 r=R0");
+    struct lineup *lineup =
+        given_lineup("proven a: 0 silos, untried u: 0 silos, target t: 0 silos, rejected r: 0 silos");
     uint64_t key = 1000;
     while (lineup->count < LINEUP_BUILDS_MAX) {
         (void)start_silo(lineup, key++, NOW_US);

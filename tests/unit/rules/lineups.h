@@ -1,8 +1,7 @@
-/* Lineups for tests, written as text.
+/* Lineups for tests, written as text: "proven a: 6 silos, target b: 1 silo".
  *
- * "a=P6 b=T4" has two builds with 6 and 4 silos. A build's name is one letter, and that letter is also its key. The capital letter says
- * what it is: Proven, Untried, the Target, a Frozen target, Rejected, or rejected by an Absolute rollback. After the number, `!` says
- * that it cannot read the saved states, and `-` that it is barred. */
+ * A build is proven, untried, target, frozen (the target of a frozen rollout), rejected or absolutely rejected. Its name is one
+ * letter, and that letter is also its key. "(lacks states)" or "(barred)" may follow its silos. */
 #ifndef QVT_TESTS_UNIT_RULES_LINEUPS_H
 #define QVT_TESTS_UNIT_RULES_LINEUPS_H
 
@@ -14,7 +13,7 @@
 /* The size is 10. Untried and rejected builds have left at GIVEN_LEFT_US. Each call returns the same lineup, made anew. */
 struct lineup *given_lineup(const char *text);
 
-/* The builds of the lineup in that form, without `!` and `-`. The text lasts until the next call. */
+/* The builds of the lineup in that form, without the words in parentheses. The text lasts until the next call. */
 const char *lineup_text(const struct lineup *lineup);
 
 #endif

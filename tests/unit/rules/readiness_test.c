@@ -1,4 +1,4 @@
-/* Which silos are ready. lineups.h explains the texts. */
+/* Which silos are ready. */
 #include "rules/readiness.h"
 
 #include <stdio.h>
@@ -22,19 +22,19 @@ static void readiness_follows_the_standing_of_the_build(void)
         const char *lineup;
         enum readiness of_new_silo, if_it_was_ready;
     } CASES[] = {
-        {"a=P9 x=P1!", READINESS_LACKS_STATES, READINESS_LACKS_STATES},
-        {"a=P9 x=P1", READINESS_READY, READINESS_READY},
-        {"a=P9 x=T1", READINESS_NO_PLACE, READINESS_READY},
-        {"a=P9 x=U1", READINESS_UNTRIED, READINESS_READY},
-        {"a=P1 x=U8 b=T1", READINESS_UNTRIED, READINESS_UNTRIED},
-        {"a=P1 x=R9", READINESS_REJECTED, READINESS_REJECTED},
+        {"proven a: 9 silos, proven x: 1 silo (lacks states)", READINESS_LACKS_STATES, READINESS_LACKS_STATES},
+        {"proven a: 9 silos, proven x: 1 silo", READINESS_READY, READINESS_READY},
+        {"proven a: 9 silos, target x: 1 silo", READINESS_NO_PLACE, READINESS_READY},
+        {"proven a: 9 silos, untried x: 1 silo", READINESS_UNTRIED, READINESS_READY},
+        {"proven a: 1 silo, untried x: 8 silos, target b: 1 silo", READINESS_UNTRIED, READINESS_UNTRIED},
+        {"proven a: 1 silo, rejected x: 9 silos", READINESS_REJECTED, READINESS_REJECTED},
         /* No proven build has a silo. */
-        {"a=P0 x=T9", READINESS_READY, READINESS_READY},
-        {"a=P0 x=U9 b=T1", READINESS_READY, READINESS_READY},
-        {"a=P0 x=R9", READINESS_REJECTED, READINESS_READY},
-        {"a=P0 b=U9 x=R1", READINESS_REJECTED, READINESS_REJECTED},
+        {"proven a: 0 silos, target x: 9 silos", READINESS_READY, READINESS_READY},
+        {"proven a: 0 silos, untried x: 9 silos, target b: 1 silo", READINESS_READY, READINESS_READY},
+        {"proven a: 0 silos, rejected x: 9 silos", READINESS_REJECTED, READINESS_READY},
+        {"proven a: 0 silos, untried b: 9 silos, rejected x: 1 silo", READINESS_REJECTED, READINESS_REJECTED},
         /* The proven silos get no actors and are not ready, so they are no help. */
-        {"a=P1! x=T9", READINESS_READY, READINESS_READY},
+        {"proven a: 1 silo (lacks states), target x: 9 silos", READINESS_READY, READINESS_READY},
     };
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         if (judge_silo(given_lineup(CASES[i].lineup), false, 0) != CASES[i].of_new_silo ||
@@ -47,7 +47,7 @@ static void readiness_follows_the_standing_of_the_build(void)
 
 static void the_target_has_one_place_less_than_it_needs_silos(void)
 {
-    struct lineup *lineup = given_lineup("a=P8 x=T3");
+    struct lineup *lineup = given_lineup("proven a: 8 silos, target x: 3 silos");
     lineup_find(lineup, 'x')->silos.ready = 2;
     CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(3, 2, false)), READINESS_NO_PLACE);
     CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(4, 2, false)), READINESS_READY);
@@ -58,7 +58,7 @@ static void the_target_has_one_place_less_than_it_needs_silos(void)
 
 static void in_a_pause_only_successors_get_a_place(void)
 {
-    struct lineup *lineup = given_lineup("a=P8 x=T3");
+    struct lineup *lineup = given_lineup("proven a: 8 silos, target x: 3 silos");
     lineup_find(lineup, 'x')->silos.ready = 2;
     CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(5, 2, true)), READINESS_NO_PLACE);
     CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(5, 3, true)), READINESS_READY);
@@ -66,7 +66,7 @@ static void in_a_pause_only_successors_get_a_place(void)
 
 static void a_stuck_rollout_lets_untried_silos_in_again(void)
 {
-    struct lineup *lineup = given_lineup("a=P5 x=U4 b=T1");
+    struct lineup *lineup = given_lineup("proven a: 5 silos, untried x: 4 silos, target b: 1 silo");
     lineup->rollout.lacked_us = GIVEN_GONE_US;
     CU_ASSERT_EQUAL(judge_silo(lineup, true, 0), READINESS_READY);
     CU_ASSERT_EQUAL(judge_silo(lineup, false, 0), READINESS_UNTRIED);

@@ -30,7 +30,7 @@ static void add(struct buf *out, const char *before, qvt_slice text)
 static void show_row(struct buf *out, const struct stop_check *check, const struct stop_row *row)
 {
     char counts[64];
-    (void)snprintf(counts, sizeof(counts), " %u>%u%s", row->silos_before, row->silos_left,
+    (void)snprintf(counts, sizeof(counts), " (%u of %u silos left)%s", row->silos_left, row->silos_before,
                    row->assumed ? " assumed" : "");
     add(out, RESULTS[row->result], qvt_slice_text(" "));
     add(out, "", row->actor_type);
@@ -42,7 +42,7 @@ static void show_row(struct buf *out, const struct stop_check *check, const stru
     }
 }
 
-/* "BLOCKED: BLOCKED Order 1.0.0 1>0 web app; …": a row has result, question, silos before and left, and callers. */
+/* "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web app; …": a row has result, question, silos and callers. */
 static void show(const struct stop_check *check, struct buf *out)
 {
     add(out, RESULTS[check->result], qvt_slice_text(""));
@@ -113,26 +113,29 @@ static void a_question_that_keeps_too_few_silos_is_told(void)
 {
     static const struct example EXAMPLES[] = {
         /* one silo */
-        {"a Order=1.0.0", "web Order 1.0.0", "a", "BLOCKED: BLOCKED Order 1.0.0 1>0 web"},
+        {"a Order=1.0.0", "web Order 1.0.0", "a", "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web"},
         /* two */
-        {"a Order=1.0.0; b Order=1.0.0", "web Order 1.0.0", "a", "DEGRADED: DEGRADED Order 1.0.0 2>1 web"},
-        {"a Order=1.0.0; b Order=1.0.0", "web Order 1.0.0", "a b", "BLOCKED: BLOCKED Order 1.0.0 2>0 web"},
-        {"a Order=1.0.0; b Order=2.0.0", "web Order 1.0.0", "a", "BLOCKED: BLOCKED Order 1.0.0 1>0 web"},
+        {"a Order=1.0.0; b Order=1.0.0", "web Order 1.0.0", "a",
+         "DEGRADED: DEGRADED Order 1.0.0 (1 of 2 silos left) web"},
+        {"a Order=1.0.0; b Order=1.0.0", "web Order 1.0.0", "a b",
+         "BLOCKED: BLOCKED Order 1.0.0 (0 of 2 silos left) web"},
+        {"a Order=1.0.0; b Order=2.0.0", "web Order 1.0.0", "a",
+         "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web"},
         {"a Order=1.0.0; b Order=2.0.0", "web Order 1.0.0", "b", "SAFE"},
         /* three */
         {"a Order=1.0.0; b Order=1.0.0; c Order=1.0.0", "web Order 1.0.0", "a", "SAFE"},
         {"a Order=1.0.0; b Order=1.0.0; c Order=1.0.0", "web Order 1.0.0", "a b",
-         "DEGRADED: DEGRADED Order 1.0.0 3>1 web"},
+         "DEGRADED: DEGRADED Order 1.0.0 (1 of 3 silos left) web"},
         /* the last silo of a version that another version can replace, but only for some callers */
         {"a Order=1.0.0; b Order=1.1.0; c Order=1.1.0", "web Order 1.0.0 MINOR; app Order 1.0.0", "a",
-         "BLOCKED: BLOCKED Order 1.0.0 1>0 app"},
+         "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) app"},
         {"a Order=1.0.0; b Order=1.1.0; c Order=1.1.0", "web Order 1.0.0 MINOR", "a", "SAFE"},
         /* the worst comes first, and who asks most */
         {"a Cart=1.0.0 Order=1.0.0; b Cart=1.0.0", "web Cart 1.0.0; app Order 1.0.0; web Order 1.0.0; web Order 1.0.0",
-         "a", "BLOCKED: BLOCKED Order 1.0.0 1>0 web app; DEGRADED Cart 1.0.0 2>1 web"},
+         "a", "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web app; DEGRADED Cart 1.0.0 (1 of 2 silos left) web"},
         /* questions that look the same share a row */
         {"a Order=1.0.0; b Order=2.0.0", "web Order 1.0.0; app Order 1.0.0 STRICT; web Order 1.0.0 STRICT", "a",
-         "BLOCKED: BLOCKED Order 1.0.0 1>0 web app"},
+         "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web app"},
         /* nobody could serve the question before either */
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 3.0.0", "b", "SAFE"},
     };
@@ -143,10 +146,12 @@ static void callers_that_stop_too_do_not_count(void)
 {
     static const struct example EXAMPLES[] = {
         {"a Order=1.0.0; b Order=2.0.0", "a Order 1.0.0", "a", "SAFE"},
-        {"a Order=1.0.0; b Order=2.0.0", "b Order 1.0.0", "a", "BLOCKED: BLOCKED Order 1.0.0 1>0 b"},
-        {"a Order=1.0.0; b Order=2.0.0", "a Order 1.0.0; ? Order 1.0.0", "a", "BLOCKED: BLOCKED Order 1.0.0 1>0 ?"},
+        {"a Order=1.0.0; b Order=2.0.0", "b Order 1.0.0", "a", "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) b"},
+        {"a Order=1.0.0; b Order=2.0.0", "a Order 1.0.0; ? Order 1.0.0", "a",
+         "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) ?"},
         /* a deployment that is scaled to zero, whose silos call only each other */
-        {"a Order=1.0.0; b Order=1.0.0", "a Order 1.0.0; b Order 1.0.0", "a b", "DEGRADED: DEGRADED Order 2>0 assumed"},
+        {"a Order=1.0.0; b Order=1.0.0", "a Order 1.0.0; b Order 1.0.0", "a b",
+         "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
     };
     EXPECT_ALL(EXAMPLES, true);
 }
@@ -155,8 +160,8 @@ static void a_type_that_nobody_called_may_keep_one_silo(void)
 {
     static const struct example EXAMPLES[] = {
         {"a Order=1.0.0; b Order=2.0.0", "", "a", "SAFE"},
-        {"a Order=1.0.0; b Order=2.0.0", "", "a b", "DEGRADED: DEGRADED Order 2>0 assumed"},
-        {"a Order=1.0.0; b Cart=2.0.0", "", "a", "DEGRADED: DEGRADED Order 1>0 assumed"},
+        {"a Order=1.0.0; b Order=2.0.0", "", "a b", "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
+        {"a Order=1.0.0; b Cart=2.0.0", "", "a", "DEGRADED: DEGRADED Order (0 of 1 silos left) assumed"},
     };
     EXPECT_ALL(EXAMPLES, true);
 }
@@ -164,10 +169,12 @@ static void a_type_that_nobody_called_may_keep_one_silo(void)
 static void an_unknown_demand_makes_every_version_count(void)
 {
     static const struct example EXAMPLES[] = {
-        {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "", "a", "DEGRADED: DEGRADED Order 1.0.0 1>0 assumed"},
+        {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "", "a",
+         "DEGRADED: DEGRADED Order 1.0.0 (0 of 1 silos left) assumed"},
         {"a Order=1.0.0; b Order=1.0.0; c Order=1.0.0", "", "a", "SAFE"},
         /* what was really asked still blocks */
-        {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 1.0.0", "a", "BLOCKED: BLOCKED Order 1.0.0 1>0 web"},
+        {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 1.0.0", "a",
+         "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web"},
     };
     EXPECT_ALL(EXAMPLES, false);
 }
@@ -180,9 +187,11 @@ static void silos_that_take_no_calls_do_not_count_as_left(void)
     asking_ask(&asking, "web Order 1.0.0");
     CU_ASSERT_EQUAL(scene_update(&asking.scene, "b", "scheduling", SCHEDULING_CORDONED), QVT_OK);
     CU_ASSERT_EQUAL(scene_update(&asking.scene, "c", "scheduling", SCHEDULING_DRAINING), QVT_OK);
-    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
+                "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     CU_ASSERT_EQUAL(scene_update(&asking.scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
-    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
+                "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     asking_close(&asking);
 }
 
@@ -192,7 +201,7 @@ static void callers_that_died_do_not_count(void)
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0; web Cart=1.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
-    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     asking.scene.now_us = demand_now_us(&asking.demand);
     CU_ASSERT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
     EXPECT_TEXT(stop("a"), "SAFE");
@@ -205,8 +214,8 @@ static void callers_that_died_do_not_count(void)
     /* Whoever asks now only has its name. */
     virtual_clock_advance_ms(&asking.clock, 1);
     asking_ask(&asking, "web Order 1.0.0");
-    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
-    EXPECT_TEXT(stop("a web"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
+    EXPECT_TEXT(stop("a web"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     asking_close(&asking);
 }
 
@@ -217,7 +226,7 @@ static void finds_that_found_no_room_keep_the_last_silo_of_each_version(void)
     asking_wait(&asking);
     asking_flood(&asking, "? Order 7.0.#", 2000);
     asking_ask(&asking, "? Order 1.0.0 MINOR");
-    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.2.0 1>0 assumed rest");
+    EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.2.0 (0 of 1 silos left) assumed rest");
     EXPECT_TEXT(stop("b"), "SAFE");
     EXPECT_TEXT(stop("e"), "SAFE");
     asking_wait(&asking);
@@ -231,7 +240,8 @@ static void questions_of_more_than_10_minutes_ago_do_not_count(void)
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0");
     asking_ask(&asking, "web Order 1.0.0");
     virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000 - 10000);
-    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
+                "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     virtual_clock_advance_ms(&asking.clock, 10000);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "SAFE");
     asking_close(&asking);
@@ -258,7 +268,7 @@ static void other_policies_and_more_silos_are_taken_into_account(void)
     asking_ask(&asking, "web Order 1.0.0");
     EXPECT_TEXT(judge((struct stop_plan){.policies = &lax, .policy_count = 1}, "a"), "SAFE");
     EXPECT_TEXT(judge((struct stop_plan){.policies = both, .policy_count = 2}, "a"),
-                "BLOCKED: BLOCKED Order 1.0.0 1>0 web");
+                "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     EXPECT_TEXT(judge((struct stop_plan){.added = added, .added_count = 1}, "a"), "SAFE");
     EXPECT_TEXT(judge((struct stop_plan){.added = added, .added_count = 2}, "a"), "SAFE");
     asking_close(&asking);
@@ -287,12 +297,14 @@ static void begin_rollout(uint32_t basis_points, int new_silos)
 static void a_canary_does_not_get_the_actors_of_the_current_version(void)
 {
     begin_rollout(100, 2);
-    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-target");
-    EXPECT_TEXT(stop("old1 old2 old3 old4"), "DEGRADED: DEGRADED Order 1.0.0 6>2 half");
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-target");
+    EXPECT_TEXT(stop("old1 old2 old3 old4"), "DEGRADED: DEGRADED Order 1.0.0 (2 of 6 silos left) half");
     EXPECT_TEXT(stop("old1 old2 old3"), "SAFE");
     EXPECT_TEXT(stop("new1"), "SAFE");
-    EXPECT_TEXT(stop("new1 new2"), "DEGRADED: DEGRADED Order 2.0.0 2>0 last");
-    EXPECT_TEXT(stop(ALL_OLD " new1 new2"), "BLOCKED: BLOCKED Order 1.0.0 8>0 nowhere; DEGRADED Order 2.0.0 2>0 last");
+    EXPECT_TEXT(stop("new1 new2"), "DEGRADED: DEGRADED Order 2.0.0 (0 of 2 silos left) last");
+    EXPECT_TEXT(
+        stop(ALL_OLD " new1 new2"),
+        "BLOCKED: BLOCKED Order 1.0.0 (0 of 8 silos left) nowhere; DEGRADED Order 2.0.0 (0 of 2 silos left) last");
     asking_close(&asking);
 }
 
@@ -300,7 +312,7 @@ static void a_third_version_does_not_get_them_either(void)
 {
     begin_rollout(100, 0);
     asking_register(&asking, "third Order=3.0.0");
-    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-third");
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-third");
     asking_close(&asking);
 }
 
@@ -309,7 +321,7 @@ static void at_the_full_share_the_old_silos_may_stop(void)
     begin_rollout(10000, 6);
     EXPECT_TEXT(stop(ALL_OLD), "SAFE");
     EXPECT_TEXT(stop("new1 new2 new3"), "SAFE");
-    EXPECT_TEXT(stop("new1 new2 new3 new4"), "DEGRADED: DEGRADED Order 2.0.0 6>2 half");
+    EXPECT_TEXT(stop("new1 new2 new3 new4"), "DEGRADED: DEGRADED Order 2.0.0 (2 of 6 silos left) half");
     asking_close(&asking);
 }
 
@@ -318,14 +330,14 @@ static void what_if_questions_follow_the_shares(void)
     struct stop_share share = {qvt_slice_text("Order"), 10000};
     const struct stop_plan with_share = {.shares = &share, .share_count = 1};
     begin_rollout(100, 2);
-    EXPECT_TEXT(judge(with_share, ALL_OLD), "DEGRADED: DEGRADED Order 2.0.0 2>2 half");
+    EXPECT_TEXT(judge(with_share, ALL_OLD), "DEGRADED: DEGRADED Order 2.0.0 (2 of 2 silos left) half");
     share.basis_points = 5000;
     EXPECT_TEXT(judge(with_share, ""), "SAFE");
-    EXPECT_TEXT(judge(with_share, ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-target");
+    EXPECT_TEXT(judge(with_share, ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-target");
     const struct semver *current = registry_type_state(asking.scene.registry, share.actor_type)->placement.current;
     const struct stop_added added = {share.actor_type, {.version = current, .status = SILO_STATUS_ACTIVE}};
     EXPECT_TEXT(judge((struct stop_plan){.added = &added, .added_count = 1}, ALL_OLD),
-                "DEGRADED: DEGRADED Order 1.0.0 6>1 half");
+                "DEGRADED: DEGRADED Order 1.0.0 (1 of 6 silos left) half");
     asking_close(&asking);
 }
 
@@ -333,8 +345,8 @@ static void after_a_rollback_only_good_versions_replace_the_current_one(void)
 {
     begin_rollout(100, 2);
     CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-rolled-back");
-    EXPECT_TEXT(stop("old1 old2 old3 old4"), "DEGRADED: DEGRADED Order 1.0.0 6>2 half");
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-rolled-back");
+    EXPECT_TEXT(stop("old1 old2 old3 old4"), "DEGRADED: DEGRADED Order 1.0.0 (2 of 6 silos left) half");
     EXPECT_TEXT(stop("new1 new2"), "SAFE");
     scene_register_many(&asking.scene, "later", 3, "Order=2.0.1");
     EXPECT_TEXT(stop(ALL_OLD), "SAFE");
@@ -360,15 +372,15 @@ static void the_last_old_silo_may_make_room_for_the_last_step(void)
     for (size_t i = 0; i < sizeof REPLACED / sizeof REPLACED[0]; i++) {
         CU_ASSERT_EQUAL(scene_unregister(&asking.scene, REPLACED[i]), QVT_OK);
     }
-    EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 1>0 to-target");
+    EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) to-target");
     pass_step();
-    EXPECT_TEXT(stop("old6"), "DEGRADED: DEGRADED Order 1.0.0 1>0 half");
+    EXPECT_TEXT(stop("old6"), "DEGRADED: DEGRADED Order 1.0.0 (0 of 1 silos left) half");
     CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(PAUSE)), QVT_OK);
-    EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 1>0 to-target");
+    EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) to-target");
     asking_close(&asking);
     begin_rollout(100, 5);
     pass_step();
-    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 to-target");
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-target");
     asking_close(&asking);
 }
 
@@ -381,7 +393,7 @@ static void an_overflow_is_no_rollout(void)
     asking_wait(&asking);
     EXPECT_TEXT(stop("old1 old2 old3"), "SAFE");
     EXPECT_TEXT(stop("new1 new2 new3"), "SAFE");
-    EXPECT_TEXT(stop("old1 new1 new2 new3"), "DEGRADED: DEGRADED Order 1.0.0 6>2 half");
+    EXPECT_TEXT(stop("old1 new1 new2 new3"), "DEGRADED: DEGRADED Order 1.0.0 (2 of 6 silos left) half");
     asking_close(&asking);
 }
 
@@ -389,11 +401,11 @@ static void a_type_retires_only_if_it_is_known_that_nobody_calls_it(void)
 {
     begin_rollout(100, 0);
     CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    EXPECT_TEXT(stop(ALL_OLD), "DEGRADED: DEGRADED Order 6>0 assumed");
+    EXPECT_TEXT(stop(ALL_OLD), "DEGRADED: DEGRADED Order (0 of 6 silos left) assumed");
     demand_begin_anew(&asking.demand);
-    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 nowhere");
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) nowhere");
     asking_ask(&asking, "web Order 1.0.0");
-    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 6>0 web");
+    EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) web");
     asking_close(&asking);
 }
 

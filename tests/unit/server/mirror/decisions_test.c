@@ -186,8 +186,8 @@ static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
         enum proto_change_event event;
         const char *expected;
     } STOPS[] = {
-        {ACTION(ROLL_BACK), CHANGE_EVENT_ROLLOUT_ROLLED_BACK, "1 ROLLED_BACK 0 0 1.0.0> 0"},
-        {ACTION(PAUSE), CHANGE_EVENT_ROLLOUT_PAUSED, "1 PAUSED 0 1000 1.0.0>2.0.0 0"},
+        {ACTION(ROLL_BACK), CHANGE_EVENT_ROLLOUT_ROLLED_BACK, "#1 ROLLED_BACK, step 0, current 1.0.0"},
+        {ACTION(PAUSE), CHANGE_EVENT_ROLLOUT_PAUSED, "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%"},
     };
     for (size_t i = 0; i < sizeof STOPS / sizeof STOPS[0]; i++) {
         struct scene tracker, twin, store;
@@ -235,7 +235,8 @@ static void an_approval_comes_back_only_for_its_own_step(void)
         }
         meet(&tracker, &store, false);
         scene_expect_rollout(&store, "Order",
-                             went_on ? "1 RUNNING 1 10000 1.0.0>2.0.0 0" : "1 RUNNING 0 1000 1.0.0>2.0.0 0");
+                             went_on ? "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 100%"
+                                     : "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
         CU_ASSERT_EQUAL(lacks_approval(&store), went_on);
         CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_APPROVED), 1);
         scene_deinit(&store);
@@ -250,7 +251,7 @@ static void an_approval_does_not_undo_a_lost_pause(void)
     control(&tracker, ACTION(PAUSE));
     control(&store, ACTION(APPROVE));
     meet(&tracker, &store, false);
-    scene_expect_rollout(&store, "Order", "1 PAUSED 0 1000 1.0.0>2.0.0 0");
+    scene_expect_rollout(&store, "Order", "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
     scene_deinit(&store);
 }
 
@@ -263,7 +264,7 @@ static void the_rollback_of_a_completed_rollout_comes_back(void)
     copy(&store, &tracker);
     control(&tracker, ACTION(ROLL_BACK));
     meet(&tracker, &store, false);
-    scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 1 0 1.0.0> 0");
+    scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 1, current 1.0.0");
     CU_ASSERT_EQUAL(registry_type_state(store.registry, qvt_slice_text("Order"))->placement.rolled_back_count, 1);
     scene_deinit(&store);
 }
@@ -280,7 +281,7 @@ static void a_resume_wins_whichever_tracker_comes_first(void)
         copy(&paused, &all);
         control(&all, ACTION(RESUME));
         meet_both(&paused, &all, &store, round % 2 == 1, was_emptied);
-        scene_expect_rollout(&store, "Order", "1 RUNNING 0 1000 1.0.0>2.0.0 0");
+        scene_expect_rollout(&store, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
         CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_PAUSED), 1);
         CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 1);
         scene_deinit(&store);
@@ -298,7 +299,7 @@ static void a_new_start_wins_whichever_tracker_comes_first(void)
         copy(&rolled_back, &all);
         start(&all, "Order", NULL, "2.0.0");
         meet_both(&rolled_back, &all, &store, round == 1, false);
-        scene_expect_rollout(&store, "Order", "3 RUNNING 0 1000 1.0.0>2.0.0 0");
+        scene_expect_rollout(&store, "Order", "#3 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
         scene_deinit(&store);
     }
 }
@@ -312,7 +313,7 @@ static void a_lost_resume_does_not_end_a_pause_that_the_store_kept(void)
     copy(&store, &tracker);
     control(&tracker, ACTION(RESUME));
     meet(&tracker, &store, false);
-    scene_expect_rollout(&store, "Order", "1 PAUSED 0 1000 1.0.0>2.0.0 0");
+    scene_expect_rollout(&store, "Order", "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
     CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 0);
     scene_deinit(&store);
 }
@@ -326,7 +327,7 @@ static void a_later_pause_does_not_undo_a_rollback(void)
     control(&tracker, ACTION(ROLL_BACK));
     control(&store, ACTION(PAUSE));
     meet(&tracker, &store, false);
-    scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     scene_deinit(&store);
 }
 
@@ -341,11 +342,11 @@ static void a_rollout_whose_number_was_given_again_gets_the_next_one(void)
     control(&twin, ACTION(ROLL_BACK));
     start(&store, "Cart", NULL, "3.0.0");
     meet(&tracker, &store, false);
-    scene_expect_rollout(&store, "Order", "2 PAUSED 0 1000 1.0.0>2.0.0 0");
+    scene_expect_rollout(&store, "Order", "#2 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
     CU_ASSERT_EQUAL(registry_type_state(store.registry, qvt_slice_text("Order"))->placement.rollout, 2);
     meet(&twin, &store, false);
-    scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 0 0 1.0.0> 0");
-    scene_expect_rollout(&store, "Cart", "1 RUNNING 0 1000 1.0.0>3.0.0 0");
+    scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 1.0.0");
+    scene_expect_rollout(&store, "Cart", "#1 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
     CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_STARTED), 2);
     scene_deinit(&store);
 }
@@ -360,8 +361,8 @@ static void a_later_start_goes_on_from_the_version_before_a_lost_rollback(void)
     complete(&store);
     start(&store, "Cart", NULL, "3.0.0");
     meet(&tracker, &store, false);
-    scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
-    scene_expect_rollout(&store, "Cart", "2 RUNNING 0 1000 1.0.0>3.0.0 0");
+    scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
+    scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
     EXPECT_TEXT(
         ((const type_state_message *)image_message(registry_type_state(store.registry, qvt_slice_text("Cart"))->image))
             ->short_version,
@@ -435,7 +436,7 @@ static void a_replacement_comes_back_with_the_target_of_each_type(void)
     start_build(&tracker, "2.0.1");
     meet(&tracker, &store, false);
     CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), ROLLOUT_STATE_REPLACED);
-    scene_expect_rollout(&store, "Cart", "2 RUNNING 0 100 1.0.0>1.2.0 0");
+    scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 1.2.0 at 1%");
     scene_deinit(&store);
 }
 
@@ -448,7 +449,7 @@ static void a_type_that_joined_after_the_loss_leaves_with_the_rollback(void)
     control(&tracker, ACTION(ROLL_BACK));
     CU_ASSERT_EQUAL(scene_register(later(&store), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
     meet(&tracker, &store, false);
-    scene_expect_rollout(&store, "Cart", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_expect_rollout(&store, "Cart", "#1 ROLLED_BACK, step 0, current 1.0.0");
     scene_deinit(&store);
 }
 
@@ -462,7 +463,7 @@ static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
     start(&tracker, "Order", NULL, "3.0.0");
     control(&tracker, ACTION(ROLL_BACK));
     meet(&tracker, &store, false);
-    scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 0 0 2.0.0> 0");
+    scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 2.0.0");
     CU_ASSERT_EQUAL(
         rollout_state_of(registry_record_after(store.registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
         ROLLOUT_STATE_COMPLETED);
@@ -522,7 +523,7 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
     decisions_follow(&decisions, first.last.change);
     CU_ASSERT_EQUAL(decisions_compare(&decisions, first.registry, second.registry, FAIL_OVER), QVT_OK);
     (void)put_back(&decisions, &second);
-    scene_expect_rollout(&second, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_expect_rollout(&second, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     expect_silo(&second, "DRAINING ANNOUNCED");
     CU_ASSERT_EQUAL(scene_silo(&second, "s")->operator_scheduling, SCHEDULING_CORDONED);
     decisions_deinit(&decisions);
@@ -755,7 +756,7 @@ static void a_comparison_without_memory_can_be_repeated(void)
         CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
         CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, FAIL_OVER), QVT_OK);
         (void)put_back(&decisions, &store);
-        scene_expect_rollout(&store, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+        scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
         expect_silo(&store, "DRAINING ANNOUNCED");
         CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_ROLLED_BACK), 1);
         decisions_deinit(&decisions);

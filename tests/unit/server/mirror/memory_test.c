@@ -111,12 +111,12 @@ static void rollouts_survive_every_failing_allocation(void)
     const struct command advance = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = &control};
     scene_begin_rollouts(&scene, &start, 2);
     sweep(&scene, &begin);
-    scene_expect_rollout(&scene, "Order", "1 RUNNING 0 100 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     quark__version__v1__control_rollout_request__init(&control);
     control.actor_type = text("Order");
     control.action = ACTION(ADVANCE);
     sweep(&scene, &advance);
-    scene_expect_rollout(&scene, "Order", "1 RUNNING 1 500 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 5%");
     start.rollout.target_version = text("2.0.1");
     start.request.replace = start.rollout.whole_build = true;
     sweep(&scene, &begin);
@@ -125,7 +125,7 @@ static void rollouts_survive_every_failing_allocation(void)
     given_types(&given, "Order=2.0.1 Voucher=1.0.0");
     const struct command join = command_register(&given);
     sweep(&scene, &join);
-    scene_expect_rollout(&scene, "Voucher", "2 RUNNING 0 10000 >1.0.0 0");
+    scene_expect_rollout(&scene, "Voucher", "#2 RUNNING, step 0, current none, target 1.0.0 at 100%");
     scene_deinit(&scene);
 }
 

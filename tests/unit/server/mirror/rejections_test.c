@@ -55,6 +55,7 @@ static void begin(void)
     deploy(&store, "bad");
 }
 
+/* The tracker puts the decisions that it knows back into the store. */
 static void put_back(void)
 {
     struct decisions decisions = {.rollout_count = 0};
@@ -66,17 +67,20 @@ static void put_back(void)
     decisions_deinit(&decisions);
 }
 
-/* The tracker puts back what it knows. Checks the store's first rollout and the build "bad". */
-static void end_with(enum proto_rollout_state state, enum proto_standing standing)
+struct expected_service {
+    enum proto_rollout_state first_rollout;
+    enum proto_standing bad_build;
+};
+
+static void end_expecting(struct expected_service expected)
 {
-    put_back();
-    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), state);
+    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), expected.first_rollout);
     const service_message *service = registry_service(store.registry, qvt_slice_text("orders"))->message;
     const build_message *bad = service->builds[service->n_builds - 1];
     EXPECT_TEXT(service->builds[0]->build_id, "a");
     EXPECT_TEXT(bad->build_id, "bad");
-    CU_ASSERT_EQUAL((enum proto_standing)bad->standing, standing);
-    CU_ASSERT_EQUAL(bad->slots == 0, standing == STANDING_REJECTED);
+    CU_ASSERT_EQUAL((enum proto_standing)bad->standing, expected.bad_build);
+    CU_ASSERT_EQUAL(bad->slots == 0, expected.bad_build == STANDING_REJECTED);
     scene_deinit(&tracker);
     scene_deinit(&store);
 }
@@ -84,7 +88,9 @@ static void end_with(enum proto_rollout_state state, enum proto_standing standin
 static void a_rollout_that_started_by_itself_is_rolled_back(void)
 {
     begin();
-    end_with(ROLLOUT_STATE_ROLLED_BACK, STANDING_REJECTED);
+    put_back();
+    end_expecting(
+        (struct expected_service){.first_rollout = ROLLOUT_STATE_ROLLED_BACK, .bad_build = STANDING_REJECTED});
 }
 
 static void the_rejection_also_holds_if_that_rollout_has_ended(void)
@@ -93,23 +99,28 @@ static void the_rejection_also_holds_if_that_rollout_has_ended(void)
     for (int step = 0; step < 4; step++) {
         control(&store, ACTION(ADVANCE));
     }
-    end_with(ROLLOUT_STATE_ROLLED_BACK, STANDING_REJECTED);
+    put_back();
+    end_expecting(
+        (struct expected_service){.first_rollout = ROLLOUT_STATE_ROLLED_BACK, .bad_build = STANDING_REJECTED});
 
     begin();
     deploy(&store, "next");
-    end_with(ROLLOUT_STATE_REPLACED, STANDING_REJECTED);
+    put_back();
+    end_expecting((struct expected_service){.first_rollout = ROLLOUT_STATE_REPLACED, .bad_build = STANDING_REJECTED});
 }
 
 static void a_start_by_hand_ends_the_rejection_before_and_after_the_loss(void)
 {
     begin();
     start_by_hand(&tracker);
-    end_with(ROLLOUT_STATE_RUNNING, STANDING_UNTRIED);
+    put_back();
+    end_expecting((struct expected_service){.first_rollout = ROLLOUT_STATE_RUNNING, .bad_build = STANDING_UNTRIED});
 
     begin();
     control(&store, ACTION(ROLL_BACK));
     start_by_hand(&store);
-    end_with(ROLLOUT_STATE_ROLLED_BACK, STANDING_UNTRIED);
+    put_back();
+    end_expecting((struct expected_service){.first_rollout = ROLLOUT_STATE_ROLLED_BACK, .bad_build = STANDING_UNTRIED});
 }
 
 static void add_silo(struct scene *scene, const char *silo_id, const char *types)
@@ -126,32 +137,38 @@ static void release_types(struct scene *scene, int64_t delay_us)
     add_silo(scene, "bad", "Cart=6.0.0 Order=2.0.0");
 }
 
-/* As `begin`, without a service. If the store was not emptied, it has lost only the rollback. */
-static void begin_with_types(bool was_emptied)
+enum loss { LOST_THE_ROLLBACK, LOST_EVERYTHING };
+
+/* As `begin`, without a service. */
+static void begin_with_types(enum loss loss)
 {
     release_types(&tracker, 0);
     control(&tracker, ACTION(ROLL_BACK));
-    release_types(&store, was_emptied ? 60 * SECOND_US : 0);
+    release_types(&store, loss == LOST_EVERYTHING ? 60 * SECOND_US : 0);
     store.now_us += 60 * SECOND_US;
 }
 
-/* rejected: the type's only rolled-back version, or "". */
-static void expect_type(const char *actor_type, const char *current, const char *target, const char *rejected)
+struct expected_versions {
+    char current[16];
+    char target[16];   /* empty: no rollout is open */
+    char rejected[16]; /* the type's only rolled-back version; empty: none */
+};
+
+static void expect_type(const char *actor_type, struct expected_versions expected)
 {
     const type_state_message *state =
         image_message(registry_type_state(store.registry, qvt_slice_text(actor_type))->image);
-    EXPECT_TEXT(type_state_current(state), current);
-    EXPECT_TEXT(type_state_is_open(state) ? state->target_version : "", target);
+    EXPECT_TEXT(type_state_current(state), expected.current);
+    EXPECT_TEXT(type_state_is_open(state) ? state->target_version : "", expected.target);
     CU_ASSERT(state->n_rolled_back_versions <= 1);
-    EXPECT_TEXT(state->n_rolled_back_versions > 0 ? state->rolled_back_versions[0] : "", rejected);
+    EXPECT_TEXT(state->n_rolled_back_versions > 0 ? state->rolled_back_versions[0] : "", expected.rejected);
 }
 
-/* The tracker puts back what it knows. Cart must stay rolled back, whatever has happened to Order. */
-static void end_with_order(const char *current, const char *target, const char *rejected)
+/* Cart must stay rolled back, whatever has happened to Order. */
+static void end_expecting_order(struct expected_versions expected)
 {
-    put_back();
-    expect_type("Cart", "5.0.0", "", "6.0.0");
-    expect_type("Order", current, target, rejected);
+    expect_type("Cart", (struct expected_versions){.current = "5.0.0", .rejected = "6.0.0"});
+    expect_type("Order", expected);
     scene_deinit(&tracker);
     scene_deinit(&store);
 }
@@ -164,37 +181,41 @@ static void complete_in_store(void)
 
 static void versions_that_started_again_by_themselves_are_rolled_back(void)
 {
-    begin_with_types(true);
-    end_with_order("1.0.0", "", "2.0.0");
+    begin_with_types(LOST_EVERYTHING);
+    put_back();
+    end_expecting_order((struct expected_versions){.current = "1.0.0", .rejected = "2.0.0"});
 
-    begin_with_types(true);
+    begin_with_types(LOST_EVERYTHING);
     complete_in_store();
-    end_with_order("1.0.0", "", "2.0.0");
+    put_back();
+    end_expecting_order((struct expected_versions){.current = "1.0.0", .rejected = "2.0.0"});
 }
 
 static void a_rollout_to_another_version_goes_on_beside_the_rejection(void)
 {
-    for (int was_emptied = 0; was_emptied <= 1; was_emptied++) {
-        begin_with_types(was_emptied);
+    for (enum loss loss = LOST_THE_ROLLBACK; loss <= LOST_EVERYTHING; loss++) {
+        begin_with_types(loss);
         add_silo(&store, "fix", "Cart=5.0.0 Order=3.0.0");
-        end_with_order("1.0.0", "3.0.0", "2.0.0");
+        put_back();
+        end_expecting_order((struct expected_versions){.current = "1.0.0", .target = "3.0.0", .rejected = "2.0.0"});
 
-        begin_with_types(was_emptied);
+        begin_with_types(loss);
         complete_in_store();
         add_silo(&store, "fix", "Order=3.0.0");
-        end_with_order("1.0.0", "3.0.0", "2.0.0");
+        put_back();
+        end_expecting_order((struct expected_versions){.current = "1.0.0", .target = "3.0.0", .rejected = "2.0.0"});
     }
 }
 
 static void the_rollback_of_the_next_version_skips_the_rejected_one(void)
 {
-    begin_with_types(false);
+    begin_with_types(LOST_THE_ROLLBACK);
     complete_in_store();
     add_silo(&store, "fix", "Order=3.0.0");
     put_back();
     complete_in_store();
     control(&store, ACTION(ROLL_BACK));
-    scene_expect_rollout(&store, "Order", "2 ROLLED_BACK 1 0 1.0.0> 0");
+    scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 1, current 1.0.0");
     scene_deinit(&tracker);
     scene_deinit(&store);
 }
@@ -202,14 +223,15 @@ static void the_rollback_of_the_next_version_skips_the_rejected_one(void)
 static void a_start_by_hand_ends_the_rejection_only_for_its_types(void)
 {
     struct start start;
-    begin_with_types(true);
+    begin_with_types(LOST_EVERYTHING);
     scene_deinit(&store);
     scene_init(&store);
     store.now_us += 60 * SECOND_US;
     add_silo(&store, "old", "Cart=5.0.0 Order=1.0.0");
     given_start(&start, "2.0.0", "Order");
     CU_ASSERT_EQUAL(scene_start(later(&store), &start), QVT_OK);
-    end_with_order("1.0.0", "2.0.0", "");
+    put_back();
+    end_expecting_order((struct expected_versions){.current = "1.0.0", .target = "2.0.0"});
 }
 
 /* The store has a rejection from another tracker. This tracker knows only a later start. */
@@ -223,7 +245,9 @@ static void a_lost_start_leaves_a_rejection_that_its_tracker_never_knew(void)
     tracker.now_us += 60 * SECOND_US;
     deploy(&tracker, "a");
     deploy(&tracker, "next");
-    end_with(ROLLOUT_STATE_ROLLED_BACK, STANDING_REJECTED);
+    put_back();
+    end_expecting(
+        (struct expected_service){.first_rollout = ROLLOUT_STATE_ROLLED_BACK, .bad_build = STANDING_REJECTED});
 
     release_types(&store, 0);
     control(&store, ACTION(ROLL_BACK));
@@ -232,7 +256,8 @@ static void a_lost_start_leaves_a_rejection_that_its_tracker_never_knew(void)
     CU_ASSERT_EQUAL(scene_set_steps(&tracker, "", 1000), QVT_OK);
     add_silo(&tracker, "old", "Order=1.0.0");
     add_silo(&tracker, "fix", "Order=3.0.0");
-    end_with_order("1.0.0", "3.0.0", "2.0.0");
+    put_back();
+    end_expecting_order((struct expected_versions){.current = "1.0.0", .target = "3.0.0", .rejected = "2.0.0"});
 }
 
 static uint64_t identity_in(const char *service)

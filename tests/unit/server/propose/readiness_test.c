@@ -152,7 +152,7 @@ static void rollout_that_would_strand_actors_needs_one_way(void)
     start.rollout.one_way = true;
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", NULL);
-    scene_expect_rollout(&scene, "Order", "1 COMPLETED 0 0 2.0.0> 2");
+    scene_expect_rollout(&scene, "Order", "#1 COMPLETED, step 0, current 2.0.0, state floor 2");
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "STATE_UNREADABLE");
     scene_deinit(&scene);
@@ -167,13 +167,13 @@ static void target_whose_states_turn_out_unreadable_gets_no_actors(void)
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_register_schema(&scene, "new", "2.0.0", 2, 2);
     scene_move(&scene, "Order", NULL);
-    scene_expect_rollout(&scene, "Order", "1 FROZEN 0 0 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 0%");
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_FAILED_PRECONDITION);
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 FROZEN 0 0 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 0%");
     scene_register_schema(&scene, "new", "2.0.0", 2, 1); /* it was mended */
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 RUNNING 0 100 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
 }
 
@@ -206,7 +206,7 @@ static void orphaned_type_gets_the_highest_version_that_may_be_current(void)
     CU_ASSERT_PTR_NULL(scene.last.change); /* a silo offers it still */
     CU_ASSERT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
     change_current(&scene);
-    scene_expect_rollout(&scene, "Order", "3 RUNNING 0 100 1.5.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#3 RUNNING, step 0, current 1.5.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
 }
 
@@ -286,7 +286,7 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
     }
     CU_ASSERT_EQUAL(count, 101);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "206 RUNNING 0 100 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#206 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
 }
 

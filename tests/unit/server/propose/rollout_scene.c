@@ -99,16 +99,22 @@ void scene_move(struct scene *scene, const char *actor_type, const struct compar
 void scene_expect_rollout(const struct scene *scene, const char *actor_type, const char *expected)
 {
     static const char *const STATES[] = {"?", "RUNNING", "PAUSED", "FROZEN", "COMPLETED", "ROLLED_BACK", "REPLACED"};
-    char found[256];
+    char found[256], target[96] = "", state_floor[32] = "";
     const struct registry_type_state *state = registry_type_state(scene->registry, qvt_slice_text(actor_type));
     const struct image *image = registry_last_rollout(scene->registry, owner_type(qvt_slice_text(actor_type)));
     CU_ASSERT_PTR_NOT_NULL_FATAL(image);
     CU_ASSERT_PTR_NOT_NULL_FATAL(state);
     const Quark__Version__V1__Rollout *rollout = image_message(image);
-    snprintf(found, sizeof found, "%d %s %d %d %.*s>%.*s %d", (int)rollout->number, STATES[rollout->state],
-             (int)rollout->step, (int)state->placement.basis_points, (int)state->current_version.len,
-             (const char *)state->current_version.data, (int)state->target_version.len,
-             (const char *)state->target_version.data, (int)state->placement.state_floor);
+    const qvt_slice current = state->current_version.len > 0 ? state->current_version : qvt_slice_text("none");
+    if (state->target_version.len > 0 || state->placement.basis_points != 0) {
+        snprintf(target, sizeof target, ", target %.*s at %g%%", (int)state->target_version.len,
+                 (const char *)state->target_version.data, state->placement.basis_points / 100.0);
+    }
+    if (state->placement.state_floor != 0) {
+        snprintf(state_floor, sizeof state_floor, ", state floor %d", (int)state->placement.state_floor);
+    }
+    snprintf(found, sizeof found, "#%d %s, step %d, current %.*s%s%s", (int)rollout->number, STATES[rollout->state],
+             (int)rollout->step, (int)current.len, (const char *)current.data, target, state_floor);
     EXPECT_TEXT(found, expected);
 }
 

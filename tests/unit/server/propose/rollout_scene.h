@@ -41,7 +41,8 @@ qvt_status scene_control(struct scene *scene, const char *actor_type, int action
 /* What a tracker does that sees the step's time over. finding: against the rollout's first type; NULL: none. */
 void scene_move(struct scene *scene, const char *actor_type, const struct comparison *finding);
 
-/* `number state step share current>target floor` of the type's last rollout and its state. */
+/* Checks the type's last rollout and its state: "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 5%, state floor 2".
+ * A text without a target or a state floor expects that the type has none. */
 void scene_expect_rollout(const struct scene *scene, const char *actor_type, const char *expected);
 
 #endif

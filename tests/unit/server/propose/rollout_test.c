@@ -15,7 +15,7 @@ static void current_version_is_that_of_most_silos_unless_it_is_named(void)
     scene_register_many(&scene, "older", 2, "Order=0.9.0");
     scene_register_many(&scene, "new", 4, "Order=2.0.0");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 RUNNING 0 100 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     given_start(&start, "3.0.0", "Order");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "ROLLOUT_OPEN");
@@ -25,7 +25,7 @@ static void current_version_is_that_of_most_silos_unless_it_is_named(void)
     scene_register_many(&scene, "cart", 1, "Cart=2.0.0");
     start.type[0].from_version = text("1.5");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    scene_expect_rollout(&scene, "Cart", "2 RUNNING 0 100 1.5>2.0.0 0");
+    scene_expect_rollout(&scene, "Cart", "#2 RUNNING, step 0, current 1.5, target 2.0.0 at 1%");
     scene_deinit(&scene);
 }
 
@@ -114,11 +114,11 @@ static void steps_are_taken_once_and_the_last_one_completes(void)
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     struct command late = {.kind = COMMAND_MOVE_ROLLOUT, .move_rollout = {1, scene_revision(&scene)}};
     scene_move(&scene, "Order", NULL);
-    scene_expect_rollout(&scene, "Order", "1 RUNNING 1 10000 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 100%");
     CU_ASSERT_EQUAL(scene_run(&scene, &late), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_move(&scene, "Order", NULL);
-    scene_expect_rollout(&scene, "Order", "1 COMPLETED 1 0 2.0.0> 0");
+    scene_expect_rollout(&scene, "Order", "#1 COMPLETED, step 1, current 2.0.0");
     scene_move(&scene, "Order", NULL);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
@@ -132,10 +132,10 @@ static void silos_are_counted_again_when_a_tracker_asks_for_the_next_step(void)
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", NULL);
-    scene_expect_rollout(&scene, "Order", "1 RUNNING 0 100 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_register_many(&scene, "newer", 1, "Order=2.0.0");
     scene_move(&scene, "Order", NULL);
-    scene_expect_rollout(&scene, "Order", "1 RUNNING 1 500 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 5%");
     scene_deinit(&scene);
 }
 
@@ -149,18 +149,19 @@ static void operators_pause_resume_advance_and_roll_back(void)
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", 0), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "action");
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 PAUSED 0 100 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 1%");
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 RUNNING 1 500 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 5%");
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 ROLLED_BACK 1 0 1.0.0> 0");
+    scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 1, current 1.0.0");
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "ROLLOUT_CLOSED");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "3 RUNNING 0 100 1.0.0>2.0.0 0"); /* the rollback took the number 2 */
+    /* the rollback took the number 2 */
+    scene_expect_rollout(&scene, "Order", "#3 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
 }
 
@@ -172,9 +173,9 @@ static void completed_rollout_can_be_rolled_back_until_the_next_one(void)
     given_step(&start, 10000, 0);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 COMPLETED 0 0 2.0.0> 0");
+    scene_expect_rollout(&scene, "Order", "#1 COMPLETED, step 0, current 2.0.0");
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     const struct semver two = {.part = {2}};
     const struct registry_type_state *state = registry_type_state(scene.registry, qvt_slice_text("Order"));
     CU_ASSERT_TRUE(registry_type_was_rolled_back(state, &two));
@@ -192,7 +193,7 @@ static void worse_target_freezes_the_rollout_with_its_numbers(void)
     scene_begin_rollouts(&scene, &start, 1);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", &decision);
-    scene_expect_rollout(&scene, "Order", "1 FROZEN 0 100 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 1%");
     const Quark__Version__V1__Rollout *rollout = image_message(scene.last.image);
     CU_ASSERT_PTR_NOT_NULL_FATAL(rollout->decision);
     CU_ASSERT_EQUAL(rollout->decision->slow_above_ms, 64);
@@ -201,7 +202,7 @@ static void worse_target_freezes_the_rollout_with_its_numbers(void)
     start.rollout.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", &decision);
-    scene_expect_rollout(&scene, "Order", "3 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_expect_rollout(&scene, "Order", "#3 ROLLED_BACK, step 0, current 1.0.0");
     scene_deinit(&scene);
 }
 

@@ -55,15 +55,15 @@ static const service_message *orders(void)
     return service->message;
 }
 
-/* `name:standing:slots` for each build, with the first letter of its standing. The target has a star. */
 static void expect_builds(const char *expected)
 {
+    static const char *const STANDINGS[] = {"?", "untried", "proven", "rejected"};
     char found[512] = "";
     for (size_t i = 0; i < orders()->n_builds; i++) {
         const build_message *build = orders()->builds[i];
-        snprintf(found + strlen(found), sizeof found - strlen(found), "%s%s%s:%c:%u", i == 0 ? "" : " ",
-                 build->unnamed ? "unnamed" : build->build_id, build->key == orders()->target ? "*" : "",
-                 "?UPR"[build->standing], build -> slots);
+        snprintf(found + strlen(found), sizeof found - strlen(found), "%s%s %s%s: %u slots", i == 0 ? "" : ", ",
+                 STANDINGS[build->standing], build->key == orders()->target ? "target " : "",
+                 build->unnamed ? "unnamed" : build->build_id, build->slots);
     }
     EXPECT_TEXT(found, expected);
 }
@@ -133,16 +133,16 @@ static void begin(void)
 static void a_new_build_gets_its_rollout_in_the_change_of_its_first_silo(void)
 {
     begin();
-    expect_builds("a:P:1024");
+    expect_builds("proven a: 1024 slots");
     uint64_t revision = scene_revision(&scene);
     add("b", 1, 1);
     CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
-    expect_builds("a:P:972 b*:U:52");
+    expect_builds("proven a: 972 slots, untried target b: 52 slots");
     CU_ASSERT_EQUAL(last_rollout()->n_steps, 4);
     control(ACTION(ADVANCE), 3);
-    expect_builds("a:P:819 b*:U:205");
+    expect_builds("proven a: 819 slots, untried target b: 205 slots");
     control(ACTION(ADVANCE), 1);
-    expect_builds("b:P:93 a:P:931");
+    expect_builds("proven b: 93 slots, proven a: 931 slots");
     scene_deinit(&scene);
 }
 
@@ -153,15 +153,15 @@ static void a_finding_keeps_the_limit_of_load_and_a_rollback_by_hand_does_not(vo
     control(ACTION(ADVANCE), 3);
     end("a", 2, 10);
     freeze();
-    expect_builds("a:P:204 b:R:820");
+    expect_builds("proven a: 204 slots, rejected b: 820 slots");
     CU_ASSERT_EQUAL(orders()->builds[1]->first_rank, 0);
     CU_ASSERT_FALSE(is_ready("b1"));
     control(ACTION(ROLL_BACK), 1);
-    expect_builds("a:P:1024 b:R:0");
+    expect_builds("proven a: 1024 slots, rejected b: 0 slots");
     control(ACTION(ROLL_BACK), 1);
     CU_ASSERT_PTR_NULL(scene.last.change);
     end("a", 1, 1);
-    expect_builds("a:P:0 b:R:1024");
+    expect_builds("proven a: 0 slots, rejected b: 1024 slots");
     scene_deinit(&scene);
 }
 
@@ -184,12 +184,12 @@ static void only_a_start_by_hand_tries_a_rejected_build_again(void)
     freeze();
     add("b", 2, 2);
     catch_up(NULL);
-    expect_builds("a:P:1024 b:R:0");
+    expect_builds("proven a: 1024 slots, rejected b: 0 slots");
     given_start(&start, "c", "orders");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     given_start(&start, "b", "orders");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    expect_builds("a:P:972 b*:U:52");
+    expect_builds("proven a: 972 slots, untried target b: 52 slots");
     end("b", 1, 2);
     catch_up("b");
     CU_ASSERT_NOT_EQUAL(orders()->rollout, 0);
@@ -202,12 +202,12 @@ static void an_undone_build_starts_again_with_its_next_silo(void)
     add("b", 1, 1);
     end("b", 1, 1);
     catch_up(NULL);
-    expect_builds("a:P:1024 b*:U:0");
+    expect_builds("proven a: 1024 slots, untried target b: 0 slots");
     catch_up("b");
-    expect_builds("a:P:1024 b:U:0");
+    expect_builds("proven a: 1024 slots, untried b: 0 slots");
     CU_ASSERT(last_rollout()->undone);
     add("b", 2, 2);
-    expect_builds("a:P:972 b*:U:52");
+    expect_builds("proven a: 972 slots, untried target b: 52 slots");
     scene_deinit(&scene);
 }
 
@@ -220,10 +220,10 @@ static void a_revert_is_ready_at_once_and_becomes_current_when_the_other_build_i
     add("a", 11, 19);
     CU_ASSERT(is_ready("a11"));
     end("b", 2, 10);
-    expect_builds("b:P:102 a:P:922");
+    expect_builds("proven b: 102 slots, proven a: 922 slots");
     end("b", 1, 1);
     catch_up("b");
-    expect_builds("a:P:1024 b:U:0");
+    expect_builds("proven a: 1024 slots, untried b: 0 slots");
     scene_deinit(&scene);
 }
 
@@ -265,13 +265,13 @@ static void silos_without_a_service_are_the_current_build_if_they_have_the_same_
     scene_init(&scene);
     scene_register_many(&scene, "old", 10, "Order=1.0.0");
     add("b", 1, 1);
-    expect_builds("unnamed:P:972 b*:U:52");
+    expect_builds("proven unnamed: 972 slots, untried target b: 52 slots");
     scene_deinit(&scene);
 
     scene_init(&scene);
     scene_register_many(&scene, "old", 10, "Order=1.0.0 Cart=1.0.0");
     add("b", 1, 1);
-    expect_builds("b:P:1024");
+    expect_builds("proven b: 1024 slots");
     scene_deinit(&scene);
 }
 
@@ -288,7 +288,7 @@ static void a_service_has_no_effect_beside_an_older_orleans_package(void)
     CU_ASSERT_FALSE(registry_has_services(scene.registry));
     end("old", 1, 1);
     catch_up(NULL);
-    expect_builds("b:P:1024");
+    expect_builds("proven b: 1024 slots");
     scene_deinit(&scene);
 }
 
@@ -310,11 +310,11 @@ static void after_a_loss_of_data_the_build_with_the_most_silos_is_current(void)
     come_back("a1", "a", 2, earlier + 2);
     come_back("a2", "a", 3, earlier + 3);
     come_back("a3", "a", 4, earlier + 4);
-    expect_builds("b:P:256 a:P:768");
+    expect_builds("proven b: 256 slots, proven a: 768 slots");
     CU_ASSERT(is_ready("b1") && is_ready("a1"));
     scene.now_us += 10 * MINUTE_US;
     catch_up(NULL);
-    expect_builds("a:P:972 b*:U:52");
+    expect_builds("proven a: 972 slots, untried target b: 52 slots");
     scene_deinit(&scene);
 }
 
@@ -361,7 +361,7 @@ static void the_changes_of_one_batch_see_each_others_silos(void)
     }
     batch_free(batch);
     CU_ASSERT_EQUAL(last_rollout()->number, 1);
-    expect_builds("a:P:972 b*:U:52");
+    expect_builds("proven a: 972 slots, untried target b: 52 slots");
     scene_deinit(&scene);
 }
 
@@ -370,7 +370,7 @@ static void a_build_is_its_id_together_with_its_versions(void)
     begin();
     CU_ASSERT(is_ready("a1") && is_ready("a2"));
     add_typed("a1", "a", "Order=0.9.0 Voucher=1.0.0");
-    expect_builds("a:P:972 a*:U:52");
+    expect_builds("proven a: 972 slots, untried target a: 52 slots");
     CU_ASSERT_FALSE(scene_silo(&scene, "a1")->was_ready);
     EXPECT_TEXT(last_rollout()->actor_types[0]->from_version, "1.0.0");
     EXPECT_TEXT(last_rollout()->actor_types[1]->from_version, "");

@@ -18,15 +18,15 @@ static const rollout_message *rollout_at(uint64_t number)
     return image_message(image);
 }
 
-/* `Type:from>target` for each type of the rollout. */
 static void expect_types(uint64_t number, const char *expected)
 {
     const rollout_message *rollout = rollout_at(number);
     char found[256] = "";
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
-        snprintf(found + strlen(found), sizeof found - strlen(found), "%s%s:%s>%s", i == 0 ? "" : " ", type->actor_type,
-                 type->from_version, rollout_target(rollout, type));
+        snprintf(found + strlen(found), sizeof found - strlen(found), "%s%s %s to %s", i == 0 ? "" : ", ",
+                 type->actor_type, type->from_version[0] == '\0' ? "none" : type->from_version,
+                 rollout_target(rollout, type));
     }
     EXPECT_TEXT(found, expected);
 }
@@ -90,16 +90,16 @@ static void types_join_in_the_change_of_the_first_registration_each_with_its_tar
     uint64_t revision = scene_revision(&scene);
     add("new1", NEW_BUILD);
     CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
-    expect_types(1, "Order:1.0.0>2.0.0 Cart:1.4.0>1.5.0 Voucher:>2.0.0");
-    scene_expect_rollout(&scene, "Cart", "1 RUNNING 0 100 1.4.0>1.5.0 0");
-    scene_expect_rollout(&scene, "Voucher", "1 RUNNING 0 10000 >2.0.0 0");
+    expect_types(1, "Order 1.0.0 to 2.0.0, Cart 1.4.0 to 1.5.0, Voucher none to 2.0.0");
+    scene_expect_rollout(&scene, "Cart", "#1 RUNNING, step 0, current 1.4.0, target 1.5.0 at 1%");
+    scene_expect_rollout(&scene, "Voucher", "#1 RUNNING, step 0, current none, target 2.0.0 at 100%");
     CU_ASSERT_EQUAL(check_ready("new1"), QVT_OK);
     add("new2", NEW_BUILD);
     CU_ASSERT_EQUAL(check_ready("new2"), QVT_FAILED_PRECONDITION);
     scene_register_many(&scene, "new", 4, NEW_BUILD);
     scene_move(&scene, "Order", NULL);
     scene_move(&scene, "Order", NULL);
-    scene_expect_rollout(&scene, "Cart", "1 COMPLETED 1 0 1.5.0> 0");
+    scene_expect_rollout(&scene, "Cart", "#1 COMPLETED, step 1, current 1.5.0");
     expect_current("Voucher", "2.0.0");
     control(ACTION(ROLL_BACK));
     expect_current("Cart", "1.4.0");
@@ -114,9 +114,9 @@ static void silos_that_came_before_the_start_and_updated_versions_bring_their_ty
     begin_by_hand(true);
     add("new1", NEW_BUILD);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    expect_types(1, "Order:1.0.0>2.0.0 Cart:1.4.0>1.5.0 Voucher:>2.0.0");
+    expect_types(1, "Order 1.0.0 to 2.0.0, Cart 1.4.0 to 1.5.0, Voucher none to 2.0.0");
     CU_ASSERT_EQUAL(scene_versions(&scene, "new1", NEW_BUILD " Late=1.0.0"), QVT_OK);
-    expect_types(1, "Order:1.0.0>2.0.0 Cart:1.4.0>1.5.0 Voucher:>2.0.0 Late:>1.0.0");
+    expect_types(1, "Order 1.0.0 to 2.0.0, Cart 1.4.0 to 1.5.0, Voucher none to 2.0.0, Late none to 1.0.0");
     scene_deinit(&scene);
 }
 
@@ -137,7 +137,7 @@ static void a_repeated_start_changes_nothing_until_the_rollout_is_rolled_back(vo
     start.type[1].actor_type = text("Voucher");
     start.rollout.n_actor_types = 2;
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    expect_types(1, "Order:1.0.0>2.0.0 Voucher:>2.0.0");
+    expect_types(1, "Order 1.0.0 to 2.0.0, Voucher none to 2.0.0");
     for (int step = 0; step <= 2; step++) {
         CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
         CU_ASSERT_PTR_NULL(scene.last.change);
@@ -145,7 +145,7 @@ static void a_repeated_start_changes_nothing_until_the_rollout_is_rolled_back(vo
         control(step < 2 ? ACTION(ADVANCE) : ACTION(ROLL_BACK));
     }
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "3 RUNNING 0 100 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#3 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
 }
 
@@ -181,8 +181,8 @@ static void a_replacement_by_hand_frees_the_types_that_it_does_not_take(void)
         CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
         CU_ASSERT_PTR_EQUAL(scene.last.image, registry_rollout(scene.registry, 2));
     }
-    scene_expect_rollout(&scene, "Order", "2 RUNNING 0 100 1.0.0>2.0.1 0");
-    scene_expect_rollout(&scene, "Cart", "1 REPLACED 0 0 1.4.0> 0");
+    scene_expect_rollout(&scene, "Order", "#2 RUNNING, step 0, current 1.0.0, target 2.0.1 at 1%");
+    scene_expect_rollout(&scene, "Cart", "#1 REPLACED, step 0, current 1.4.0");
     CU_ASSERT_EQUAL(rollout_at(1)->replaced_by, 2);
     CU_ASSERT_EQUAL(check_ready("new1"), QVT_FAILED_PRECONDITION);
     CU_ASSERT_EQUAL(scene_control(&scene, "Cart", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
@@ -208,7 +208,7 @@ static void the_new_target_must_read_the_states_of_the_replaced_one(void)
     start.rollout.target_version = text("2.0.2");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_register_schema(&scene, "late", "2.0.2", 1, 1);
-    scene_expect_rollout(&scene, "Order", "2 FROZEN 0 0 1.0.0>2.0.2 0");
+    scene_expect_rollout(&scene, "Order", "#2 FROZEN, step 0, current 1.0.0, target 2.0.2 at 0%");
     scene_deinit(&scene);
 }
 
@@ -240,15 +240,15 @@ static void a_higher_version_starts_one_rollout_and_a_lower_one_none(void)
     expect_nothing_new(1);
     for (uint8_t process = 1; process <= 3; process++) {
         CU_ASSERT_EQUAL(scene_register(&scene, "new", process, "Order=2.0.0 Cart=2.0.0 Audit=1.1.0 New=2.0.0"), QVT_OK);
-        expect_types(1, "Order:1.0.0>2.0.0 Audit:1.0.0>1.1.0 Cart:1.0.0>2.0.0 New:>2.0.0");
+        expect_types(1, "Order 1.0.0 to 2.0.0, Audit 1.0.0 to 1.1.0, Cart 1.0.0 to 2.0.0, New none to 2.0.0");
     }
-    scene_expect_rollout(&scene, "Cart", "1 RUNNING 0 500 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Cart", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 5%");
     CU_ASSERT(rollout_at(1)->automatic);
     control(ACTION(ROLL_BACK));
     add("again", "Order=2.0.0 Cart=2.0.0 Audit=1.1.0 New=2.0.0");
     expect_nothing_new(3);
     add("fix", "Order=2.0.1 Cart=2.0.1 Audit=1.1.0 New=2.0.0");
-    expect_types(3, "Cart:1.0.0>2.0.1 Order:1.0.0>2.0.1 Audit:1.0.0>1.1.0 New:>2.0.0");
+    expect_types(3, "Cart 1.0.0 to 2.0.1, Order 1.0.0 to 2.0.1, Audit 1.0.0 to 1.1.0, New none to 2.0.0");
     CU_ASSERT_EQUAL(check_ready("fix"), QVT_OK);
     scene_deinit(&scene);
 }
@@ -267,7 +267,7 @@ static void only_types_with_steps_and_only_schedulable_silos_count(void)
     expect_nothing_new(1);
     expect_current("Order", "1.0.0");
     CU_ASSERT_EQUAL(scene_update(&scene, "new", "scheduling", SCHEDULING_SCHEDULABLE), QVT_OK);
-    expect_types(1, "Order:1.0.0>2.0.0");
+    expect_types(1, "Order 1.0.0 to 2.0.0");
     CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Cart")));
     scene_deinit(&scene);
 }
@@ -279,8 +279,8 @@ static void the_next_release_replaces_an_open_rollout_and_a_frozen_target_counts
     add("a", "Order=2.0.0 Cart=1.1.0");
     control(ACTION(ADVANCE));
     add("b", "Order=2.0.1 Cart=1.1.0");
-    expect_types(2, "Order:1.0.0>2.0.1 Cart:1.0.0>1.1.0");
-    scene_expect_rollout(&scene, "Cart", "2 RUNNING 0 100 1.0.0>1.1.0 0");
+    expect_types(2, "Order 1.0.0 to 2.0.1, Cart 1.0.0 to 1.1.0");
+    scene_expect_rollout(&scene, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 1.1.0 at 1%");
     scene_move(&scene, "Order", &finding);
     add("c", "Order=2.0.2 Cart=1.1.0");
     const struct placement_state *order = &registry_type_state(scene.registry, qvt_slice_text("Order"))->placement;
@@ -334,7 +334,7 @@ static void a_release_waits_behind_a_paused_rollout(void)
     expect_nothing_new(2);
     control(ACTION(ROLL_BACK));
     catch_up();
-    expect_types(3, "Cart:1.0.0>2.0.1 Order:1.0.0>2.0.1");
+    expect_types(3, "Cart 1.0.0 to 2.0.1, Order 1.0.0 to 2.0.1");
     scene_deinit(&scene);
 }
 
@@ -365,7 +365,7 @@ static void a_start_that_would_be_refused_begins_frozen_at_zero(void)
     CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 100), QVT_OK);
     scene_register_schema(&scene, "old", "1.0.0", 1, 1);
     scene_register_schema(&scene, "new", "2.0.0", 2, 2);
-    scene_expect_rollout(&scene, "Order", "1 FROZEN 0 0 1.0.0>2.0.0 0");
+    scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 0%");
     CU_ASSERT_PTR_NOT_NULL(strstr(rollout_at(1)->reason, "cannot read the states"));
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_FAILED_PRECONDITION);
     scene_deinit(&scene);
@@ -418,7 +418,7 @@ static void a_higher_version_gets_no_actors_while_the_current_one_may_be_lost(vo
 
     scene.is_recovering = false;
     catch_up();
-    expect_types(1, "Order:1.0.0>1.1.0");
+    expect_types(1, "Order 1.0.0 to 1.1.0");
     scene_deinit(&scene);
 }
 

@@ -53,7 +53,7 @@ static void records_that_were_just_encoded_are_not_parsed(void)
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     CU_ASSERT_EQUAL(scene_update(&scene, "new1", "scheduling", SCHEDULING_DRAINING), QVT_OK);
-    scene_expect_rollout(&scene, "Order", "1 ROLLED_BACK 0 0 1.0.0> 0");
+    scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     expect_message_encodes_as_value(registry_last_rollout(scene.registry, owner_type(qvt_slice_text("Order"))));
     expect_message_encodes_as_value(registry_type_state(scene.registry, qvt_slice_text("Order"))->image);
     expect_message_encodes_as_value(registry_drain(scene.registry, qvt_slice_text("new1")).image);

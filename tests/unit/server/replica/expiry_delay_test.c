@@ -298,7 +298,7 @@ static void planned_leaves_of_all_never_pause(void)
     }
     run_for(&world, 10, 0, 20000);
     CU_ASSERT_EQUAL(dead(&world), 10);
-    CU_ASSERT_PTR_NULL(strstr(world.events, "10"));
+    CU_ASSERT_PTR_NULL(strstr(world.events, "EXPIRY_PAUSED"));
     world_deinit(&world);
 }
 

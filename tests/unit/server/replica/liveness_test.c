@@ -17,7 +17,7 @@ static void a_silo_expires_when_its_lease_is_over_and_not_before(void)
     CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
     world_advance_ms(&world, 1);
     CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
-    EXPECT_TEXT(world.events, "2 7 6");
+    EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_SUSPECT SILO_EXPIRED");
     CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "LEASE_EXPIRED");
     world_deinit(&world);
@@ -92,7 +92,7 @@ static void three_renewals_in_time_clear_suspect(void)
     world_advance_ms(&world, 5000);
     (void)world_beat(&world, "a", -1);
     CU_ASSERT_FALSE(world_silo(&world, "a")->suspect);
-    EXPECT_TEXT(world.events, "2 7 7");
+    EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_SUSPECT SILO_SUSPECT");
     world_deinit(&world);
 }
 
@@ -127,7 +127,7 @@ static void a_score_below_fifty_is_unhealthy_at_once_and_clears_after_three_good
         (void)world_beat(&world, "a", 10);
     }
     CU_ASSERT_FALSE(world_silo(&world, "a")->unhealthy);
-    EXPECT_TEXT(world.events, "2 8 8");
+    EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_HEALTH SILO_HEALTH");
     world_deinit(&world);
 }
 
@@ -263,7 +263,7 @@ static void dead_silos_above_the_limit_are_purged_at_once(void)
     (void)world_unregister(&world, "b");
     CU_ASSERT_PTR_NULL(world_silo(&world, "a"));
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "b"));
-    EXPECT_TEXT(world.events, "2 2 5 5 9");
+    EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_REGISTERED SILO_LEFT SILO_LEFT SILO_PURGED");
     world_deinit(&world);
 }
 

@@ -17,10 +17,11 @@ static void on_change(void *data, struct change *change)
 {
     struct world *world = data;
     size_t len = strlen(world->events);
+    const ProtobufCEnumValue *event =
+        protobuf_c_enum_descriptor_get_value(&quark__version__v1__change_event__descriptor, (int)change->event);
     world->changes++;
-    if (len + 8 < sizeof world->events) {
-        snprintf(world->events + len, sizeof world->events - len, "%s%u", len == 0 ? "" : " ", (unsigned)change->event);
-    }
+    snprintf(world->events + len, sizeof world->events - len, "%s%s", len == 0 ? "" : " ",
+             event->name + strlen("CHANGE_EVENT_"));
     CU_ASSERT_EQUAL(registry_head(replica_registry(world->replica))->revision, change->position.revision);
 }
 

@@ -16,7 +16,7 @@ struct world {
     struct registry_limits limits;
     bool woken;
     uint64_t changes;  /* told by on_change */
-    char events[512];  /* their events' numbers, `2 6 …` */
+    char events[8192]; /* their events: "SILO_REGISTERED SILO_EXPIRED …" */
     qvt_status status; /* of the last outcome or heartbeat */
     qvt_error error;
     struct position position;
