@@ -98,11 +98,6 @@ const struct registry_service *registry_adopter(const struct registry *registry,
     return registry->adopters.count == 0 ? NULL : table_find(&registry->adopters, key, has_unnamed_key, &key);
 }
 
-const build_message *build_record(const struct placement_build *build)
-{
-    return build->trust == PLACEMENT_UNLISTED ? NULL : build_service(build)->message->builds[build->trust];
-}
-
 const build_message *service_find_build(const service_message *service, uint64_t key)
 {
     for (size_t i = 0; i < service->n_builds; i++) {

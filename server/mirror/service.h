@@ -37,9 +37,6 @@ static inline const struct registry_service *build_service(const struct placemen
     return build->service;
 }
 
-/* The record of such a build; NULL: it is not listed. */
-const build_message *build_record(const struct placement_build *build);
-
 /* NULL: the service does not list the key. */
 const build_message *service_find_build(const service_message *service, uint64_t key);
 

@@ -295,6 +295,8 @@ bool batch_homes_are_on_hold(const struct batch *batch);
 /* Commits the end of the hold. The draft is the first of its batch. */
 QVT_MUST_CHECK qvt_status draft_end_hold(struct draft *draft, struct proposal *out);
 
+/* ---- homes_register.c ---- */
+
 /* The draft's first put gives a silo its versions. Refuses them if they break a rule of homes, creates and deletes
  * the records of types, and takes the claims of the registration. before and registration may be NULL. */
 QVT_MUST_CHECK qvt_status draft_follow_homes(struct draft *draft, const struct registry_silo *before,

@@ -111,7 +111,7 @@ static void encode_route(struct encoder *encoder, const struct route *route)
 {
     const size_t offset = encode_begin(encoder);
     for (uint32_t i = 0; i < route->count; i++) {
-        encode_note(encoder, wire_put_varint(encoder->out, SLOT_ROUTE_FIELD_SILOS, route->silos[i]));
+        encode_varint(encoder, SLOT_ROUTE_FIELD_SILOS, route->silos[i]);
     }
     encode_uint(encoder, SLOT_ROUTE_FIELD_EMPTY_REASON, route->empty);
     encode_uint(encoder, SLOT_ROUTE_FIELD_MOVING, route->is_moving);

@@ -31,10 +31,10 @@ static void encode_inherited(struct encoder *encoder, const struct placement_rul
         encode_ramp(encoder, rules);
     }
     if (!set->has_min_ready) {
-        encode_note(encoder, wire_put_varint(encoder->out, POLICY_FIELD_MIN_READY, rules->min_ready));
+        encode_varint(encoder, POLICY_FIELD_MIN_READY, rules->min_ready);
     }
     if (!set->has_no_older) {
-        encode_note(encoder, wire_put_varint(encoder->out, POLICY_FIELD_NO_OLDER, rules->no_older));
+        encode_varint(encoder, POLICY_FIELD_NO_OLDER, rules->no_older);
     }
 }
 

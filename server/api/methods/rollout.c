@@ -59,8 +59,8 @@ static void encode_calls(struct encoder *encoder, const rollout_message *rollout
         all += (double)comparison_count(&type->calls.target) + (double)comparison_count(&type->calls.current);
     }
     if (all > 0) {
-        encode_note(encoder, wire_put_varint(encoder->out, ROLLOUT_PROGRESS_FIELD_CALLED_BASIS_POINTS,
-                                             (uint64_t)(target / all * ROLLOUT_BASIS_POINTS_ALL + 0.5)));
+        encode_varint(encoder, ROLLOUT_PROGRESS_FIELD_CALLED_BASIS_POINTS,
+                      (uint64_t)(target / all * ROLLOUT_BASIS_POINTS_ALL + 0.5));
     }
 }
 
