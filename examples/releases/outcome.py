@@ -39,7 +39,9 @@ def reason_of(rollout: Rollout) -> str:
     decision = rollout["decision"]
     if decision["verdict"] == "VERDICT_CRASHES":
         return f"{rollout['crashes']['count']} crashes"
-    bad = "slow" if decision["verdict"] == "VERDICT_SLOWER" else "failed"
+    bad = {"VERDICT_FAILS_MORE": "failed", "VERDICT_SLOWER": "slow"}.get(decision["verdict"])
+    if bad is None:
+        return decision["verdict"]
     new, old = (f"{decision[side].get(bad, 0)} of {decision[side].get('calls', 0)}" for side in ("target", "current"))
     return f"{bad} calls: {new}, old version {old}"
 
