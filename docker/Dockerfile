@@ -37,6 +37,21 @@ LABEL org.opencontainers.image.title="qvt" \
     org.opencontainers.image.revision="${REVISION}"
 USER 10070:10070
 
+# The server. It listens on every address of its container, so it needs TLS and credentials, or --insecure.
+FROM run AS server
+COPY --from=build /image /
+ENV QVT_GRPC_LISTEN=0.0.0.0:7070 \
+    QVT_HTTP_LISTEN=0.0.0.0:7080 \
+    QVT_HEALTH_LISTEN=127.0.0.1:7079 \
+    QVT_STORE=sqlite:/var/lib/qvt/qvt.db
+VOLUME /var/lib/qvt
+EXPOSE 7070 7080
+# The check needs neither certificate nor token, whatever the tracker asks of its clients. env drops what people may have set
+# for qvtctl itself, such as QVT_CLIENT_TLS.
+HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=3 \
+    CMD env -i /usr/bin/qvtctl health --endpoint "$QVT_HEALTH_LISTEN" --timeout 2s
+ENTRYPOINT ["qvtd"]
+
 # qvtctl, curl and jq, for scripts: docker build --target tools
 FROM run AS tools
 USER root
@@ -63,17 +78,5 @@ COPY --from=build /image/usr/bin/qvtctl /usr/bin/
 COPY --from=build /silo /
 ENTRYPOINT ["hello_silo"]
 
-# The server. It listens on every address of its container, so it needs TLS and credentials, or --insecure.
-FROM run AS server
-COPY --from=build /image /
-ENV QVT_GRPC_LISTEN=0.0.0.0:7070 \
-    QVT_HTTP_LISTEN=0.0.0.0:7080 \
-    QVT_HEALTH_LISTEN=127.0.0.1:7079 \
-    QVT_STORE=sqlite:/var/lib/qvt/qvt.db
-VOLUME /var/lib/qvt
-EXPOSE 7070 7080
-# The check needs neither certificate nor token, whatever the tracker asks of its clients. env drops what people may have set
-# for qvtctl itself, such as QVT_CLIENT_TLS.
-HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=3 \
-    CMD env -i /usr/bin/qvtctl health --endpoint "$QVT_HEALTH_LISTEN" --timeout 2s
-ENTRYPOINT ["qvtd"]
+# The default target. Docker's legacy builder makes all stages before its target, so the server comes first above.
+FROM server
