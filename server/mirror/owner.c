@@ -83,26 +83,29 @@ bool rollout_has_owner(const rollout_message *rollout, struct owner owner)
                : owner.kind == &OWNER_TYPE && rollout_find_type(rollout, owner.name) != NULL;
 }
 
-static struct transition make_transition(const rollout_message *rollout, struct owner owner,
-                                         const rollout_type_message *type)
+static struct transition transition_of_type(const rollout_message *rollout, const rollout_type_message *type)
 {
-    if (rollout_has_service(rollout)) {
-        return (struct transition){owner, NULL, rollout->from_build->key, rollout->target_build->key};
-    }
-    return (struct transition){owner, type, version_text_key(owner.name, qvt_slice_text(type->from_version)),
-                               version_text_key(owner.name, qvt_slice_text(rollout_target(rollout, type)))};
+    const qvt_slice name = qvt_slice_text(type->actor_type);
+    return (struct transition){owner_type(name), type, version_text_key(name, qvt_slice_text(type->from_version)),
+                               version_text_key(name, qvt_slice_text(rollout_target(rollout, type)))};
 }
 
 struct transition rollout_transition(const rollout_message *rollout, size_t index)
 {
-    return make_transition(rollout, rollout_owner(rollout, index),
-                           index < rollout->n_actor_types ? rollout->actor_types[index] : NULL);
+    if (rollout_has_service(rollout)) {
+        return (struct transition){rollout_owner(rollout, 0), NULL, rollout->from_build->key,
+                                   rollout->target_build->key};
+    }
+    return transition_of_type(rollout, rollout->actor_types[index]);
 }
 
 struct transition rollout_find_transition(const rollout_message *rollout, struct owner owner)
 {
-    return rollout_has_owner(rollout, owner) ? make_transition(rollout, owner, rollout_find_type(rollout, owner.name))
-                                             : (struct transition){.owner = owner};
+    if (!rollout_has_owner(rollout, owner)) {
+        return (struct transition){.owner = owner};
+    }
+    return rollout_has_service(rollout) ? rollout_transition(rollout, 0)
+                                        : transition_of_type(rollout, rollout_find_type(rollout, owner.name));
 }
 
 /* The version that all types had before. Empty if they had different ones. */

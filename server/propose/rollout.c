@@ -290,7 +290,7 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     const int action = rollout_real_action((int)request->action);
     struct rollout_draft edit;
-    struct owner owner;
+    struct owner owner = {.kind = &OWNER_TYPE};
     QVT_TRY(check_control(draft->batch->registry, request, &owner, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {

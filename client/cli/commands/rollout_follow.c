@@ -146,7 +146,8 @@ static enum exit_code find_open(struct session *session, const struct invocation
     }
     for (size_t i = 0; i < list->n_rollouts; i++) {
         const rollout_message *rollout = list->rollouts[i];
-        add_followed(invocation, out, rollout_names(rollout, NULL).owner, rollout->number);
+        const rollout_type_message *first = rollout->n_actor_types > 0 ? rollout->actor_types[0] : NULL;
+        add_followed(invocation, out, rollout_names(rollout, first).owner, rollout->number);
     }
     return EXIT_DONE;
 }

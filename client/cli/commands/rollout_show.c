@@ -54,7 +54,6 @@ struct rollout_names rollout_names(const rollout_message *rollout, const rollout
         return (struct rollout_names){rollout->service, build_name(rollout->from_build),
                                       build_name(rollout->target_build)};
     }
-    type = type != NULL ? type : rollout->actor_types[0];
     return (struct rollout_names){type->actor_type, type->from_version, rollout_target(rollout, type)};
 }
 

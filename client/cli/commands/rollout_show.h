@@ -42,7 +42,7 @@ struct rollout_names {
     const char *owner, *from, *target;
 };
 
-/* type: one of the rollout's; NULL: its first. */
+/* type: one of the rollout's. It may be NULL for a service. */
 struct rollout_names rollout_names(const rollout_message *rollout, const rollout_type_message *type);
 
 static inline bool rollout_is_open(const rollout_message *rollout)
