@@ -21,6 +21,9 @@ PB_BIND(quark_version_v1_Activity, quark_version_v1_Activity, AUTO)
 PB_BIND(quark_version_v1_Predecessor, quark_version_v1_Predecessor, AUTO)
 
 
+PB_BIND(quark_version_v1_BuildClaim, quark_version_v1_BuildClaim, AUTO)
+
+
 PB_BIND(quark_version_v1_SiloInfo, quark_version_v1_SiloInfo, 2)
 
 

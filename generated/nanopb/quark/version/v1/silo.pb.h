@@ -92,6 +92,11 @@ typedef struct _quark_version_v1_Predecessor {
     bool ended;
 } quark_version_v1_Predecessor;
 
+/* The standing of a silo's build. The silo brings it back if the store has lost its service. */
+typedef struct _quark_version_v1_BuildClaim {
+    uint64_t key;
+} quark_version_v1_BuildClaim;
+
 /* One silo of a cluster, with the versions that it serves. */
 typedef struct _quark_version_v1_SiloInfo {
     /* 1 to 128 bytes of printable UTF-8. `:` and `/` are allowed, but not the ids `.` and `..`. */
@@ -211,6 +216,7 @@ extern "C" {
 
 
 
+
 #define quark_version_v1_SiloInfo_status_ENUMTYPE quark_version_v1_SiloStatus
 #define quark_version_v1_SiloInfo_scheduling_ENUMTYPE quark_version_v1_Scheduling
 #define quark_version_v1_SiloInfo_scheduling_after_drain_ENUMTYPE quark_version_v1_Scheduling
@@ -224,6 +230,7 @@ extern "C" {
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
 #define quark_version_v1_Predecessor_init_default {{{NULL}, NULL}, 0, 0}
+#define quark_version_v1_BuildClaim_init_default {0}
 #define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
@@ -232,6 +239,7 @@ extern "C" {
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
 #define quark_version_v1_Predecessor_init_zero   {{{NULL}, NULL}, 0, 0}
+#define quark_version_v1_BuildClaim_init_zero    {0}
 #define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
@@ -259,6 +267,7 @@ extern "C" {
 #define quark_version_v1_Predecessor_instance_id_tag 1
 #define quark_version_v1_Predecessor_incarnation_tag 2
 #define quark_version_v1_Predecessor_ended_tag   3
+#define quark_version_v1_BuildClaim_key_tag      1
 #define quark_version_v1_SiloInfo_silo_id_tag    1
 #define quark_version_v1_SiloInfo_instance_id_tag 2
 #define quark_version_v1_SiloInfo_incarnation_tag 3
@@ -345,6 +354,11 @@ X(a, STATIC,   SINGULAR, BOOL,     ended,             3)
 #define quark_version_v1_Predecessor_CALLBACK pb_default_field_callback
 #define quark_version_v1_Predecessor_DEFAULT NULL
 
+#define quark_version_v1_BuildClaim_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, FIXED64,  key,               1)
+#define quark_version_v1_BuildClaim_CALLBACK NULL
+#define quark_version_v1_BuildClaim_DEFAULT NULL
+
 #define quark_version_v1_SiloInfo_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           1) \
 X(a, CALLBACK, SINGULAR, BYTES,    instance_id,       2) \
@@ -415,6 +429,7 @@ extern const pb_msgdesc_t quark_version_v1_AssemblyVersionInfo_msg;
 extern const pb_msgdesc_t quark_version_v1_Health_msg;
 extern const pb_msgdesc_t quark_version_v1_Activity_msg;
 extern const pb_msgdesc_t quark_version_v1_Predecessor_msg;
+extern const pb_msgdesc_t quark_version_v1_BuildClaim_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloInfo_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloInfo_LabelsEntry_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
@@ -425,6 +440,7 @@ extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
 #define quark_version_v1_Health_fields &quark_version_v1_Health_msg
 #define quark_version_v1_Activity_fields &quark_version_v1_Activity_msg
 #define quark_version_v1_Predecessor_fields &quark_version_v1_Predecessor_msg
+#define quark_version_v1_BuildClaim_fields &quark_version_v1_BuildClaim_msg
 #define quark_version_v1_SiloInfo_fields &quark_version_v1_SiloInfo_msg
 #define quark_version_v1_SiloInfo_LabelsEntry_fields &quark_version_v1_SiloInfo_LabelsEntry_msg
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_fields &quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg
@@ -436,6 +452,7 @@ extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
 /* quark_version_v1_SiloInfo_LabelsEntry_size depends on runtime parameters */
 /* quark_version_v1_SiloInfo_ActorTypeVersionsEntry_size depends on runtime parameters */
 #define quark_version_v1_Activity_size           30
+#define quark_version_v1_BuildClaim_size         9
 #define quark_version_v1_Health_size             36
 #define quark_version_v1_StateSchema_size        18
 

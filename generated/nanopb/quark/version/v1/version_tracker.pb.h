@@ -311,6 +311,9 @@ typedef struct _quark_version_v1_RegisterSiloRequest {
     /* The instance ids of earlier processes with this silo id that have ended for certain; at most 16. Their slots need not
  wait for the end of their leases. The tracker ignores ids that it does not know, and those of another team. */
     pb_callback_t ended_instances;
+    /* If a silo of a service registers again: the last `claim` that a tracker gave it. */
+    bool has_claim;
+    quark_version_v1_BuildClaim claim;
     pb_callback_t if_match;
     pb_callback_t request_id;
     pb_callback_t who;
@@ -327,6 +330,9 @@ typedef struct _quark_version_v1_RegisterSiloResponse {
     /* The silo as it is now on record, with its incarnation, the lease time that it got, and its etag. */
     bool has_silo;
     quark_version_v1_SiloInfo silo;
+    /* For a silo of a service. The silo keeps it for its next registration. */
+    bool has_claim;
+    quark_version_v1_BuildClaim claim;
 } quark_version_v1_RegisterSiloResponse;
 
 typedef struct _quark_version_v1_GetSiloRequest {
@@ -489,6 +495,9 @@ typedef struct _quark_version_v1_HeartbeatResponse {
     /* How long the silo may still take to empty itself. */
     bool has_drain_left;
     google_protobuf_Duration drain_left;
+    /* For a silo of a service. It replaces the one that the silo has kept. */
+    bool has_claim;
+    quark_version_v1_BuildClaim claim;
 } quark_version_v1_HeartbeatResponse;
 
 typedef struct _quark_version_v1_RegisterSiloVersionsRequest {
@@ -2239,8 +2248,8 @@ extern "C" {
 
 /* Initializer values for message structs */
 #define quark_version_v1_HeldIncarnation_init_default {0, {{NULL}, NULL}, 0}
-#define quark_version_v1_RegisterSiloRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_RegisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
+#define quark_version_v1_RegisterSiloRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_default, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_BuildClaim_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_RegisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default, false, quark_version_v1_BuildClaim_init_default}
 #define quark_version_v1_GetSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_ListSilosRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -2251,7 +2260,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
-#define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_RegisterSiloVersionsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
@@ -2371,8 +2380,8 @@ extern "C" {
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_HeldIncarnation_init_zero {0, {{NULL}, NULL}, 0}
-#define quark_version_v1_RegisterSiloRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_RegisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
+#define quark_version_v1_RegisterSiloRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_BuildClaim_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_RegisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero, false, quark_version_v1_BuildClaim_init_zero}
 #define quark_version_v1_GetSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_ListSilosRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -2383,7 +2392,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
-#define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 #define quark_version_v1_RegisterSiloVersionsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
@@ -2513,6 +2522,7 @@ extern "C" {
 #define quark_version_v1_RegisterSiloRequest_held_tag 4
 #define quark_version_v1_RegisterSiloRequest_homes_tag 5
 #define quark_version_v1_RegisterSiloRequest_ended_instances_tag 6
+#define quark_version_v1_RegisterSiloRequest_claim_tag 7
 #define quark_version_v1_RegisterSiloRequest_if_match_tag 11
 #define quark_version_v1_RegisterSiloRequest_request_id_tag 12
 #define quark_version_v1_RegisterSiloRequest_who_tag 13
@@ -2521,6 +2531,7 @@ extern "C" {
 #define quark_version_v1_RegisterSiloResponse_cache_ttl_tag 2
 #define quark_version_v1_RegisterSiloResponse_age_tag 3
 #define quark_version_v1_RegisterSiloResponse_silo_tag 4
+#define quark_version_v1_RegisterSiloResponse_claim_tag 5
 #define quark_version_v1_GetSiloRequest_cluster_tag 1
 #define quark_version_v1_GetSiloRequest_silo_id_tag 2
 #define quark_version_v1_GetSiloRequest_min_position_tag 15
@@ -2592,6 +2603,7 @@ extern "C" {
 #define quark_version_v1_HeartbeatResponse_lease_remaining_ms_tag 5
 #define quark_version_v1_HeartbeatResponse_drain_phase_tag 6
 #define quark_version_v1_HeartbeatResponse_drain_left_tag 7
+#define quark_version_v1_HeartbeatResponse_claim_tag 8
 #define quark_version_v1_RegisterSiloVersionsRequest_cluster_tag 1
 #define quark_version_v1_RegisterSiloVersionsRequest_silo_id_tag 2
 #define quark_version_v1_RegisterSiloVersionsRequest_actor_type_versions_tag 3
@@ -3247,6 +3259,7 @@ X(a, CALLBACK, SINGULAR, BYTES,    instance_id,       3) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  held,              4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  homes,             5) \
 X(a, CALLBACK, REPEATED, BYTES,    ended_instances,   6) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  claim,             7) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
@@ -3256,18 +3269,21 @@ X(a, CALLBACK, SINGULAR, STRING,   why,              14)
 #define quark_version_v1_RegisterSiloRequest_silo_MSGTYPE quark_version_v1_SiloInfo
 #define quark_version_v1_RegisterSiloRequest_held_MSGTYPE quark_version_v1_HeldIncarnation
 #define quark_version_v1_RegisterSiloRequest_homes_MSGTYPE quark_version_v1_HomeClaim
+#define quark_version_v1_RegisterSiloRequest_claim_MSGTYPE quark_version_v1_BuildClaim
 
 #define quark_version_v1_RegisterSiloResponse_FIELDLIST(X, a) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  silo,              4)
+X(a, STATIC,   OPTIONAL, MESSAGE,  silo,              4) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  claim,             5)
 #define quark_version_v1_RegisterSiloResponse_CALLBACK NULL
 #define quark_version_v1_RegisterSiloResponse_DEFAULT NULL
 #define quark_version_v1_RegisterSiloResponse_position_MSGTYPE quark_version_v1_Position
 #define quark_version_v1_RegisterSiloResponse_cache_ttl_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_RegisterSiloResponse_age_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_RegisterSiloResponse_silo_MSGTYPE quark_version_v1_SiloInfo
+#define quark_version_v1_RegisterSiloResponse_claim_MSGTYPE quark_version_v1_BuildClaim
 
 #define quark_version_v1_GetSiloRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -3404,13 +3420,15 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       4) \
 X(a, STATIC,   SINGULAR, UINT32,   lease_remaining_ms,   5) \
 X(a, STATIC,   SINGULAR, UENUM,    drain_phase,       6) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  drain_left,        7)
+X(a, STATIC,   OPTIONAL, MESSAGE,  drain_left,        7) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  claim,             8)
 #define quark_version_v1_HeartbeatResponse_CALLBACK NULL
 #define quark_version_v1_HeartbeatResponse_DEFAULT NULL
 #define quark_version_v1_HeartbeatResponse_position_MSGTYPE quark_version_v1_Position
 #define quark_version_v1_HeartbeatResponse_cache_ttl_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_HeartbeatResponse_age_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_HeartbeatResponse_drain_left_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_HeartbeatResponse_claim_MSGTYPE quark_version_v1_BuildClaim
 
 #define quark_version_v1_RegisterSiloVersionsRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -5146,7 +5164,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_GetProxiesResponse_size depends on runtime parameters */
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_SiloInfo_size)
 #define quark_version_v1_GetSiloResponse_size    (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
-#define quark_version_v1_RegisterSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
+#define quark_version_v1_RegisterSiloResponse_size (71 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_RegisterSiloVersionsResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_UnregisterSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_UpdateSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
@@ -5156,7 +5174,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_CreateClusterResponse_size (56 + quark_version_v1_Position_size)
 #define quark_version_v1_DeletePolicyResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_EndMovesResponse_size   (54 + quark_version_v1_Position_size)
-#define quark_version_v1_HeartbeatResponse_size  (97 + quark_version_v1_Position_size)
+#define quark_version_v1_HeartbeatResponse_size  (108 + quark_version_v1_Position_size)
 #define quark_version_v1_ResumeExpiryResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_WatchReset_size         (6 + quark_version_v1_Position_size)
 #endif

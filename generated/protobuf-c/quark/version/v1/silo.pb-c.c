@@ -232,6 +232,51 @@ void   quark__version__v1__predecessor__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__predecessor__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__build_claim__init
+                     (Quark__Version__V1__BuildClaim         *message)
+{
+  static const Quark__Version__V1__BuildClaim init_value = QUARK__VERSION__V1__BUILD_CLAIM__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__build_claim__get_packed_size
+                     (const Quark__Version__V1__BuildClaim *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__build_claim__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__build_claim__pack
+                     (const Quark__Version__V1__BuildClaim *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__build_claim__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__build_claim__pack_to_buffer
+                     (const Quark__Version__V1__BuildClaim *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__build_claim__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__BuildClaim *
+       quark__version__v1__build_claim__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__BuildClaim *)
+     protobuf_c_message_unpack (&quark__version__v1__build_claim__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__build_claim__free_unpacked
+                     (Quark__Version__V1__BuildClaim *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__build_claim__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__silo_info__labels_entry__init
                      (Quark__Version__V1__SiloInfo__LabelsEntry         *message)
 {
@@ -698,6 +743,44 @@ const ProtobufCMessageDescriptor quark__version__v1__predecessor__descriptor =
   quark__version__v1__predecessor__field_indices_by_name,
   1,  quark__version__v1__predecessor__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__predecessor__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__build_claim__field_descriptors[1] =
+{
+  {
+    "key",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildClaim, key),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__build_claim__field_indices_by_name[] = {
+  0,   /* field[0] = key */
+};
+static const ProtobufCIntRange quark__version__v1__build_claim__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__build_claim__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.BuildClaim",
+  "BuildClaim",
+  "Quark__Version__V1__BuildClaim",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__BuildClaim),
+  1,
+  quark__version__v1__build_claim__field_descriptors,
+  quark__version__v1__build_claim__field_indices_by_name,
+  1,  quark__version__v1__build_claim__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__build_claim__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor quark__version__v1__silo_info__labels_entry__field_descriptors[2] =

@@ -23,6 +23,7 @@ typedef struct Quark__Version__V1__AssemblyVersionInfo Quark__Version__V1__Assem
 typedef struct Quark__Version__V1__Health Quark__Version__V1__Health;
 typedef struct Quark__Version__V1__Activity Quark__Version__V1__Activity;
 typedef struct Quark__Version__V1__Predecessor Quark__Version__V1__Predecessor;
+typedef struct Quark__Version__V1__BuildClaim Quark__Version__V1__BuildClaim;
 typedef struct Quark__Version__V1__SiloInfo Quark__Version__V1__SiloInfo;
 typedef struct Quark__Version__V1__SiloInfo__LabelsEntry Quark__Version__V1__SiloInfo__LabelsEntry;
 typedef struct Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry;
@@ -184,6 +185,19 @@ struct  Quark__Version__V1__Predecessor
 #define QUARK__VERSION__V1__PREDECESSOR__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__predecessor__descriptor) \
     , {0,NULL}, 0, 0 }
+
+
+/*
+ * The standing of a silo's build. The silo brings it back if the store has lost its service.
+ */
+struct  Quark__Version__V1__BuildClaim
+{
+  ProtobufCMessage base;
+  uint64_t key;
+};
+#define QUARK__VERSION__V1__BUILD_CLAIM__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__build_claim__descriptor) \
+    , 0 }
 
 
 struct  Quark__Version__V1__SiloInfo__LabelsEntry
@@ -475,6 +489,25 @@ Quark__Version__V1__Predecessor *
 void   quark__version__v1__predecessor__free_unpacked
                      (Quark__Version__V1__Predecessor *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__BuildClaim methods */
+void   quark__version__v1__build_claim__init
+                     (Quark__Version__V1__BuildClaim         *message);
+size_t quark__version__v1__build_claim__get_packed_size
+                     (const Quark__Version__V1__BuildClaim   *message);
+size_t quark__version__v1__build_claim__pack
+                     (const Quark__Version__V1__BuildClaim   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__build_claim__pack_to_buffer
+                     (const Quark__Version__V1__BuildClaim   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__BuildClaim *
+       quark__version__v1__build_claim__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__build_claim__free_unpacked
+                     (Quark__Version__V1__BuildClaim *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__SiloInfo__LabelsEntry methods */
 void   quark__version__v1__silo_info__labels_entry__init
                      (Quark__Version__V1__SiloInfo__LabelsEntry         *message);
@@ -517,6 +550,9 @@ typedef void (*Quark__Version__V1__Activity_Closure)
 typedef void (*Quark__Version__V1__Predecessor_Closure)
                  (const Quark__Version__V1__Predecessor *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__BuildClaim_Closure)
+                 (const Quark__Version__V1__BuildClaim *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__SiloInfo__LabelsEntry_Closure)
                  (const Quark__Version__V1__SiloInfo__LabelsEntry *message,
                   void *closure_data);
@@ -539,6 +575,7 @@ extern const ProtobufCMessageDescriptor quark__version__v1__assembly_version_inf
 extern const ProtobufCMessageDescriptor quark__version__v1__health__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__activity__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__predecessor__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__build_claim__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_info__labels_entry__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versions_entry__descriptor;

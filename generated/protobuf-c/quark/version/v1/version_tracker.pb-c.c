@@ -5933,7 +5933,7 @@ const ProtobufCMessageDescriptor quark__version__v1__held_incarnation__descripto
   (ProtobufCMessageInit) quark__version__v1__held_incarnation__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request__field_descriptors[10] =
+static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request__field_descriptors[11] =
 {
   {
     "cluster",
@@ -6008,6 +6008,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request_
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "claim",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RegisterSiloRequest, claim),
+    &quark__version__v1__build_claim__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "if_match",
     11,
     PROTOBUF_C_LABEL_NONE,
@@ -6057,22 +6069,23 @@ static const ProtobufCFieldDescriptor quark__version__v1__register_silo_request_
   },
 };
 static const unsigned quark__version__v1__register_silo_request__field_indices_by_name[] = {
+  6,   /* field[6] = claim */
   0,   /* field[0] = cluster */
   5,   /* field[5] = ended_instances */
   3,   /* field[3] = held */
   4,   /* field[4] = homes */
-  6,   /* field[6] = if_match */
+  7,   /* field[7] = if_match */
   2,   /* field[2] = instance_id */
-  7,   /* field[7] = request_id */
+  8,   /* field[8] = request_id */
   1,   /* field[1] = silo */
-  8,   /* field[8] = who */
-  9,   /* field[9] = why */
+  9,   /* field[9] = who */
+  10,   /* field[10] = why */
 };
 static const ProtobufCIntRange quark__version__v1__register_silo_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 6 },
-  { 0, 10 }
+  { 11, 7 },
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__register_silo_request__descriptor =
 {
@@ -6082,14 +6095,14 @@ const ProtobufCMessageDescriptor quark__version__v1__register_silo_request__desc
   "Quark__Version__V1__RegisterSiloRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RegisterSiloRequest),
-  10,
+  11,
   quark__version__v1__register_silo_request__field_descriptors,
   quark__version__v1__register_silo_request__field_indices_by_name,
   2,  quark__version__v1__register_silo_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__register_silo_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__register_silo_response__field_descriptors[4] =
+static const ProtobufCFieldDescriptor quark__version__v1__register_silo_response__field_descriptors[5] =
 {
   {
     "position",
@@ -6139,17 +6152,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__register_silo_response
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "claim",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RegisterSiloResponse, claim),
+    &quark__version__v1__build_claim__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__register_silo_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
+  4,   /* field[4] = claim */
   0,   /* field[0] = position */
   3,   /* field[3] = silo */
 };
 static const ProtobufCIntRange quark__version__v1__register_silo_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 0, 5 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__register_silo_response__descriptor =
 {
@@ -6159,7 +6185,7 @@ const ProtobufCMessageDescriptor quark__version__v1__register_silo_response__des
   "Quark__Version__V1__RegisterSiloResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RegisterSiloResponse),
-  4,
+  5,
   quark__version__v1__register_silo_response__field_descriptors,
   quark__version__v1__register_silo_response__field_indices_by_name,
   1,  quark__version__v1__register_silo_response__number_ranges,
@@ -7252,7 +7278,7 @@ const ProtobufCMessageDescriptor quark__version__v1__heartbeat_request__descript
   (ProtobufCMessageInit) quark__version__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__field_descriptors[8] =
 {
   {
     "position",
@@ -7338,10 +7364,23 @@ static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__fi
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "claim",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HeartbeatResponse, claim),
+    &quark__version__v1__build_claim__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__heartbeat_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
+  7,   /* field[7] = claim */
   6,   /* field[6] = drain_left */
   5,   /* field[5] = drain_phase */
   3,   /* field[3] = incarnation */
@@ -7351,7 +7390,7 @@ static const unsigned quark__version__v1__heartbeat_response__field_indices_by_n
 static const ProtobufCIntRange quark__version__v1__heartbeat_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__heartbeat_response__descriptor =
 {
@@ -7361,7 +7400,7 @@ const ProtobufCMessageDescriptor quark__version__v1__heartbeat_response__descrip
   "Quark__Version__V1__HeartbeatResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__HeartbeatResponse),
-  7,
+  8,
   quark__version__v1__heartbeat_response__field_descriptors,
   quark__version__v1__heartbeat_response__field_indices_by_name,
   1,  quark__version__v1__heartbeat_response__number_ranges,

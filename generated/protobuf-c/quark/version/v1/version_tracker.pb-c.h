@@ -684,6 +684,10 @@ struct  Quark__Version__V1__RegisterSiloRequest
    */
   size_t n_ended_instances;
   ProtobufCBinaryData *ended_instances;
+  /*
+   * If a silo of a service registers again: the last `claim` that a tracker gave it.
+   */
+  Quark__Version__V1__BuildClaim *claim;
   char *if_match;
   char *request_id;
   char *who;
@@ -691,7 +695,7 @@ struct  Quark__Version__V1__RegisterSiloRequest
 };
 #define QUARK__VERSION__V1__REGISTER_SILO_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__register_silo_request__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, {0,NULL}, NULL, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, NULL, {0,NULL}, NULL, 0,NULL, 0,NULL, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__RegisterSiloResponse
@@ -704,10 +708,14 @@ struct  Quark__Version__V1__RegisterSiloResponse
    * The silo as it is now on record, with its incarnation, the lease time that it got, and its etag.
    */
   Quark__Version__V1__SiloInfo *silo;
+  /*
+   * For a silo of a service. The silo keeps it for its next registration.
+   */
+  Quark__Version__V1__BuildClaim *claim;
 };
 #define QUARK__VERSION__V1__REGISTER_SILO_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__register_silo_response__descriptor) \
-    , NULL, NULL, NULL, NULL }
+    , NULL, NULL, NULL, NULL, NULL }
 
 
 struct  Quark__Version__V1__GetSiloRequest
@@ -963,10 +971,14 @@ struct  Quark__Version__V1__HeartbeatResponse
    * How long the silo may still take to empty itself.
    */
   Google__Protobuf__Duration *drain_left;
+  /*
+   * For a silo of a service. It replaces the one that the silo has kept.
+   */
+  Quark__Version__V1__BuildClaim *claim;
 };
 #define QUARK__VERSION__V1__HEARTBEAT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__heartbeat_response__descriptor) \
-    , NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL }
+    , NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL }
 
 
 struct  Quark__Version__V1__RegisterSiloVersionsRequest__ActorTypeVersionsEntry

@@ -68,6 +68,11 @@ enum {
     PREDECESSOR_FIELD_ENDED = 3,
 };
 
+/* quark.version.v1.BuildClaim */
+enum {
+    BUILD_CLAIM_FIELD_KEY = 1,
+};
+
 /* quark.version.v1.SiloInfo */
 enum {
     SILO_INFO_FIELD_SILO_ID = 1,

@@ -50,6 +50,12 @@ static const struct json_field quark_version_v1_predecessor_fields[] = {
 const struct json_message_type quark_version_v1_predecessor_json_type = {
     &quark__version__v1__predecessor__descriptor, quark_version_v1_predecessor_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_build_claim_fields[] = {
+    {"key", ",\"key\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_build_claim_json_type = {
+    &quark__version__v1__build_claim__descriptor, quark_version_v1_build_claim_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_silo_info_fields[] = {
     {"siloId", ",\"siloId\":", NULL, NULL},
     {"instanceId", ",\"instanceId\":", NULL, NULL},
@@ -98,6 +104,7 @@ const struct json_message_type *const quark_version_v1_silo_json_types[] = {
     &quark_version_v1_health_json_type,
     &quark_version_v1_activity_json_type,
     &quark_version_v1_predecessor_json_type,
+    &quark_version_v1_build_claim_json_type,
     &quark_version_v1_silo_info_json_type,
     NULL,
 };

@@ -23,6 +23,7 @@ static const struct json_field quark_version_v1_register_silo_request_fields[] =
     {"held", ",\"held\":", &quark_version_v1_held_incarnation_json_type, NULL},
     {"homes", ",\"homes\":", &quark_version_v1_home_claim_json_type, NULL},
     {"endedInstances", ",\"endedInstances\":", NULL, NULL},
+    {"claim", ",\"claim\":", &quark_version_v1_build_claim_json_type, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
@@ -36,6 +37,7 @@ static const struct json_field quark_version_v1_register_silo_response_fields[] 
     {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
     {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"silo", ",\"silo\":", &quark_version_v1_silo_info_json_type, NULL},
+    {"claim", ",\"claim\":", &quark_version_v1_build_claim_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_register_silo_response_json_type = {
     &quark__version__v1__register_silo_response__descriptor, quark_version_v1_register_silo_response_fields, false, NULL, NULL};
@@ -162,6 +164,7 @@ static const struct json_field quark_version_v1_heartbeat_response_fields[] = {
     {"leaseRemainingMs", ",\"leaseRemainingMs\":", NULL, NULL},
     {"drainPhase", ",\"drainPhase\":", NULL, NULL},
     {"drainLeft", ",\"drainLeft\":", &google_protobuf_duration_json_type, NULL},
+    {"claim", ",\"claim\":", &quark_version_v1_build_claim_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_heartbeat_response_json_type = {
     &quark__version__v1__heartbeat_response__descriptor, quark_version_v1_heartbeat_response_fields, false, NULL, NULL};
