@@ -29,6 +29,7 @@ qvt_status cached_service_new(struct cached_service **out, const char *name, con
             .trust = i,
             .standing = (enum proto_standing)build->standing,
             .is_target = told->rollout != 0 && told->target == build->key,
+            .lacks_states = build->lacks_states,
             .is_unnamed = build->is_unnamed,
         };
     }

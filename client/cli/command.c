@@ -15,9 +15,12 @@ const struct command *const commands[] = {
     &command_rollout_resume,
     &command_rollout_advance,
     &command_rollout_rollback,
+    &command_rollout_reject,
+    &command_rollout_skip,
     &command_rollout_approve,
     &command_rollout_freeze,
     &command_rollout_wait,
+    &command_service_delete,
     /* policies */
     &command_apply,
     &command_policy_list,

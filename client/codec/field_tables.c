@@ -201,6 +201,7 @@ static const struct bind_row build_rows[] = {
     {BUILD_FIELD_FIRST_RANK, MEMBER(struct told_build, UINT32, first_rank)},
     {BUILD_FIELD_SLOTS, MEMBER(struct told_build, UINT32, slots)},
     {BUILD_FIELD_UNNAMED, MEMBER(struct told_build, BOOL, is_unnamed)},
+    {BUILD_FIELD_LACKS_STATES, MEMBER(struct told_build, BOOL, lacks_states)},
 };
 static const struct bind_table build_fields = {TABLE(struct told_build, build_rows)};
 

@@ -166,7 +166,7 @@ bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *st
     }
     decode_position(&change.position, store_id, &out->position);
     out->previous_token = change.previous_token;
-    out->event = (qvt_change_event)decode_enum((int)change.event, QVT_CHANGE_CURRENT_VERSIONS_NOTED);
+    out->event = (qvt_change_event)decode_enum((int)change.event, QVT_CHANGE_SERVICE_DELETED);
     out->time_us = decode_time_us(&change.time);
     out->puts = put_array;
     out->put_count = reader.puts.count;

@@ -14,6 +14,7 @@ struct told_build {
     uint32_t standing;
     uint32_t first_rank;
     uint32_t slots;
+    bool lacks_states;
     bool is_unnamed;
 };
 struct told_service {

@@ -13,7 +13,7 @@
 void lineup_init(struct lineup *lineup, int64_t gone_after_us)
 {
     lineup->rollout = (struct lineup_rollout){.state = ROLLOUT_STATE_UNSPECIFIED};
-    lineup->size = lineup->count = 0;
+    lineup->size = lineup->remembered_size = lineup->count = 0;
     lineup->max_load = MAX_LOAD_DEFAULT;
     lineup->keeps_current = lineup->is_settling = false;
     lineup->gone_after_us = gone_after_us;
@@ -106,6 +106,21 @@ bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but)
     return false;
 }
 
+bool build_is_standby(const struct build *build, const struct lineup *lineup)
+{
+    return lineup_is_earlier(lineup, build) && build->silos.running <= build->standby_silos;
+}
+
+const struct build *lineup_fallback(const struct lineup *lineup)
+{
+    for (const struct build *build = lineup->builds + 1; build < lineup->builds + lineup->count; build++) {
+        if (build->standing == STANDING_PROVEN && !build->lacks_states) {
+            return build;
+        }
+    }
+    return NULL;
+}
+
 /* Lower is better. */
 static int trust_of(const struct lineup *lineup, const struct build *build)
 {
@@ -152,6 +167,19 @@ void build_tick(struct build *build, const struct lineup *lineup, int64_t elapse
         clock->gain_left_us = lineup->gone_after_us;
     }
     clock->living = build->silos.living;
+    if (build != lineup->builds || lineup->size >= lineup->remembered_size || lineup->size < clock->least_size) {
+        clock->shrunk_us = 0;
+        clock->least_size = lineup->size;
+    } else {
+        clock->least_size = clock->shrunk_us == 0 ? lineup->size : clock->least_size;
+        clock->shrunk_us += elapsed_us;
+    }
+}
+
+bool lineup_has_shrunk(const struct lineup *lineup)
+{
+    return lineup->count > 0 && lineup->builds[0].clock.shrunk_us >= lineup->gone_after_us &&
+           lineup->size >= lineup->builds[0].clock.least_size;
 }
 
 bool build_is_gone(const struct build *build, const struct lineup *lineup)
@@ -217,6 +245,11 @@ void lineup_settle(struct lineup *lineup, int64_t now_us)
 
 void lineup_reject(struct lineup *lineup, uint64_t key, bool is_absolute, int64_t now_us)
 {
+    const struct build *fallback = lineup_fallback(lineup);
+    if (fallback != NULL && lineup->builds[0].key == key) {
+        move_build(lineup, (uint32_t)(fallback - lineup->builds), 0);
+        set_standing(lineup->builds, STANDING_PROVEN, now_us);
+    }
     struct build *build = lineup_find(lineup, key);
     if (build != NULL) {
         set_standing(build, STANDING_REJECTED, now_us);

@@ -39,6 +39,9 @@ struct build_clock {
     int64_t absent_us;    /* for so long it has had no silo, while another build had one */
     int64_t gain_left_us; /* its last gain of a silo counts for so long */
     uint32_t living;      /* at the last tick */
+    /* These two are about the whole lineup, and only the current build keeps them. */
+    uint32_t least_size; /* since the size fell below the remembered one */
+    int64_t shrunk_us;   /* the time since it fell to least_size */
 };
 
 struct build {
@@ -46,12 +49,15 @@ struct build {
     qvt_slice name; /* borrowed */
     enum proto_standing standing;
     struct build_silos silos;
-    int64_t left_us;    /* as Build.left_at; 0: it waits for its first rollout */
-    int64_t started_us; /* when its youngest living silo started */
-    bool is_absolute;   /* as Build.absolute */
-    bool lacks_states;  /* it cannot read the saved states */
-    bool is_barred;     /* the current build cannot read what it saves, so only a one-way rollout gives it actors */
-    bool is_newcomer;   /* the service is settling, and this build was deployed after the loss of data */
+    int64_t left_us;        /* as Build.left_at; 0: it waits for its first rollout */
+    int64_t started_us;     /* when its youngest living silo started */
+    bool is_absolute;       /* as Build.absolute */
+    bool lacks_states;      /* it cannot read the saved states */
+    bool is_barred;         /* the current build cannot read what it saves, so only a one-way rollout gives it actors */
+    bool is_newcomer;       /* the service is settling, and this build was deployed after the loss of data */
+    bool is_idle;           /* the record gives it no actors */
+    uint32_t size;          /* as Build.size */
+    uint32_t standby_silos; /* as Build.standby_silos */
     struct build_clock clock;
     uint32_t basis_points; /* its share of the actors */
     const void *record;    /* this member and the next one are for the owner of the lineup */
@@ -70,11 +76,12 @@ struct lineup_rollout {
 
 struct lineup {
     struct lineup_rollout rollout;
-    uint32_t size;         /* how many silos all actors need */
-    double max_load;       /* as RolloutPolicy.max_load */
-    bool keeps_current;    /* as RolloutPolicy.keep_current */
-    bool is_settling;      /* nobody knows yet which build is current, so all count as proven */
-    int64_t gone_after_us; /* a build is gone when it has been absent for so long */
+    uint32_t size;            /* how many silos all actors need, but at most as many as are offered */
+    uint32_t remembered_size; /* the size before silos left, for the limit of load; 0: none */
+    double max_load;          /* as RolloutPolicy.max_load */
+    bool keeps_current;       /* as RolloutPolicy.keep_current */
+    bool is_settling;         /* nobody knows yet which build is current, so all count as proven */
+    int64_t gone_after_us;    /* a build is gone when it has been absent for so long */
     uint32_t count;
     struct build builds[LINEUP_BUILDS_MAX]; /* the proven ones first: the current build, and then the one before it */
 };
@@ -104,11 +111,24 @@ static inline bool lineup_is_target(const struct lineup *lineup, const struct bu
     return lineup_is_open(lineup) && lineup->rollout.target == build->key;
 }
 
+/* Whether the build is proven, but neither current nor the target. */
+static inline bool lineup_is_earlier(const struct lineup *lineup, const struct build *build)
+{
+    return build->standing == STANDING_PROVEN && build != lineup->builds && !lineup_is_target(lineup, build) &&
+           !lineup->is_settling;
+}
+
 /* NULL: no rollout is open. */
 const struct build *lineup_target(const struct lineup *lineup);
 
 /* Whether some proven build that can read the saved states has a living silo. The build with the key `but` does not count; 0: all do. */
 bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but);
+
+/* Whether the build was current earlier, and nobody deploys it again. */
+bool build_is_standby(const struct build *build, const struct lineup *lineup);
+
+/* The build that would be current if the current one were rejected: the last proven one that can read the saved states. NULL: none. */
+const struct build *lineup_fallback(const struct lineup *lineup);
 
 /* Sorts the builds by trust: proven ones, untried ones, the target, and then a frozen target and rejected builds. */
 void lineup_sort(struct lineup *lineup);
@@ -119,6 +139,9 @@ void lineup_sort(struct lineup *lineup);
 void build_tick(struct build *build, const struct lineup *lineup, int64_t elapsed_us);
 
 bool build_is_gone(const struct build *build, const struct lineup *lineup);
+
+/* Whether the lineup has had fewer silos for so long that it forgets its remembered size. */
+bool lineup_has_shrunk(const struct lineup *lineup);
 
 /* Whether the open rollout has lacked silos for so long that the deployment may have gone back to another build. */
 bool lineup_is_stuck(const struct lineup *lineup);
@@ -132,7 +155,7 @@ void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us);
  * The others wait for their first rollout. */
 void lineup_settle(struct lineup *lineup, int64_t now_us);
 
-/* The build was rolled back. If it is the current one, the build before it becomes current. */
+/* Rejects the build. If it is the current one, lineup_fallback becomes current. */
 void lineup_reject(struct lineup *lineup, uint64_t key, bool is_absolute, int64_t now_us);
 
 /* Sets left_us to now_us, which may be 0. If the clock was set back, it takes the start of the build's youngest silo

@@ -14,7 +14,7 @@
 
 /* ---- silos and slots ---- */
 
-static enum home_role role_of_candidate(const struct placement_candidate *silo, uint32_t state_floor)
+static enum home_role role_of_candidate(const struct placement_candidate *silo, const struct placement_state *state)
 {
     if (silo->status == SILO_STATUS_DEAD) {
         return HOME_ENDED;
@@ -22,9 +22,8 @@ static enum home_role role_of_candidate(const struct placement_candidate *silo, 
     if (silo->status == SILO_STATUS_SHUTTING_DOWN || silo->scheduling == SCHEDULING_DRAINING) {
         return HOME_LEAVES;
     }
-    bool reads_states = state_floor == 0 || !silo->has_schema || state_schema_reads(&silo->schema, state_floor);
     bool is_offered = silo->status == SILO_STATUS_ACTIVE && silo->scheduling <= SCHEDULING_SCHEDULABLE;
-    return is_offered && reads_states && !silo->suspect ? HOME_TAKES : HOME_KEEPS;
+    return is_offered && placement_reads_states(state, silo) && !silo->suspect ? HOME_TAKES : HOME_KEEPS;
 }
 
 static enum home_rank rank_of(const struct placement_candidate *silo, const struct placement_state *state)
@@ -56,7 +55,7 @@ struct home_silo home_silo_make(uint64_t incarnation, const struct placement_can
 {
     return (struct home_silo){
         .incarnation = incarnation,
-        .role = role_of_candidate(candidate, state == NULL ? 0 : state->state_floor),
+        .role = role_of_candidate(candidate, state),
         .rank = rank_of(candidate, state),
         .schema = candidate->schema,
         .has_schema = candidate->has_schema,

@@ -100,10 +100,13 @@ static enum proto_drop_reason match_version(const struct placement_question *que
     return DROP_REASON_UNSPECIFIED;
 }
 
-static bool reads_states(const struct placement_state *state, const struct placement_candidate *candidate)
+bool placement_reads_states(const struct placement_state *state, const struct placement_candidate *candidate)
 {
-    return state == NULL || state->state_floor == 0 || !candidate->has_schema ||
-           state_schema_reads(&candidate->schema, state->state_floor);
+    if (!candidate->has_schema) {
+        return true;
+    }
+    return (candidate->build == NULL || !candidate->build->lacks_states) &&
+           (state == NULL || state->state_floor == 0 || state_schema_reads(&candidate->schema, state->state_floor));
 }
 
 /* By version, pre-release, fingerprint and state schema, in this order; UNSPECIFIED: it may serve. mode: that of
@@ -113,7 +116,7 @@ static enum proto_drop_reason placement_match(const struct placement_question *q
                                               const struct placement_candidate *candidate)
 {
     enum proto_drop_reason drop = match_version(question, mode, candidate);
-    if (drop == DROP_REASON_UNSPECIFIED && !reads_states(question->state, candidate)) {
+    if (drop == DROP_REASON_UNSPECIFIED && !placement_reads_states(question->state, candidate)) {
         return DROP_REASON_STATE_SCHEMA;
     }
     return drop;

@@ -56,7 +56,8 @@ struct placement_build {
     uint32_t trust; /* its index among the service's builds; PLACEMENT_UNLISTED: the service does not list it */
     enum proto_standing standing;
     bool is_target;
-    bool is_unnamed; /* its silos name no service, so the state of the type applies to them too */
+    bool is_unnamed;   /* its silos name no service, so the state of the type applies to them too */
+    bool lacks_states; /* as Build.lacks_states */
 };
 
 #define PLACEMENT_UNLISTED UINT16_MAX
@@ -155,5 +156,8 @@ bool placement_is_tie_but_for_versions(const struct placement_question *question
  * serve. order, chosen: from placement_answer. */
 bool placement_is_other_version(const struct placement_question *question, const struct placement_candidate *candidates,
                                 const uint32_t *order, uint32_t chosen);
+
+/* Whether the silo can read the saved states of the type. state: NULL is fine. */
+bool placement_reads_states(const struct placement_state *state, const struct placement_candidate *candidate);
 
 #endif

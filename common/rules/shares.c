@@ -29,29 +29,83 @@ bool shares_is_short(uint32_t size, uint32_t basis_points, uint32_t silos)
     return (uint64_t)silos * 4 < (uint64_t)shares_needed(size, basis_points) * 3;
 }
 
+/* ---- sizes ---- */
+
+/* The size by which the limit of load is measured. */
+static uint32_t load_size_of(const struct lineup *lineup)
+{
+    return lineup->remembered_size > lineup->size ? lineup->remembered_size : lineup->size;
+}
+
+/* An earlier build may have one silo more than now and stay a standby, so that a restart does not look like a revert. */
+static void follow_standby(struct build *build, const struct lineup *lineup)
+{
+    const uint32_t running = build->silos.running;
+    if (!lineup_is_earlier(lineup, build) || running == 0) {
+        build->standby_silos = running;
+    } else if (build->standby_silos > running + 1) {
+        build->standby_silos = running + 1;
+    }
+}
+
+/* Whether the build's silos tell how many silos the actors need. */
+static bool raises_size(const struct lineup *lineup, const struct build *build, bool has_actors)
+{
+    return build->standing == STANDING_PROVEN ? !build_is_standby(build, lineup)
+                                              : has_actors || lineup_is_target(lineup, build);
+}
+
 void shares_follow_size(struct lineup *lineup)
 {
+    const uint32_t size_before = lineup->size;
     uint32_t largest = 0, all = 0;
-    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        largest = build->silos.eligible > largest ? build->silos.eligible : largest;
-        all += build->silos.offered;
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        follow_standby(build, lineup);
+        if (build->silos.eligible > largest && raises_size(lineup, build, !build->is_idle)) {
+            largest = build->silos.eligible;
+        }
+        all += build->is_idle && build_is_standby(build, lineup) ? 0 : build->silos.offered;
     }
-    lineup->size = lineup->keeps_current && largest > 0 ? largest : shares_size(lineup->size, largest, all);
+    lineup->size = lineup->keeps_current && largest > 0 ? largest : shares_size(size_before, largest, all);
+    if (lineup_current(lineup) != NULL) {
+        struct build *current = lineup->builds;
+        current->size =
+            shares_size(current->size > 0 ? current->size : size_before, current->silos.eligible, load_size_of(lineup));
+    }
 }
 
 uint32_t shares_lasting_size(const struct lineup *lineup, uint32_t size_before)
 {
     uint32_t size = size_before;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        size = build->silos.eligible > size && !lineup_is_target(lineup, build) ? build->silos.eligible : size;
+        if (build->silos.eligible > size && !lineup_is_target(lineup, build) &&
+            raises_size(lineup, build, build->basis_points > 0)) {
+            size = build->silos.eligible;
+        }
     }
-    return size < lineup->size ? size : lineup->size;
+    return size < load_size_of(lineup) ? size : load_size_of(lineup);
+}
+
+/* Whether so many silos of the build have carried all actors before. */
+static bool has_carried_all(const struct build *build, uint32_t silos)
+{
+    return build->standing == STANDING_PROVEN && build->size > 0 && silos >= build->size;
 }
 
 /* ---- rounds ---- */
 
 /* What a build is in the rounds. These are bits, so that a round can serve several of them. */
-enum part { CURRENT = 1, EARLIER = 2, UNTRIED = 4, TARGET = 8, FROZEN = 16, REJECTED = 32, LAST_RESORT = 64 };
+enum part {
+    CURRENT = 1,
+    REVERTED_TO = 2,
+    STANDBY = 4,
+    UNTRIED = 8,
+    TARGET = 16,
+    FROZEN = 32,
+    REJECTED = 64,
+    LAST_RESORT = 128,
+    PROVEN = CURRENT | REVERTED_TO | STANDBY
+};
 
 struct giving {
     struct lineup *lineup;
@@ -73,7 +127,7 @@ static unsigned part_of(const struct lineup *lineup, const struct build *build)
         return LAST_RESORT;
     }
     if (build->standing == STANDING_PROVEN) {
-        return build == lineup->builds ? CURRENT : EARLIER;
+        return build == lineup->builds ? CURRENT : build_is_standby(build, lineup) ? STANDBY : REVERTED_TO;
     }
     return build->standing == STANDING_UNTRIED ? UNTRIED : REJECTED;
 }
@@ -106,8 +160,14 @@ static uint32_t count_silos(const struct giving *giving, unsigned parts)
 /* The largest share that so many silos may get, rounded up. */
 static uint32_t capacity_of(const struct lineup *lineup, uint32_t silos)
 {
-    double exact = lineup->max_load * silos * ALL / (lineup->size > 0 ? lineup->size : 1);
+    double exact = lineup->max_load * silos * ALL / (load_size_of(lineup) > 0 ? load_size_of(lineup) : 1);
     return exact >= ALL ? ALL : (uint32_t)exact + (exact > (uint32_t)exact);
+}
+
+/* The same for silos of one build. */
+static uint32_t capacity_of_build(const struct lineup *lineup, const struct build *build, uint32_t silos)
+{
+    return has_carried_all(build, silos) ? ALL : capacity_of(lineup, silos);
 }
 
 /* Divides a share among the builds of these parts, by their silos. */
@@ -130,6 +190,10 @@ static void give(struct giving *giving, unsigned parts, uint32_t most)
 {
     uint32_t room = capacity_of(giving->lineup, count_silos(giving, parts));
     for (uint32_t i = 0; i < giving->lineup->count; i++) {
+        room = (giving->parts[i] & parts) != 0 && has_carried_all(&giving->lineup->builds[i], giving->silos[i]) ? ALL
+                                                                                                                : room;
+    }
+    for (uint32_t i = 0; i < giving->lineup->count; i++) {
         uint32_t has = (giving->parts[i] & parts) != 0 ? giving->lineup->builds[i].basis_points : 0;
         room -= has < room ? has : room;
     }
@@ -146,8 +210,10 @@ static void give_rounds(struct giving *giving)
     } else {
         give(giving, TARGET | FROZEN, lineup->rollout.basis_points);
     }
-    bool is_short = lineup->is_settling || shares_is_short(lineup->size, giving->left, count_silos(giving, CURRENT));
-    give(giving, is_short ? CURRENT | EARLIER : CURRENT, ALL);
+    bool is_short =
+        lineup->is_settling || shares_is_short(load_size_of(lineup), giving->left, count_silos(giving, CURRENT));
+    give(giving, is_short ? CURRENT | REVERTED_TO : CURRENT, ALL);
+    give(giving, STANDBY, ALL);
     give(giving, UNTRIED, ALL);
     give(giving, TARGET, ALL);
     give(giving, FROZEN | REJECTED, ALL);
@@ -176,7 +242,7 @@ static uint32_t pick_carrier(const struct giving *giving)
     uint32_t rest = ALL - (taken < lineup->rollout.basis_points ? taken : lineup->rollout.basis_points);
     uint32_t largest = lineup->count;
     for (uint32_t i = 0; i < lineup->count; i++) {
-        if ((giving->parts[i] & (CURRENT | EARLIER | UNTRIED | REJECTED)) == 0) {
+        if ((giving->parts[i] & (PROVEN | UNTRIED | REJECTED)) == 0) {
             continue;
         }
         /* The target's silos come before those of a rejected build. */
@@ -184,7 +250,7 @@ static uint32_t pick_carrier(const struct giving *giving)
             capacity_of(lineup, giving->silos[largest] + count_silos(giving, TARGET)) == ALL) {
             break;
         }
-        if (capacity_of(lineup, giving->silos[i]) >= rest) {
+        if (capacity_of_build(lineup, &lineup->builds[i], giving->silos[i]) >= rest) {
             return i;
         }
         largest = largest == lineup->count || giving->silos[i] > giving->silos[largest] ? i : largest;
@@ -256,7 +322,9 @@ void shares_rank(const struct lineup *lineup, struct shares_ranks out[LINEUP_BUI
 
 double shares_load(const struct lineup *lineup, const struct build *build)
 {
-    return build->silos.eligible == 0 ? 0 : (double)build->basis_points / ALL * lineup->size / build->silos.eligible;
+    const uint32_t silos = build->silos.eligible;
+    const uint32_t size = has_carried_all(build, silos) ? build->size : load_size_of(lineup);
+    return silos == 0 ? 0 : (double)build->basis_points / ALL * size / silos;
 }
 
 uint32_t shares_unproven(const struct lineup *lineup)
@@ -274,11 +342,11 @@ uint32_t shares_silos_missing(const struct lineup *lineup)
 {
     uint32_t share = shares_unproven(lineup), silos = 0, missing = 0;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        bool carries = (part_of(lineup, build) & (CURRENT | EARLIER)) != 0;
+        bool carries = (part_of(lineup, build) & PROVEN) != 0;
         share += carries ? build->basis_points : 0;
         silos += carries ? build->silos.eligible : 0;
     }
-    while (share <= ALL && capacity_of(lineup, silos + missing) < share) {
+    while (share > 0 && share <= ALL && capacity_of_build(lineup, lineup->builds, silos + missing) < share) {
         missing++;
     }
     return missing;

@@ -14,11 +14,12 @@ uint32_t shares_carried(uint32_t size, uint32_t silos);
 bool shares_is_short(uint32_t size, uint32_t basis_points, uint32_t silos);
 
 /* Lets the size follow the silos. It changes only to stay within two bounds, so it follows an autoscaler: the eligible silos of the
- * largest build, and the offered silos of all builds. With keeps_current, it is the lower bound. */
+ * largest build, and the offered silos of all builds. With keeps_current, it is the lower bound. A standby does not count for the
+ * lower bound, and neither does an unproven build without actors. Also updates `size` and `standby_silos` of the builds. */
 void shares_follow_size(struct lineup *lineup);
 
 /* The size that a record keeps. If the target has more silos for a moment, the size does not stay so, because its later steps would wait
- * for silos that never come. */
+ * for silos that never come. The lineup has its shares. */
 uint32_t shares_lasting_size(const struct lineup *lineup, uint32_t size_before);
 
 /* Sets the share of each build. The shares add up to 10000, unless the lineup has neither a current build nor a silo. */

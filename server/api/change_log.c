@@ -65,6 +65,10 @@ static const struct {
     [CHANGE_EVENT_CURRENT_VERSIONS_NOTED] = {"current versions noted", LOG_INFO, false},
     [CHANGE_EVENT_SHARES_CHANGED] = {"shares changed", LOG_DEBUG, false},
     [CHANGE_EVENT_DECISIONS_PUT_BACK] = {"decisions put back", LOG_WARN, false},
+    [CHANGE_EVENT_BUILD_REJECTED] = {"build rejected", LOG_WARN, false},
+    [CHANGE_EVENT_SKIP_ORDERED] = {"skip ordered", LOG_WARN, false},
+    [CHANGE_EVENT_SKIP_WITHDRAWN] = {"skip withdrawn", LOG_INFO, false},
+    [CHANGE_EVENT_SERVICE_DELETED] = {"service deleted", LOG_INFO, false},
 };
 
 static const char *const STATUSES[] = {

@@ -101,6 +101,8 @@ const quark_version_v1_version_tracker_handlers *api_handlers(void)
         .list_rollouts = handle_list_rollouts,
         .list_services = handle_list_services,
         .control_rollout = handle_control_rollout,
+        .control_build = handle_control_build,
+        .delete_service = handle_delete_service,
         .check_silo_ready = handle_check_silo_ready,
         .drain_silo = handle_drain_silo,
         .get_drain = handle_get_drain,

@@ -49,6 +49,8 @@ API_HANDLER(handle_get_traffic, GetTraffic);
 API_HANDLER(handle_list_rollouts, ListRollouts);
 API_HANDLER(handle_list_services, ListServices);
 API_HANDLER(handle_control_rollout, ControlRollout);
+API_HANDLER(handle_control_build, ControlBuild);
+API_HANDLER(handle_delete_service, DeleteService);
 API_HANDLER(handle_check_silo_ready, CheckSiloReady);
 API_HANDLER(handle_drain_silo, DrainSilo);
 API_HANDLER(handle_get_drain, GetDrain);

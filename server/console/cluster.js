@@ -215,7 +215,7 @@ export const controlOf = rollout => stepStateOf(rollout)?.controlBasisPoints ?? 
 export const basisPointsOf = rollout => rollout.state === 'ROLLOUT_STATE_FROZEN' && rollout.reason && !rollout.decision ? 0
   : Math.max(rollout.steps[rollout.step ?? 0]?.basisPoints ?? 0, stepStateOf(rollout)?.basisPoints ?? 0) - controlOf(rollout);
 /** Whether the step needs an approval that it does not have yet. @param {Rollout} rollout */
-export const lacksApproval = rollout => rollout.steps[rollout.step ?? 0]?.approval && !stepStateOf(rollout)?.approved;
+export const lacksApproval = rollout => rollout.steps[rollout.step ?? 0]?.approval && !rollout.skipped && !stepStateOf(rollout)?.approved;
 
 /** @param {Silo} silo */
 export const isAlive = silo => silo.status !== 'SILO_STATUS_DEAD';

@@ -1,7 +1,7 @@
 // Who made which administrative change, the newest first.
 import { ask } from './answers.js';
 import { inCluster, list } from './api.js';
-import { basisPointsOf, connection, isOpen, releaseName } from './cluster.js';
+import { basisPointsOf, buildName, connection, isOpen, releaseName } from './cluster.js';
 import { h } from './dom.js';
 import { decisionOf } from './findings.js';
 import { percent, stepsText, time, words } from './format.js';
@@ -9,7 +9,11 @@ import { badge, command, field, heading, search, table, whenAnswered } from './p
 import { parameter, searchTest, setParameters, to } from './route.js';
 
 /** @param {Partial<Message<'AuditedRecord'>>} record */
-function describe({ silo, rollout, drain, policy, actorType } = {}) {
+function describe({ silo, rollout, drain, policy, actorType, service } = {}) {
+  if (service) {
+    const builds = service.builds.filter(build => build.slots).map(build => `build ${buildName(build)}`);
+    return [...builds, service.skip && `skip for ${service.skip.build ?? 'the next build'}`].filter(Boolean).join(', ');
+  }
   if (silo) return words(silo.status === 'SILO_STATUS_DEAD' ? silo.status : silo.scheduling);
   if (rollout) return isOpen(rollout) ? `${words(rollout.state)} at ${percent(basisPointsOf(rollout))}` : words(rollout.state);
   if (actorType) return `${actorType.currentVersion ?? ''} with state floor ${actorType.stateFloor ?? 0}`;

@@ -1,4 +1,5 @@
 // The page of a service: its problems, its builds with their standing and shares, its silos, and its releases.
+import { rejectBuild, skipSteps, withdrawSkip } from './build_actions.js';
 import { services } from './builds.js';
 import { isOpen, rollouts } from './cluster.js';
 import { buttons } from './dialog.js';
@@ -18,17 +19,24 @@ import { loadText, runningBuilds, runsSince, typeLinks } from './view_services.j
 
 const FEW = 8; // builds are shown at first
 
+/** @param {Service} service @param {Build} build @param {boolean} hasOpenRollout @returns {Action[]} */
+const buildActions = (service, { name, standing, silos }, hasOpenRollout) => [
+  !hasOpenRollout && silos.length > 0 && (standing === 'rejected' || standing === 'untried') && tryBuild(service.name, name, standing === 'rejected'),
+  silos.length > 0 && standing !== 'rejected' && standing !== 'current' && skipSteps(service, name),
+  standing !== 'rejected' && (standing !== 'current' || service.builds.some(other => other.standing === 'proven')) && rejectBuild(service, name),
+].flatMap(action => action || []);
+
 /** @param {Service} service @param {boolean} hasOpenRollout */
-function buildsCard({ name: service, builds, record }, hasOpenRollout) {
-  /** @param {Build} build */
-  const mayTry = ({ standing, silos }) => record && !hasOpenRollout && silos.length > 0 && (standing === 'rejected' || standing === 'untried');
+function buildsCard(service, hasOpenRollout) {
+  const { name, builds, record } = service;
+  const hasSkip = problems().some(({ kind, subject }) => kind === 'PROBLEM_KIND_SKIP_ORDERED' && subject === name);
   const rows = builds.map(build => [
     row(chip(build.colour, build.name), build.standing && badge(build.standing)), ...record ? [shareMeter(build.basisPoints)] : [],
-    h('a', { href: to('silos', { service, q: build.query }) }, count(build.silos.length, 'silo')),
+    h('a', { href: to('silos', { service: name, q: build.query }) }, count(build.silos.length, 'silo')),
     row(loadText(build.silos), build.silos.length > 0 && h('span.muted', { title: time(runsSince(build)) }, `up ${age(runsSince(build))}`),
-      mayTry(build) && buttons([tryBuild(service, build.name, build.standing === 'rejected')]))]);
+      record && buttons(buildActions(service, build, hasOpenRollout)))]);
   return card('Builds', h('div.shares', {}, table('Builds', ['Build', ...record ? ['Share of the actors'] : [], 'Alive', 'Activity'], rows,
-    'No silo runs.', FEW)));
+    'No silo runs.', FEW)), record && buttons([hasSkip ? withdrawSkip(service) : skipSteps(service)]));
 }
 
 /** @param {Service} service */

@@ -142,9 +142,11 @@ static void look_at_shares(struct actor_types *types, const struct registry_type
 
 /* ---- turns ---- */
 
+/* New shares need no look, for the reason that builds_note gives. */
 void actor_types_note(struct actor_types *types, const struct change *change)
 {
-    types->has_changed = types->has_changed || change == NULL || change_moves_offers(change);
+    types->has_changed = types->has_changed || change == NULL ||
+                         (change->event != CHANGE_EVENT_SHARES_CHANGED && change_moves_offers(change));
 }
 
 int64_t actor_types_deadline_us(const struct actor_types *types)

@@ -66,7 +66,8 @@ static bool lacks_silos(struct tick *tick, const rollout_message *rollout)
 }
 
 /* Adds the elapsed time to the clocks of the lineup's builds, and notes whether a command is due. Clocks run only while
- * a rollout is open or about to start, or while a proven build has silos and the current one has none. */
+ * a rollout is open or about to start, while a service has lost silos, or while a proven build has silos and the current
+ * one has none. */
 static void tick_lineup(struct tick *tick, const struct image *record)
 {
     const rollout_message *open = registry_open_rollout(tick->registry, record);
@@ -76,7 +77,7 @@ static void tick_lineup(struct tick *tick, const struct image *record)
         image_kind(record) == RECORD_KIND_SERVICE && (lineup.is_settling || lineup_next_start(&lineup) != NULL);
     const bool is_reverted =
         lineup.count > 0 && lineup.builds[0].silos.running == 0 && lineup_has_proven_silos(&lineup, 0);
-    if (open == NULL && !is_waiting && !is_reverted) {
+    if (open == NULL && !is_waiting && !is_reverted && lineup.size >= lineup.remembered_size) {
         return;
     }
     lineup_set_clocks(&lineup, &tick->builds->clocks);
@@ -93,7 +94,7 @@ static void tick_lineup(struct tick *tick, const struct image *record)
         }
     }
     tick->is_restless = true;
-    tick->is_due = tick->is_due || is_waiting || lineup_is_undone(&lineup) ||
+    tick->is_due = tick->is_due || is_waiting || lineup_is_undone(&lineup) || lineup_has_shrunk(&lineup) ||
                    (lineup_is_stuck(&lineup) && lineup_next_start(&lineup) != NULL) ||
                    lineup_follow_current(&lineup, 1);
 }
@@ -180,7 +181,8 @@ static bool may_bring_build(const struct builds *builds, const struct change *ch
             change->event == CHANGE_EVENT_SILO_UPDATED);
 }
 
-/* While this tracker may take no steps, a registration starts no rollout. So a command must follow later. */
+/* While this tracker may take no steps, a registration starts no rollout. So a command must follow later. No command
+ * follows new shares, because trackers of two releases may compute different ones, and would overwrite each other without end. */
 void builds_note(struct builds *builds, const struct change *change)
 {
     const struct registry *registry = replica_registry(builds->replica);
@@ -188,7 +190,7 @@ void builds_note(struct builds *builds, const struct change *change)
     if ((change == NULL || change_moves_offers(change)) &&
         (registry_has_type_states(registry) || registry_has_services(registry) ||
          registry_next_unrecorded(registry, &cursor) != NULL)) {
-        builds->has_changed = true;
+        builds->has_changed |= change == NULL || change->event != CHANGE_EVENT_SHARES_CHANGED;
         builds->tick_us = 0;
     }
     if ((change == NULL || changes_rules(change) || may_bring_build(builds, change) ||

@@ -107,14 +107,20 @@ static bool is_paused_or_frozen(uint64_t state)
     return state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN;
 }
 
+bool audit_is_about_waiting(const struct audit_view *entry)
+{
+    return entry->event == CHANGE_EVENT_ROLLOUT_APPROVED || entry->event == CHANGE_EVENT_SKIP_ORDERED ||
+           entry->event == CHANGE_EVENT_SKIP_WITHDRAWN;
+}
+
 enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
 {
     if (entry->kind != RECORD_KIND_ROLLOUT) {
         return AUDIT_LEAVES;
     }
     uint64_t after = field_of(entry->after, ROLLOUT_FIELD_STATE).value;
-    if (entry->event == CHANGE_EVENT_ROLLOUT_STARTED || entry->event == CHANGE_EVENT_ROLLOUT_APPROVED ||
-        is_paused_or_frozen(after) || after == ROLLOUT_STATE_ROLLED_BACK) {
+    if (entry->event == CHANGE_EVENT_ROLLOUT_STARTED || audit_is_about_waiting(entry) || is_paused_or_frozen(after) ||
+        after == ROLLOUT_STATE_ROLLED_BACK) {
         return AUDIT_DECIDES;
     }
     return is_paused_or_frozen(field_of(entry->before, ROLLOUT_FIELD_STATE).value) ? AUDIT_LIFTS : AUDIT_LEAVES;

@@ -82,4 +82,7 @@ struct audit_targets {
 struct audit_targets audit_targets_of(qvt_slice rollout);
 bool audit_targets_next(struct audit_targets *targets);
 
+/* Whether the entry only changes what a step waits for: an approval, a skip, or its withdrawal. */
+bool audit_is_about_waiting(const struct audit_view *entry);
+
 #endif

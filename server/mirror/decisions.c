@@ -175,8 +175,14 @@ static bool overrule_rollout(struct lost_rollout *lost, const struct audit_view 
     if (entry->event == CHANGE_EVENT_STATE_FLOOR_SET) {
         lost->keeps_floor = lost->keeps_floor || rollout_has_owner(image_message(lost->image), owner_type(entry->key));
     }
-    /* An approval overrides nothing, so a freeze that the store had lost still comes back. */
-    if (entry->kind != RECORD_KIND_ROLLOUT || entry->event == CHANGE_EVENT_ROLLOUT_APPROVED) {
+    if (entry->kind == RECORD_KIND_SERVICE &&
+        rollout_has_owner(image_message(lost->image), owner_service(entry->key))) {
+        /* The record that the tracker knows would undo the rejection. */
+        lost->is_followed = lost->is_followed || entry->event == CHANGE_EVENT_BUILD_REJECTED;
+        return entry->event == CHANGE_EVENT_SERVICE_DELETED;
+    }
+    /* An approval or a skip overrides nothing, so a freeze that the store had lost still comes back. */
+    if (entry->kind != RECORD_KIND_ROLLOUT || audit_is_about_waiting(entry)) {
         return false;
     }
     enum audit_effect effect = audit_effect_on_rollout(entry);
@@ -494,24 +500,57 @@ static bool is_bare_rejection(const struct loss_search *loss, const struct audit
     return is_gone && decisions_find_rollout(&loss->all, identity) == NULL && !has_rollout(loss->after, identity);
 }
 
-/* Keeps the rollout that the audit entry shows, if the entry is a bare rejection. */
-static qvt_status keep_rejection_if_lost(const struct loss_search *loss, struct image *image)
+/* Keeps a rollback of which only the rejection comes back. `value` is the encoded rollout. */
+static qvt_status keep_bare_rejection(const struct loss_search *loss, const struct image *entry, qvt_slice value)
 {
-    const struct audit_view entry = audit_view(image);
     struct image *rollout;
-    if (!is_bare_rejection(loss, &entry)) {
-        return QVT_OK;
-    }
-    QVT_TRY(
-        image_new(&rollout, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, entry.key, entry.after, image_origin(image)));
+    QVT_TRY(image_new(&rollout, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, audit_view(entry).key, value,
+                      image_origin(entry)));
     struct lost_rollout *lost = decisions_keep_rollout(loss->decisions, rollout);
     image_unref(rollout);
     if (lost == NULL) {
         return QVT_NO_MEMORY;
     }
-    lost->trail.last_us = entry.time_us;
+    lost->trail.last_us = audit_view(entry).time_us;
     lost->is_followed = true;
     return keep_rejections(loss, lost);
+}
+
+/* An operator may reject a build that has no rollout. Such a rejection is kept as the rollback of a rollout to that build. */
+static qvt_status keep_rejected_build(const struct loss_search *loss, const struct image *entry,
+                                      const service_message *service, build_message *build)
+{
+    rollout_message rollout;
+    quark__version__v1__rollout__init(&rollout);
+    rollout.state = QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK;
+    rollout.service = service->name;
+    rollout.started_at = build->left_at;
+    rollout.target_version = build->build_id;
+    rollout.target_build = build;
+    rollout.from_build = service->builds[0];
+    rollout.absolute = build->absolute;
+    uint8_t *bytes = malloc(protobuf_c_message_get_packed_size(&rollout.base));
+    const qvt_status status =
+        bytes == NULL
+            ? QVT_NO_MEMORY
+            : keep_bare_rejection(loss, entry, qvt_slice_make(bytes, protobuf_c_message_pack(&rollout.base, bytes)));
+    free(bytes);
+    return status;
+}
+
+/* Keeps the rejection that the audit entry shows, if no record of a rollout brings it back. */
+static qvt_status keep_rejection_if_lost(const struct loss_search *loss, struct image *image)
+{
+    const struct audit_view entry = audit_view(image);
+    const bool is_of_build = entry.event == CHANGE_EVENT_BUILD_REJECTED && is_missing(loss, &entry);
+    const struct registry_service *service = is_of_build ? registry_service(loss->before, entry.key) : NULL;
+    for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
+        build_message *build = service->message->builds[i];
+        if ((int)build->standing == STANDING_REJECTED && timestamp_us(build->left_at) >= entry.time_us) {
+            QVT_TRY(keep_rejected_build(loss, image, service->message, build));
+        }
+    }
+    return is_bare_rejection(loss, &entry) ? keep_bare_rejection(loss, image, entry.after) : QVT_OK;
 }
 
 /* Keeps the silo's scheduling and its drain if the store has lost them. A refill has no silos, so the store may have the
@@ -547,6 +586,9 @@ static qvt_status keep_silo_if_lost(const struct loss_search *loss, struct lost_
 /* Whether the entry is about something that comes back. */
 static bool is_about_kept_decision(const struct loss_search *loss, const struct audit_view *entry)
 {
+    if (entry->event == CHANGE_EVENT_BUILD_REJECTED) {
+        return true;
+    }
     if (entry->kind == RECORD_KIND_ROLLOUT) {
         return decisions_find_rollout(loss->decisions, audit_rollout_identity(entry->after)) != NULL;
     }

@@ -2,6 +2,7 @@
  * the lineup has no room. */
 #include "server/mirror/lineup.h"
 
+#include "rules/build_key.h"
 #include "server/mirror/state.h"
 
 /* ---- policies and rollouts ---- */
@@ -68,7 +69,7 @@ static void open_rollout(struct lineup *lineup, const rollout_message *rollout, 
 static void return_to(struct lineup *lineup, uint64_t from, int64_t now_us)
 {
     struct build *build = lineup_find(lineup, from);
-    if (build == NULL || build->standing == STANDING_REJECTED) {
+    if (build == NULL || build->standing == STANDING_REJECTED || build->lacks_states) {
         return;
     }
     if (lineup_is_open(lineup)) {
@@ -184,10 +185,23 @@ static void judge_schemas(struct build *build, const struct registry *registry, 
             offer.has_schema ? registry_type_state(registry, offer.actor_type) : NULL;
         while (offer.has_schema && qvt_slice_compare(other.actor_type, offer.actor_type) < 0 &&
                silo_view_next_version(&others, &other)) {}
-        build->lacks_states |= state != NULL && !offer_reads(&offer, state->placement.state_floor);
+        build->lacks_states |= state != NULL && !(offer_reads(&offer, state->placement.state_floor) &&
+                                                  offer_reads(&offer, state->trial_schema));
         build->is_barred |= offer.has_schema && qvt_slice_equal(other.actor_type, offer.actor_type) &&
                             !offer_reads(&other, offer.schema.writes);
     }
+}
+
+/* Reads what the record remembers of the build's silos. A build whose silos are all gone may come back with other machines, so its size
+ * ends then. */
+static void recall_build(struct build *build, bool is_current)
+{
+    const build_message *record = build->record;
+    build->is_idle = record == NULL || record->slots == 0;
+    build->size = record != NULL && (is_current || build->silos.running > 0) ? record->size : 0;
+    build->standby_silos =
+        record != NULL && record->_standby_silos_case != 0 ? record->standby_silos : build->silos.running;
+    build->lacks_states = record != NULL && record->lacks_states && build->sample == NULL && !is_current;
 }
 
 void service_read_lineup(struct lineup *out, const struct registry *registry, const service_message *service,
@@ -195,6 +209,7 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
 {
     const qvt_slice name = qvt_slice_text(service->name);
     begin_lineup(out, registry, name, service->size);
+    out->remembered_size = service->size;
     out->is_settling = service->settling;
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *record = service->builds[i];
@@ -211,8 +226,9 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
     if (out->is_settling) {
         mark_newcomers(out, registry, service);
     }
-    for (uint32_t i = 1; i < out->count; i++) {
-        if (out->builds[i].sample != NULL) {
+    for (uint32_t i = 0; i < out->count; i++) {
+        recall_build(&out->builds[i], i == 0);
+        if (i > 0 && out->builds[i].sample != NULL) {
             judge_schemas(&out->builds[i], registry, out->builds[0].sample);
         }
     }
@@ -241,6 +257,19 @@ qvt_slice service_build_name(const struct build *build)
     return build->record != NULL ? qvt_slice_text(build_name(build->record))
            : build->name.len > 0 ? build->name
                                  : silo_main_version(build->sample);
+}
+
+const struct build *service_find_called(const struct lineup *lineup, qvt_slice name)
+{
+    const struct build *found = NULL;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        const build_message *record = build->record;
+        const qvt_slice version = record != NULL ? qvt_slice_text(record->version) : silo_main_version(build->sample);
+        if (build_is_called(build->name, version, name) && (found == NULL || build->started_us > found->started_us)) {
+            found = build;
+        }
+    }
+    return found;
 }
 
 static uint64_t service_open_number(const struct image *record)
@@ -423,6 +452,14 @@ static void judge_versions(struct lineup *lineup, const struct registry *registr
     }
 }
 
+/* The state of a type keeps no numbers of silos. So an earlier version is a standby until one of its silos starts. */
+static void mark_standbys(struct lineup *lineup)
+{
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        build->standby_silos = build->started_us < lineup->builds[0].left_us ? build->silos.running : 0;
+    }
+}
+
 /* If an older tracker started the open rollout, the record has no size, and the silos at the start count. */
 uint32_t type_kept_size(const type_state_message *state, const rollout_message *open)
 {
@@ -451,6 +488,7 @@ void type_read_lineup(struct lineup *out, const struct registry *registry, const
     add_sets(out, registry, state, open);
     mark_rejected(out, state);
     judge_versions(out, registry, state);
+    mark_standbys(out);
     if (open != NULL) {
         open_rollout(out, open, version_text_key(actor_type, qvt_slice_text(state->target_version)));
     }

@@ -78,9 +78,9 @@ struct owner rollout_owner(const rollout_message *rollout, size_t index)
 
 bool rollout_has_owner(const rollout_message *rollout, struct owner owner)
 {
-    return rollout_has_service(rollout)
-               ? owner.kind == &OWNER_SERVICE && qvt_slice_equal(owner.name, qvt_slice_text(rollout->service))
-               : owner.kind == &OWNER_TYPE && rollout_find_type(rollout, owner.name) != NULL;
+    return rollout_has_service(rollout) ? owner.kind == &OWNER_SERVICE && !rollout->service_deleted &&
+                                              qvt_slice_equal(owner.name, qvt_slice_text(rollout->service))
+                                        : owner.kind == &OWNER_TYPE && rollout_find_type(rollout, owner.name) != NULL;
 }
 
 static struct transition transition_of_type(const rollout_message *rollout, const rollout_type_message *type)

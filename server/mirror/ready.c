@@ -130,7 +130,9 @@ static void describe_refusal(char out[WORDS_MAX], const struct check *check, con
     const uint64_t number = candidate->open == NULL ? 0 : candidate->open->number;
     const bool was_replaced = candidate->build != NULL && build_was_given_up(candidate->build);
     if (readiness == READINESS_LACKS_STATES) {
-        utf8_format(out, WORDS_MAX, "cannot read the saved states: its state schema is below the floor");
+        utf8_format(
+            out, WORDS_MAX,
+            "cannot read the saved states: its state schema is below the floor, or below what a target has written");
     } else if (readiness == READINESS_REJECTED) {
         describe_start(out, candidate, "was rolled back");
     } else if (readiness != READINESS_UNTRIED) {

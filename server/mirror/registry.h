@@ -233,6 +233,7 @@ struct registry_type_state {
     qvt_slice target_version;
     qvt_slice etag;
     uint64_t mod_revision;
+    uint32_t trial_schema;
     uint32_t size;                    /* as it was last written; see registry_type_size */
     struct placement_state placement; /* the same, parsed, with all that a find needs */
 };

@@ -71,7 +71,7 @@ void rollout_note_owners(struct registry *registry, const struct image *image)
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
         const struct owner owner = rollout_owner(rollout, i);
         struct record *record = records_find(registry, owner.kind->record_kind, owner.name);
-        if (record != NULL && rollout->number > record->last_rollout) {
+        if (record != NULL && !rollout->service_deleted && rollout->number > record->last_rollout) {
             record->last_rollout = rollout->number;
         }
     }
@@ -102,7 +102,7 @@ const step_state_message *rollout_step_state(const rollout_message *rollout)
 
 int64_t rollout_step_us(const rollout_message *rollout)
 {
-    return duration_us(rollout->steps[rollout->step]->time);
+    return rollout->skipped ? 0 : duration_us(rollout->steps[rollout->step]->time);
 }
 
 int64_t rollout_noted_us(const rollout_message *rollout)
@@ -135,7 +135,7 @@ uint32_t rollout_next_basis_points(const rollout_message *rollout)
 bool rollout_lacks_approval(const rollout_message *rollout)
 {
     const step_state_message *step = rollout_step_state(rollout);
-    return rollout->steps[rollout->step]->approval && (step == NULL || !step->approved);
+    return rollout->steps[rollout->step]->approval && !rollout->skipped && (step == NULL || !step->approved);
 }
 
 uint32_t rollout_count_approvals(const rollout_message *rollout)

@@ -175,11 +175,13 @@ bool rollout_lacks_states(const struct registry *registry, const rollout_message
                           const rollout_type_message *type)
 {
     const struct registry_type_state *state = registry_type_state(registry, qvt_slice_text(type->actor_type));
-    if (state == NULL || state->placement.state_floor == 0) {
+    const uint32_t trial_schema = state != NULL && rollout_has_service(rollout) ? state->trial_schema : 0;
+    if (state == NULL || (state->placement.state_floor == 0 && trial_schema == 0)) {
         return false;
     }
     const struct version_facts target = rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_TARGET);
-    return target.silos.living > 0 && !version_schema_reads(&target.schema, state->placement.state_floor);
+    return target.silos.living > 0 && !(version_schema_reads(&target.schema, state->placement.state_floor) &&
+                                        version_schema_reads(&target.schema, trial_schema));
 }
 
 /* Sets for each type how many silos the deployment has. Other deployments may offer one of the required types too, so

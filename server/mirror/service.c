@@ -37,6 +37,7 @@ qvt_status service_view_new(struct registry_service **out, struct registry *regi
             .trust = i,
             .standing = (enum proto_standing)build->standing,
             .is_target = message->rollout != 0 && message->target == build->key,
+            .lacks_states = build->lacks_states,
             .is_unnamed = build->unnamed,
         };
     }
@@ -120,6 +121,11 @@ enum proto_standing service_lasting_standing(const struct registry *registry, co
 const char *build_name(const build_message *build)
 {
     return build->unnamed ? "(without a service)" : build->build_id[0] != '\0' ? build->build_id : build->version;
+}
+
+skip_message *service_skip(const service_message *service, int64_t now_us)
+{
+    return service->skip != NULL && now_us < timestamp_us(service->skip->ends_at) ? service->skip : NULL;
 }
 
 int64_t service_damped_until_us(const struct registry *registry, const service_message *service)

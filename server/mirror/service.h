@@ -7,6 +7,7 @@
 
 typedef Quark__Version__V1__Service service_message;
 typedef Quark__Version__V1__Build build_message;
+typedef Quark__Version__V1__Skip skip_message;
 
 struct registry_service {
     struct image *image;
@@ -57,6 +58,9 @@ const struct registry_silo *registry_family_silo(const struct registry *registry
 
 /* Whether the silo's service must not take effect yet, because silos with the same types place actors by older rules. */
 bool registry_holds_service_back(const struct registry *registry, const struct registry_silo *silo);
+
+/* The skip that waits for a build at this wall time; NULL: there is none. */
+skip_message *service_skip(const service_message *service, int64_t now_us);
 
 /* A service remembers so many replacements of its rollout. */
 #define SERVICE_REPLACEMENTS_KEPT 3u

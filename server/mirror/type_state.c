@@ -57,6 +57,7 @@ qvt_status type_state_new(struct type_state **out, struct image *image)
         .target_version = qvt_slice_text(message->target_version),
         .etag = qvt_slice_text(message->etag),
         .mod_revision = message->mod_revision,
+        .trial_schema = message->trial_schema,
         .size = message->size,
         .placement = {.rollout = message->rollout,
                       .overflows = message->overflows,
@@ -130,7 +131,8 @@ static bool has_running_silos(const struct registry *registry, qvt_slice actor_t
 int64_t type_state_expires_us(const struct registry *registry, const struct registry_type_state *state)
 {
     const bool is_short = states_fill(registry, 3);
-    const bool has_decision = state->placement.state_floor > 0 || state->placement.rolled_back_count > 0;
+    const bool has_decision =
+        state->placement.state_floor > 0 || state->trial_schema > 0 || state->placement.rolled_back_count > 0;
     if (state->size > 0 || state->placement.rollout != 0 || (has_decision && !is_short) ||
         has_running_silos(registry, state->actor_type)) {
         return INT64_MAX;
@@ -212,8 +214,7 @@ struct type_shares type_shares_make(const struct registry *registry, const type_
     const struct image *rollout = state->size == 0 && open != 0 ? registry_rollout(registry, open) : NULL;
     const uint32_t size_before = type_kept_size(state, rollout == NULL ? NULL : image_message(rollout));
     type_follow_size(lineup, is_guarded);
-    struct type_shares shares = {.size = shares_lasting_size(lineup, size_before),
-                                 .current_version = current == NULL ? qvt_slice_make(NULL, 0) : current->name};
+    struct type_shares shares = {.current_version = current == NULL ? qvt_slice_make(NULL, 0) : current->name};
     if (lineup_target(lineup) != NULL) {
         shares.rollout = open;
         share_rollout(&shares, lineup, reach);
@@ -222,6 +223,7 @@ struct type_shares type_shares_make(const struct registry *registry, const type_
     } else if (lineup->size > 0 && reach != TYPE_REACH_STEPS) {
         share_overflow(&shares, &(const type_state_message){.rollout = 0}, give_to_later(lineup, actor_type));
     }
+    shares.size = shares_lasting_size(lineup, size_before);
     return shares;
 }
 

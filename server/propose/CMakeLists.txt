@@ -25,6 +25,7 @@ qvt_library(qvt_propose
         rollout_notes.c
         rollout_start.c
         service.c
+        service_control.c
         service_record.c
         silo.c
         snapshot.c

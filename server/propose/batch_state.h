@@ -356,6 +356,8 @@ propose_function propose_create_cluster;
 propose_function propose_delete_cluster;
 propose_function propose_start_rollout;
 propose_function propose_control_rollout;
+propose_function propose_control_build;
+propose_function propose_delete_service;
 propose_function propose_move_rollout;
 propose_function propose_follow_builds;
 propose_function propose_change_current;

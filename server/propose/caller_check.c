@@ -104,6 +104,9 @@ qvt_status draft_check_caller(const struct draft *draft, const struct command *c
     if (command->kind == COMMAND_CONTROL_ROLLOUT) {
         return check_rollout_name(draft, command->control_rollout->actor_type);
     }
+    if (command->kind == COMMAND_CONTROL_BUILD) {
+        return draft_check_deployer(draft, owner_service(qvt_slice_text(command->control_build->service)));
+    }
     const rollout_message *asked = command->kind == COMMAND_START_ROLLOUT ? command->start_rollout->rollout : NULL;
     for (size_t i = 0; asked != NULL && i < asked->n_actor_types; i++) {
         QVT_TRY(check_rollout_name(draft, asked->actor_types[i]->actor_type));

@@ -30,6 +30,8 @@ static const struct command_row {
     [COMMAND_DELETE_CLUSTER] = {propose_delete_cluster, BATCHING_ALONE},
     [COMMAND_START_ROLLOUT] = {propose_start_rollout, BATCHING_ANYWHERE},
     [COMMAND_CONTROL_ROLLOUT] = {propose_control_rollout, BATCHING_ANYWHERE},
+    [COMMAND_CONTROL_BUILD] = {propose_control_build, BATCHING_FIRST},
+    [COMMAND_DELETE_SERVICE] = {propose_delete_service, BATCHING_ALONE},
     [COMMAND_MOVE_ROLLOUT] = {propose_move_rollout, BATCHING_ANYWHERE},
     [COMMAND_FOLLOW_BUILDS] = {propose_follow_builds, BATCHING_FIRST},
     [COMMAND_CHANGE_CURRENT] = {propose_change_current, BATCHING_ANYWHERE},

@@ -35,6 +35,8 @@ enum command_kind {
     COMMAND_DELETE_CLUSTER,
     COMMAND_START_ROLLOUT,
     COMMAND_CONTROL_ROLLOUT,
+    COMMAND_CONTROL_BUILD,
+    COMMAND_DELETE_SERVICE,
     COMMAND_MOVE_ROLLOUT,   /* what a tracker does when it has evidence for or against the target version */
     COMMAND_FOLLOW_BUILDS,  /* services and rollouts follow the silos that are registered already */
     COMMAND_CHANGE_CURRENT, /* no silo offers the current version of a type any more */
@@ -78,6 +80,12 @@ struct silo_conditions {
 struct rollout_move {
     uint64_t number;
     uint64_t mod_revision;
+};
+
+/* What the answer to ControlRollout warns of. */
+struct control_notes {
+    bool ends_freeze;
+    bool changes_nothing;
 };
 
 /* The state of an actor type as a tracker saw it. The command is skipped if the state has changed since. */
@@ -154,8 +162,10 @@ struct command {
         const Quark__Version__V1__StartRolloutRequest *start_rollout;
         struct {
             const Quark__Version__V1__ControlRolloutRequest *control_rollout;
-            bool *ends_freeze; /* is set when the command is proposed; may be NULL */
+            struct control_notes *control_notes; /* are set when the command is proposed; may be NULL */
         };
+        const Quark__Version__V1__ControlBuildRequest *control_build;
+        const Quark__Version__V1__DeleteServiceRequest *delete_service;
         struct rollout_move move_rollout;
         struct current_change change_current;
         bool may_overflow; /* CHANGE_SHARES: all trackers of the store know overflows */

@@ -65,6 +65,9 @@ void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const se
     edit->service = *service;
     service_read_lineup(&edit->lineup, draft->batch->registry, &edit->service, edit->open, draft->moves);
     lineup_set_clocks(&edit->lineup, draft->witness == NULL ? NULL : draft->witness->clocks);
+    if (lineup_has_shrunk(&edit->lineup)) {
+        edit->lineup.remembered_size = 0;
+    }
     if (draft->batch->awaits_silos) {
         recall_silos(edit);
     }
@@ -149,13 +152,48 @@ static build_message *list_build(struct listed_builds *listed, const struct line
 
 /* ---- services ---- */
 
+qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *silo, bool is_complete)
+{
+    qvt_slice versions = silo->versions;
+    struct silo_view_version offer;
+    while (silo_view_next_version(&versions, &offer)) {
+        type_state_message state = *draft_type_state(draft, offer.actor_type);
+        const uint32_t writes = offer.has_schema ? offer.schema.writes : 0;
+        if (writes <= state.state_floor || (!is_complete && writes <= state.trial_schema)) {
+            continue;
+        }
+        state.state_floor = is_complete ? writes : state.state_floor;
+        if (writes >= state.trial_schema) {
+            state.trial_schema = is_complete ? 0 : writes;
+        }
+        if ((state.actor_type = draft_text(draft, offer.actor_type)) == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        QVT_TRY(draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer.actor_type, &state.base));
+    }
+    return QVT_OK;
+}
+
+/* Writes what the shares depend on. */
+static void note_silos(build_message *message, const struct lineup *lineup, const struct build *build)
+{
+    const bool is_earlier = lineup_is_earlier(lineup, build);
+    message->silos = build->silos.eligible;
+    message->size = build->standing == STANDING_PROVEN ? build->size : 0;
+    message->standby_silos = is_earlier ? build->standby_silos : 0;
+    message->_standby_silos_case = is_earlier ? QUARK__VERSION__V1__BUILD___STANDBY_SILOS_STANDBY_SILOS
+                                              : QUARK__VERSION__V1__BUILD___STANDBY_SILOS__NOT_SET;
+    message->lacks_states = build->lacks_states;
+}
+
 static bool has_changed(const service_message *now, const service_message *before, bool counts_silos)
 {
     bool differs = now->n_builds != before->n_builds || (counts_silos && now->size != before->size);
     for (size_t i = 0; !differs && i < now->n_builds; i++) {
         const build_message *a = now->builds[i], *b = before->builds[i];
         differs = a->key != b->key || a->standing != b->standing || a->first_rank != b->first_rank ||
-                  a->slots != b->slots || (counts_silos && a->silos != b->silos);
+                  a->slots != b->slots || a->lacks_states != b->lacks_states || a->standby_silos != b->standby_silos ||
+                  (counts_silos && (a->silos != b->silos || a->size != b->size));
     }
     return differs;
 }
@@ -184,7 +222,7 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
         }
         message->first_rank = ranks[i].first;
         message->slots = ranks[i].count;
-        message->silos = build->silos.eligible;
+        note_silos(message, lineup, build);
     }
     service_message service = edit->service;
     service.builds = listed.list;
@@ -193,10 +231,16 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
     service.target = lineup->rollout.target;
     service.size = shares_lasting_size(lineup, edit->service.size);
     service.settling = lineup->is_settling;
-    return when == LINEUP_PUT_ALWAYS || has_changed(&service, &edit->service, when == LINEUP_PUT_CHANGES)
-               ? draft_put_anew(edit->draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service.name),
-                                &service.base)
-               : QVT_OK;
+    service.skip = service_skip(&service, edit->draft->now_us);
+    if (when != LINEUP_PUT_ALWAYS && !has_changed(&service, &edit->service, when == LINEUP_PUT_CHANGES)) {
+        return QVT_OK;
+    }
+    const struct build *target = lineup_target(lineup);
+    const bool saves =
+        target != NULL && target->sample != NULL && target->basis_points > 0 && !lineup->rollout.is_one_way;
+    QVT_TRY(draft_put_anew(edit->draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service.name),
+                           &service.base));
+    return saves ? draft_note_schemas(edit->draft, target->sample, false) : QVT_OK;
 }
 
 /* ---- actor types ---- */

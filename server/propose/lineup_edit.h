@@ -38,6 +38,10 @@ void lineup_edit_type(struct lineup_edit *edit, struct draft *draft, const type_
 /* Applies to the lineup what has happened to the rollout: it has begun or gone on, or it has ended. */
 void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout, const struct transition *transition);
 
+/* Notes the schemas that this silo of a service's target writes. They raise the state floors of its types if the rollout is complete, and
+ * else their trial_schema. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *silo, bool is_complete);
+
 /* When a record is put. Every caller of the service or the type hears of it. */
 enum lineup_put {
     LINEUP_PUT_ALWAYS,

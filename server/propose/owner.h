@@ -51,4 +51,13 @@ QVT_MUST_CHECK qvt_status types_catch_up(struct draft *draft, uint32_t *event);
 QVT_MUST_CHECK qvt_status owner_check_builds(build_message *const *builds, size_t count, const char *field,
                                              qvt_error *error);
 
+/* Makes the message that names a build of a service in a rollout. NULL: out of memory. */
+build_message *rollout_name_build(struct rollout_draft *edit, const struct build *build);
+
+/* Starts the rollout of the build that the service's skip is for, if that build has silos. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status service_start_skipping(struct draft *draft, qvt_slice name);
+
+/* FAILED_PRECONDITION, unless another build can take the place of the service's current one. */
+QVT_MUST_CHECK qvt_status service_check_fallback(const struct lineup_edit *edit);
+
 #endif

@@ -192,13 +192,13 @@ static bool is_undone(const struct image *rollout)
 }
 
 /* Whether the store's record of the rollout stays as it is. A rollback is final, but an undo may become a rollback.
- * A rollout that nobody stopped keeps the steps that it has taken since, unless it lacks an approval. */
+ * A rollout that nobody stopped keeps the steps that it has taken since, unless it lacks an approval or differs in its skip. */
 static bool is_rollout_settled(const struct image *known_image, const struct image *stored_image)
 {
     enum proto_rollout_state known = rollout_state_of(known_image), stored = rollout_state_of(stored_image);
     if (known == ROLLOUT_STATE_RUNNING && stored == ROLLOUT_STATE_RUNNING) {
-        return rollout_count_approvals(image_message(stored_image)) >=
-               rollout_count_approvals(image_message(known_image));
+        const rollout_message *before = image_message(known_image), *now = image_message(stored_image);
+        return rollout_count_approvals(now) >= rollout_count_approvals(before) && now->skipped == before->skipped;
     }
     if (known == ROLLOUT_STATE_ROLLED_BACK && is_undone(stored_image)) {
         return is_undone(known_image);

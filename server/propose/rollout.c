@@ -13,18 +13,12 @@
 #include "base/utf8.h"
 #include "rules/finding.h"
 #include "server/mirror/rollout_silos.h"
+#include "server/propose/owner.h"
 #include "server/propose/rollout_action.h"
-#include "server/propose/rollout_draft.h"
 
 typedef Quark__Version__V1__ControlRolloutRequest control_request;
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
-
-static const struct rollout_evidence *ask_witness(const struct rollout_draft *edit)
-{
-    const struct rollout_witness *witness = edit->draft->witness;
-    return witness == NULL ? NULL : witness->evidence(witness->data, edit->rollout);
-}
 
 /* After the last step the rollout is complete. */
 static qvt_status take_next_step(struct rollout_draft *edit, struct proposal *out)
@@ -89,6 +83,22 @@ static qvt_status resume_or_advance(struct rollout_draft *edit, int action, stru
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_RESUMED, out);
 }
 
+/* Refuses the rollback of a service's current build if no build could take its place. */
+static qvt_status check_way_back(const struct rollout_draft *edit)
+{
+    const rollout_message *rollout = edit->rollout;
+    const service_message *record = draft_service(edit->draft, qvt_slice_text(rollout->service));
+    struct lineup_edit service;
+    if (record == NULL) {
+        return QVT_OK;
+    }
+    lineup_edit_service(&service, edit->draft, record);
+    const struct build *from = lineup_find(&service.lineup, rollout->from_build->key);
+    const bool may_return = from != NULL && from->standing != STANDING_REJECTED && !from->lacks_states;
+    return may_return || service.lineup.builds[0].key != rollout->target_build->key ? QVT_OK
+                                                                                    : service_check_fallback(&service);
+}
+
 /* Refuses the rollback of a completed rollout if one of its types has had a later one, or if the version before cannot
  * read the saved states. */
 static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *error)
@@ -149,11 +159,14 @@ static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_re
     if (!is_done && !rollout_is_open(state)) {
         QVT_TRY(check_completed(edit, edit->draft->error));
     }
+    if (!is_done) {
+        QVT_TRY(check_way_back(edit));
+    }
     if (is_done || (int)request->action == ACTION(PREVIEW_ROLLBACK)) {
         draft_keep(edit->draft, edit->before, out);
         return QVT_OK;
     }
-    QVT_TRY(rollout_note_step(edit, ask_witness(edit)));
+    QVT_TRY(rollout_note_step(edit, rollout_draft_evidence(edit)));
     rollout->reason = request->why[0] != '\0' || rollout->undone ? request->why : rollout->reason;
     rollout->undone = false;
     rollout->absolute = is_absolute;
@@ -219,9 +232,12 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
         !rollout_target_is(rollout, rollout->actor_types[type], qvt_slice_text(request->version))) {
         const struct rollout_words words = rollout_words(rollout, rollout->actor_types[type]);
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "OTHER_TARGET",
-                             "the last rollout of %s \"%s\" is number %" PRIu64 ", and its target is %s, not %s",
+                             "the last rollout of %s \"%s\" is number %" PRIu64 ", and its target is %s, not %s%s",
                              rollout_owner(rollout, type).kind->noun, UTF8_SHORT_TEXT(words.owner), rollout->number,
-                             words.target, UTF8_SHORT_TEXT(request->version));
+                             words.target, UTF8_SHORT_TEXT(request->version),
+                             action == ACTION(ROLL_BACK) && rollout_has_service(rollout)
+                                 ? "; `qvtctl rollout reject` rejects any build"
+                                 : "");
     }
     if (action == ACTION(ROLL_BACK) && rollout->replaced_by == 0) {
         return roll_back_by_hand(edit, request, out);
@@ -230,7 +246,7 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
         draft_keep(edit->draft, edit->before, out);
         return QVT_OK;
     }
-    QVT_TRY(rollout_note_step(edit, ask_witness(edit)));
+    QVT_TRY(rollout_note_step(edit, rollout_draft_evidence(edit)));
     if (!rollout_is_open((enum proto_rollout_state)rollout->state)) {
         return refuse_closed(rollout, edit->draft->error);
     }
@@ -301,15 +317,17 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
         return owner_refuse_no_rollout(owner, draft->error);
     }
     QVT_TRY(rollout_check_caller(draft, image_message(image)));
-    if (command->ends_freeze != NULL) {
-        *command->ends_freeze =
-            (action == ACTION(ADVANCE) || action == ACTION(RESUME)) && rollout_state_of(image) == ROLLOUT_STATE_FROZEN;
-    }
     rollout_draft_init(&edit, draft);
     qvt_status status = rollout_draft_open(&edit, image);
     status = status == QVT_OK ? draft_match(draft, qvt_slice_text(edit.rollout->etag)) : status;
     status = status == QVT_OK ? apply_action(&edit, request, out) : status;
     rollout_draft_deinit(&edit);
+    if (command->control_notes != NULL) {
+        *command->control_notes =
+            (struct control_notes){.ends_freeze = (action == ACTION(ADVANCE) || action == ACTION(RESUME)) &&
+                                                  rollout_state_of(image) == ROLLOUT_STATE_FROZEN,
+                                   .changes_nothing = out->change == NULL};
+    }
     return status;
 }
 
@@ -380,7 +398,7 @@ static qvt_status follow_plan(struct rollout_draft *edit, const struct rollout_v
 /* Makes the plan again on the newest silos and calls, and follows it if something is still due. */
 static qvt_status move_rollout_on(struct rollout_draft *edit, struct proposal *out)
 {
-    const struct rollout_evidence *evidence = ask_witness(edit);
+    const struct rollout_evidence *evidence = rollout_draft_evidence(edit);
     struct rollout_view view;
     qvt_status status = rollout_view_init(&view, edit->draft->batch->registry, edit->rollout, evidence);
     rollout_view_deinit(&view);

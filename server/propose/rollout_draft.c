@@ -111,6 +111,12 @@ qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image)
     return QVT_OK;
 }
 
+const struct rollout_evidence *rollout_draft_evidence(const struct rollout_draft *edit)
+{
+    const struct rollout_witness *witness = edit->draft->witness;
+    return witness == NULL ? NULL : witness->evidence(witness->data, edit->rollout);
+}
+
 /* The highest number is always in some record, because purge_closed keeps that rollout. */
 uint64_t rollout_draft_next_number(const struct rollout_draft *edit)
 {

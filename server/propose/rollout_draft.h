@@ -50,6 +50,9 @@ void *rollout_draft_grow(struct rollout_draft *edit, const void *pointers, size_
 /* Reads the record of a rollout. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image);
 
+/* What this tracker has measured of the rollout's step; NULL: nothing. */
+const struct rollout_evidence *rollout_draft_evidence(const struct rollout_draft *edit);
+
 /* Appends a type. from empty: the type is new. If the type is in an open rollout, call
  * rollout_draft_will_replace first. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_draft_add_type(struct rollout_draft *edit, qvt_slice actor_type, qvt_slice target,

@@ -11,7 +11,6 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "rules/build_key.h"
 #include "server/propose/audit.h"
 #include "server/propose/owner.h"
 
@@ -182,8 +181,7 @@ static qvt_status add_types_again(struct rollout_draft *edit, const rollout_mess
     return QVT_OK;
 }
 
-/* Makes the message that names a build in a rollout. NULL: out of memory. */
-static build_message *name_build(struct rollout_draft *edit, const struct build *build)
+build_message *rollout_name_build(struct rollout_draft *edit, const struct build *build)
 {
     const build_message *record = build->record;
     build_message *message = rollout_draft_alloc(edit, sizeof *message);
@@ -220,8 +218,8 @@ static qvt_status begin_rollout(struct rollout_draft *edit, const struct lineup_
     QVT_TRY(rollout_start_empty(edit, &asked));
     rollout_message *rollout = edit->rollout;
     rollout->service = draft_text(edit->draft, name);
-    rollout->target_build = name_build(edit, target);
-    rollout->from_build = name_build(edit, &service->lineup.builds[0]);
+    rollout->target_build = rollout_name_build(edit, target);
+    rollout->from_build = rollout_name_build(edit, &service->lineup.builds[0]);
     if (rollout->service == NULL || rollout->target_build == NULL || rollout->from_build == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -239,35 +237,49 @@ static qvt_status begin_rollout(struct rollout_draft *edit, const struct lineup_
                : add_types_again(edit, image_message(batch_last_rollout(edit->draft->batch, owner_service(name))));
 }
 
-static qvt_status start_by_itself(struct lineup_edit *service, const struct build *target)
+/* The build that the service's skip is for, if its rollout can start now. A skip ends the damping. If it names the build, it also replaces a
+ * paused rollout. */
+static const struct build *find_skipping(const struct lineup_edit *service)
+{
+    const struct lineup *lineup = &service->lineup;
+    const skip_message *skip = service_skip(&service->service, service->draft->now_us);
+    if (skip == NULL || lineup->is_settling || lineup->rollout.is_one_way) {
+        return NULL;
+    }
+    const struct build *build =
+        skip->build[0] == '\0' ? lineup_next_start(lineup) : service_find_called(lineup, qvt_slice_text(skip->build));
+    const bool starts = build != NULL && build != lineup->builds && !lineup_is_target(lineup, build) &&
+                        build->standing != STANDING_REJECTED && build->silos.living > 0 && !build->lacks_states;
+    return starts ? build : NULL;
+}
+
+static qvt_status start_by_itself(struct lineup_edit *service, const struct build *target, bool is_skipped)
 {
     struct rollout_draft edit;
     char why[WHY_MAX];
-    (void)utf8_format(why, sizeof why, "silos of service \"%s\" have the build %s, which is not proven",
-                      service->service.name, UTF8_SHORT(service_build_name(target)));
+    (void)utf8_format(why, sizeof why, "silos of service \"%s\" have the build %s, which %s", service->service.name,
+                      UTF8_SHORT(service_build_name(target)),
+                      is_skipped ? "an operator lets skip its steps" : "is not proven");
     rollout_draft_init(&edit, service->draft);
     edit.freezes_if_refused = true;
     qvt_status status = begin_rollout(&edit, service, target, (rollout_message){.n_steps = 0});
-    status = status == QVT_OK ? rollout_draft_put_by_tracker(&edit, CHANGE_EVENT_ROLLOUT_STARTED, why) : status;
+    if (status == QVT_OK) {
+        edit.rollout->skipped = is_skipped;
+        status = rollout_draft_put_by_tracker(&edit, CHANGE_EVENT_ROLLOUT_STARTED, why);
+    }
     rollout_draft_deinit(&edit);
     return status;
 }
 
-/* ---- StartRollout ---- */
-
-/* Of several builds with this name, the one that started last. */
-static const struct build *find_called(const struct lineup *lineup, qvt_slice name)
+qvt_status service_start_skipping(struct draft *draft, qvt_slice name)
 {
-    const struct build *found = NULL;
-    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        const build_message *record = build->record;
-        const qvt_slice version = record != NULL ? qvt_slice_text(record->version) : silo_main_version(build->sample);
-        if (build_is_called(build->name, version, name) && (found == NULL || build->started_us > found->started_us)) {
-            found = build;
-        }
-    }
-    return found;
+    struct lineup_edit edit;
+    lineup_edit_service(&edit, draft, draft_service(draft, name));
+    const struct build *build = may_follow(draft->batch) ? find_skipping(&edit) : NULL;
+    return build == NULL ? QVT_OK : start_by_itself(&edit, build, true);
 }
+
+/* ---- StartRollout ---- */
 
 static bool has_target(const struct image *rollout, const struct build *build)
 {
@@ -282,7 +294,7 @@ qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const
     const char *asked = request->rollout->target_version;
     struct lineup_edit service;
     lineup_edit_service(&service, draft, draft_service(draft, name));
-    const struct build *build = find_called(&service.lineup, qvt_slice_text(asked));
+    const struct build *build = service_find_called(&service.lineup, qvt_slice_text(asked));
     const bool is_current = build == service.lineup.builds;
     *found = build != NULL && has_target(last, build) ? last : NULL;
     if (build != NULL && (service.open == NULL ? is_current : lineup_is_target(&service.lineup, build))) {
@@ -330,10 +342,12 @@ static qvt_status follow_service(struct draft *draft, qvt_slice name, const stru
             return QVT_OK;
         }
     }
+    const struct build *skipping = may_decide ? find_skipping(&edit) : NULL;
     const struct build *next = may_decide ? lineup_next_start(&edit.lineup) : NULL;
-    if (next != NULL && draft->now_us >= service_damped_until_us(draft->batch->registry, &edit.service)) {
+    if (skipping != NULL ||
+        (next != NULL && draft->now_us >= service_damped_until_us(draft->batch->registry, &edit.service))) {
         *event = CHANGE_EVENT_ROLLOUT_STARTED;
-        return start_by_itself(&edit, next);
+        return start_by_itself(&edit, skipping != NULL ? skipping : next, skipping != NULL);
     }
     return lineup_edit_put(&edit, silo != NULL ? LINEUP_PUT_MOVES : LINEUP_PUT_CHANGES);
 }

@@ -11,27 +11,6 @@
 
 /* ---- the record follows a rollout ---- */
 
-/* Raises the state floor of each type to what this silo writes. Silos that cannot read that are then not offered any
- * more. */
-static qvt_status raise_floors(struct draft *draft, const struct registry_silo *silo)
-{
-    qvt_slice versions = silo->versions;
-    struct silo_view_version offer;
-    while (silo_view_next_version(&versions, &offer)) {
-        type_state_message state = *draft_type_state(draft, offer.actor_type);
-        if (offer.has_schema && offer.schema.writes > state.state_floor) {
-            state.actor_type = draft_text(draft, offer.actor_type);
-            state.state_floor = offer.schema.writes;
-            if (state.actor_type == NULL) {
-                return QVT_NO_MEMORY;
-            }
-            QVT_TRY(draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer.actor_type,
-                                      &state.base));
-        }
-    }
-    return QVT_OK;
-}
-
 /* Whether the slots may get a new order. They may not while an unproven build has slots, because a new order would give
  * it other actors. */
 static bool may_reorder(const service_message *service)
@@ -50,7 +29,7 @@ static qvt_status service_follow_rollout(struct draft *draft, const rollout_mess
     const service_message *record = draft_service(draft, transition->owner.name);
     Google__Protobuf__Timestamp now = timestamp_of(draft->now_us), *times[SERVICE_REPLACEMENTS_KEPT];
     struct lineup_edit edit;
-    if (record == NULL) {
+    if (record == NULL || rollout->service_deleted) {
         return QVT_OK;
     }
     lineup_edit_service(&edit, draft, record);
@@ -65,6 +44,7 @@ static qvt_status service_follow_rollout(struct draft *draft, const rollout_mess
         edit.service.replaced_at = times;
         edit.service.n_replaced_at = kept + 1;
     }
+    edit.service.skip = begins && rollout->skipped ? NULL : record->skip;
     edit.service.slot_order = begins && may_reorder(record) ? rollout->number : record->slot_order;
     struct build *target = lineup_find(&edit.lineup, transition->target);
     if (target == NULL && (target = lineup_add(&edit.lineup, transition->target,
@@ -75,10 +55,11 @@ static qvt_status service_follow_rollout(struct draft *draft, const rollout_mess
         return QVT_OK;
     }
     if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED && target->sample != NULL) {
-        QVT_TRY(raise_floors(draft, target->sample));
+        QVT_TRY(draft_note_schemas(draft, target->sample, true));
     }
     lineup_edit_follow(&edit, rollout, transition);
-    return lineup_edit_put(&edit, when);
+    /* After a loss of data, a rejection may come back to a record that has no other proven build. */
+    return lineup_current(&edit.lineup) == NULL ? QVT_OK : lineup_edit_put(&edit, when);
 }
 
 /* ---- a lost rollout comes back ---- */

@@ -98,6 +98,7 @@ static qvt_status put_floor(struct draft *draft, const floor_request *request, c
     }
     state.actor_type = request->actor_type;
     state.state_floor = request->state_floor;
+    state.trial_schema = 0;
     return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
                              qvt_slice_text(request->actor_type), &state.base);
 }
@@ -106,7 +107,7 @@ static qvt_status change_floor(struct draft *draft, const floor_request *request
                                const type_state_message *before, struct proposal *out)
 {
     QVT_TRY(draft_match(draft, qvt_slice_text(before->etag)));
-    if (before->state_floor == request->state_floor) {
+    if (before->state_floor == request->state_floor && before->trial_schema == 0) {
         draft_keep(draft, image, out);
         return QVT_OK;
     }
@@ -283,6 +284,7 @@ static qvt_status put_restored(struct draft *draft, const type_state_message *as
     }
     state.actor_type = actor_type;
     state.state_floor = asked->state_floor;
+    state.trial_schema = asked->trial_schema;
     return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type),
                              &state.base);
 }

@@ -26,6 +26,7 @@ enum ask_kind {
     ASK_MOVE_ACTOR,
     ASK_START_ROLLOUT,
     ASK_CONTROL_ROLLOUT,
+    ASK_CONTROL_BUILD,
     ASK_DRAIN,
     ASK_CANCEL_DRAIN,
     ASK_GET_SILO,
@@ -76,7 +77,7 @@ struct ask {
     bool is_careful; /* a drain; a rollback is gradual then */
     bool is_forced;
     bool has_version;       /* the caller names one */
-    int action;             /* RolloutAction */
+    int action;             /* RolloutAction or BuildAction */
     uint32_t step_ms;       /* how long each step of a rollout or a whole drain may take */
     const uint32_t *shares; /* of the UPGRADE_ASK_STEPS steps; NULL: the usual ones, or none in a policy */
     bool rolls_back;        /* the rollout does so after a finding */

@@ -90,9 +90,27 @@ static void follow_silo(struct decision_judge *judge, const struct change *chang
     }
 }
 
+/* An operator may reject a build without a rollback. */
+static void follow_rejection(struct decision_judge *judge, const struct image *image)
+{
+    const service_message *service = image_message(image);
+    const service_message *before =
+        image_message(server_record(&judge->world->server, RECORD_KIND_SERVICE, image_key(image)));
+    char subject[sizeof judge->decisions[0].subject];
+    for (unsigned build = 0; build < TEAM_BUILDS; build++) {
+        if (team_standing(service, build) == STANDING_REJECTED && team_standing(before, build) != STANDING_REJECTED) {
+            (void)snprintf(subject, sizeof subject, "%c %s", 'a' + build, service->name);
+            decide(judge, DECISION_REJECTION, qvt_slice_text(subject));
+        }
+    }
+}
+
 void decision_judge_append_services(struct decision_judge *judge, const struct change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
+        if (change->event == CHANGE_EVENT_BUILD_REJECTED && image_kind(change->puts[i]) == RECORD_KIND_SERVICE) {
+            follow_rejection(judge, change->puts[i]);
+        }
         const rollout_message *rollout =
             image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT ? image_message(change->puts[i]) : NULL;
         if (rollout == NULL || rollout->target_build == NULL || change_restores(change)) {

@@ -103,14 +103,14 @@ static bool is_blind(const struct team *team, const rollout_message *rollout, bo
            (deployment_running(&team->deployment, current) == 0 && !follows_good && !has_good_calls(rollout));
 }
 
-/* Rule: no bad build completes. upgrade_judge.c checks that a rollout takes all its steps. */
+/* Rule: no bad build completes, unless an operator lets it skip. upgrade_judge.c checks that a rollout takes all its steps. */
 static void check_completion(struct service_judge *judge, const struct team *team, const rollout_message *rollout,
                              unsigned build)
 {
     struct service_case *known = case_of(judge, team);
     judge->completed++;
     known->was_proven[build] = true;
-    if (team->flawed_steps[build] == TEAM_NEVER || known->was_forgotten) {
+    if (team->flawed_steps[build] == TEAM_NEVER || known->was_forgotten || team->asked_to_skip[build]) {
         return;
     }
     if (is_blind(team, rollout, known->follows_good[build])) {
@@ -135,6 +135,9 @@ static void check_rollout(struct service_judge *judge, const struct change *chan
     const bool has_changed = !change_restores(change) &&
                              (before == NULL || before->state != rollout->state || before->undone != rollout->undone);
     uint32_t *allowed = &case_of(judge, team)->allowed[build];
+    if (rollout->skipped && !team->asked_to_skip[build]) {
+        BROKEN(judge, "build %c of %s skips its steps, and nobody asked for that", 'a' + build, team->service);
+    }
     if (has_changed && stored == NULL) {
         check_start(judge, team, rollout, build);
     } else if (has_changed && state == ROLLOUT_STATE_COMPLETED) {
@@ -179,7 +182,7 @@ static void check_standings(struct service_judge *judge, const struct change *ch
         judge->rejected += standing == STANDING_REJECTED && team_standing(team_service(team), build) != standing;
         if (standing == STANDING_PROVEN && build != 0 && !known->was_proven[build] && !known->was_forgotten) {
             BROKEN(judge, "build %c of %s is proven without the steps", 'a' + build, service->name);
-        } else if (standing == STANDING_REJECTED && !known->may_be_rejected[build]) {
+        } else if (standing == STANDING_REJECTED && !known->may_be_rejected[build] && !team->asked_to_reject[build]) {
             BROKEN(judge, "build %c of %s is rejected, and nothing has stopped it", 'a' + build, service->name);
         }
     }
@@ -202,21 +205,21 @@ void service_judge_append(struct service_judge *judge, const struct change *chan
 /* ---- shares ---- */
 
 /* In the order in which builds get the actors that are beyond the share of the step. */
-enum trust { PROVEN, UNTRIED, TARGET, REJECTED, ABSOLUTE, TRUSTS };
+enum trust { PROVEN, STANDBY, UNTRIED, TARGET, REJECTED, ABSOLUTE, TRUSTS };
 
 /* The builds that are trusted alike. */
 struct tally {
     uint32_t silos;
     uint32_t slots;
+    uint32_t carried; /* the slots that one of them has carried with as many silos */
     uint32_t allowed; /* the slots that the step gives them */
 };
 
-/* The number of the silo's build, if the silo is eligible and belongs to the team. Otherwise TEAM_BUILDS. */
-static unsigned eligible_build(const struct team *team, const struct image *image)
+/* The number of the silo's build, if the silo lives and belongs to the team. Otherwise TEAM_BUILDS. */
+static unsigned build_of(const struct team *team, const struct image *image)
 {
     const struct registry_silo *silo = image_kind(image) == RECORD_KIND_SILO ? image_silo(image) : NULL;
-    if (silo == NULL || silo->status != SILO_STATUS_ACTIVE || silo->scheduling != SCHEDULING_SCHEDULABLE ||
-        silo->suspect) {
+    if (!silo_lives(silo)) {
         return TEAM_BUILDS;
     }
     const struct silo_build named = silo_view_build(silo);
@@ -244,20 +247,28 @@ static const struct roster *roster_of(struct service_judge *judge, const struct 
     }
     *roster = (struct roster){.position = truth->head};
     for (size_t i = 0; i < truth->record_count; i++) {
-        const unsigned build = eligible_build(team, truth->records[i]);
-        if (build < TEAM_BUILDS) {
+        const unsigned build = build_of(team, truth->records[i]);
+        const struct registry_silo *silo = image_silo(truth->records[i]);
+        if (build == TEAM_BUILDS) {
+            continue;
+        }
+        roster->running[build]++;
+        if (silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE && !silo->suspect) {
             add_member(roster, image_key(truth->records[i]), build);
         }
     }
     return roster;
 }
 
-static enum trust trust_of(const build_message *build, const rollout_message *rollout)
+static enum trust trust_of(const build_message *build, const rollout_message *rollout, uint32_t running)
 {
     if (rollout != NULL && rollout->target_build->key == build->key) {
         return (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN ? REJECTED : TARGET;
     }
     const enum proto_standing standing = (enum proto_standing)build->standing;
+    if (build->_standby_silos_case != 0 && running <= build->standby_silos) {
+        return STANDBY;
+    }
     return build->absolute                ? ABSOLUTE
            : standing == STANDING_PROVEN  ? PROVEN
            : standing == STANDING_UNTRIED ? UNTRIED
@@ -266,7 +277,7 @@ static enum trust trust_of(const build_message *build, const rollout_message *ro
 
 static uint32_t capacity_of(uint32_t size, uint32_t silos)
 {
-    return WORLD_MAX_LOAD * silos * ROLLOUT_SLOTS / size;
+    return WORLD_MAX_LOAD * silos * ROLLOUT_SLOTS / (size > 0 ? size : 1);
 }
 
 /* Returns the rule that the order of trust breaks, or NULL. */
@@ -279,8 +290,9 @@ static const char *check_order(struct service_judge *judge, uint32_t size, const
         if (is_beyond && (has_room || (trust == ABSOLUTE && silos > 0))) {
             return "a build has actors for which a more trusted one has room";
         }
-        judge->overflows += is_beyond && trust != PROVEN;
-        has_room = has_room || tallies[trust].slots + ROUNDING_SLOTS < capacity_of(size, tallies[trust].silos);
+        judge->overflows += is_beyond && trust > STANDBY;
+        has_room = has_room || tallies[trust].slots + ROUNDING_SLOTS < tallies[trust].carried ||
+                   tallies[trust].slots + ROUNDING_SLOTS < capacity_of(size, tallies[trust].silos);
         silos += tallies[trust].silos;
     }
     return NULL;
@@ -292,7 +304,7 @@ static const char *check_shares(struct service_judge *judge, const struct team *
 {
     const service_message *service = team_service(team);
     const rollout_message *rollout = team_rollout(team);
-    struct tally tallies[TRUSTS] = {{0, 0, 0}};
+    struct tally tallies[TRUSTS] = {{0, 0, 0, 0}};
     const struct roster *roster = roster_of(judge, team);
     const uint32_t *silos = roster->silos, all = roster->count;
     uint32_t slots = 0;
@@ -302,7 +314,11 @@ static const char *check_shares(struct service_judge *judge, const struct team *
         return NULL;
     }
     for (unsigned number = 0; number < team->builds; number++) {
-        size = silos[number] > size ? silos[number] : size;
+        const build_message *build = team_find_build(service, number);
+        const enum trust trust = build == NULL ? UNTRIED : trust_of(build, rollout, roster->running[number]);
+        const bool counts = trust == PROVEN ||
+                            (build != NULL && trust != STANDBY && (build->slots > 0 || build->key == service->target));
+        size = counts && silos[number] > size ? silos[number] : size;
     }
     for (unsigned number = 0; number < team->builds; number++) {
         const build_message *build = team_find_build(service, number);
@@ -312,7 +328,7 @@ static const char *check_shares(struct service_judge *judge, const struct team *
         if (build == NULL) {
             continue;
         }
-        struct tally *tally = &tallies[trust_of(build, rollout)];
+        struct tally *tally = &tallies[trust_of(build, rollout, roster->running[number])];
         if (rollout != NULL && rollout->target_build->key == build->key) {
             const uint32_t before = case_of(judge, team)->allowed[number], now = allowed_share(rollout);
             tally->allowed = rollout_share(before > now ? before : now);
@@ -320,7 +336,10 @@ static const char *check_shares(struct service_judge *judge, const struct team *
         tally->silos += silos[number];
         tally->slots += build->slots;
         slots += build->slots;
-        is_overloaded |= build->slots > capacity_of(size, silos[number]) + ROUNDING_SLOTS;
+        const uint32_t carried = build->size > 0 && silos[number] >= build->size ? ROLLOUT_SLOTS : 0;
+        tally->carried = carried > tally->carried ? carried : tally->carried;
+        is_overloaded |=
+            build->slots > carried + ROUNDING_SLOTS && build->slots > capacity_of(size, silos[number]) + ROUNDING_SLOTS;
     }
     if (is_overloaded && capacity_of(size, all - tallies[ABSOLUTE].silos) >= ROLLOUT_SLOTS) {
         return "a silo has more than twice its even share";

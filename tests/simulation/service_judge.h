@@ -13,7 +13,8 @@
 /* The eligible silos of one service, as the store had them at one position. */
 struct roster {
     struct position position;
-    uint32_t silos[TEAM_BUILDS]; /* how many each build has */
+    uint32_t silos[TEAM_BUILDS];   /* how many each build has */
+    uint32_t running[TEAM_BUILDS]; /* also those that are not eligible */
     uint32_t count;
     struct roster_silo {
         char id[16];

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "quark/version/v1/version_tracker.fields.h"
 #include "tests/simulation/upgrade_ask.h"
 #include "tests/simulation/world.h"
 
@@ -152,6 +153,20 @@ static void control(struct team *team, const rollout_message *rollout, int actio
     send(team, ask);
 }
 
+/* Rejects any build, or orders or withdraws a skip for the deployed build or the next one. */
+static void control_build(struct team *team)
+{
+    struct dice *dice = &team->world->dice;
+    struct ask ask = {.kind = ASK_CONTROL_BUILD, .action = BUILD_ACTION_REJECT + (int)dice_roll(dice, 3)};
+    ask.is_careful = dice_mille(dice, 300);
+    ask.minor = ask.action == BUILD_ACTION_REJECT                     ? dice_roll(dice, team->builds)
+                : team->builds < TEAM_BUILDS && dice_mille(dice, 400) ? team->builds
+                                                                      : team->deployment.minor;
+    team->asked_to_reject[ask.minor] |= ask.action == BUILD_ACTION_REJECT;
+    team->asked_to_skip[ask.minor] |= ask.action == BUILD_ACTION_SKIP;
+    send(team, ask);
+}
+
 static void deploy(struct team *team, unsigned build)
 {
     world_trace(team->world, "%s deploys build %c, which fails from step %d on", team->service, 'a' + build,
@@ -215,6 +230,8 @@ static void follow_release(struct team *team, const service_message *service)
         }
     } else if (!team->world->calm && dice_mille(dice, 150)) {
         control(team, rollout, dice_mille(dice, 500) ? ACTION(PAUSE) : ACTION(ROLL_BACK));
+    } else if (!team->world->calm && dice_mille(dice, 250)) {
+        control_build(team);
     }
 }
 

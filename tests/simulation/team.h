@@ -20,6 +20,8 @@ struct team {
     unsigned builds;                    /* how many it has made */
     uint32_t flawed_steps[TEAM_BUILDS]; /* from this step of its rollout on, the build fails half of its calls */
     bool shows_flaw[TEAM_BUILDS];
+    bool asked_to_reject[TEAM_BUILDS];
+    bool asked_to_skip[TEAM_BUILDS];
     uint32_t step_ms;
     bool rolls_back; /* after a finding; else the rollout freezes */
     bool keeps_current;

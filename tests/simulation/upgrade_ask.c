@@ -97,6 +97,14 @@ void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask)
         upgrade->request.control.if_match = ask->if_match;
         upgrade->request.control.request_id = ask->request_id;
         break;
+    case ASK_CONTROL_BUILD:
+        quark__version__v1__control_build_request__init(&upgrade->request.build);
+        upgrade->request.build.service = upgrade->request.build.why = ask->key;
+        upgrade->request.build.build = upgrade->version;
+        upgrade->request.build.action = (Quark__Version__V1__BuildAction)ask->action;
+        upgrade->request.build.gradually = ask->is_careful;
+        upgrade->request.build.request_id = ask->request_id;
+        break;
     case ASK_DRAIN: fill_drain(upgrade, ask); break;
     case ASK_CANCEL_DRAIN:
         quark__version__v1__cancel_drain_request__init(&upgrade->request.cancel);
@@ -123,6 +131,7 @@ void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, s
     switch (kind) {
     case ASK_START_ROLLOUT: handle_start_rollout(api, unary, &upgrade->request.start); break;
     case ASK_CONTROL_ROLLOUT: handle_control_rollout(api, unary, &upgrade->request.control); break;
+    case ASK_CONTROL_BUILD: handle_control_build(api, unary, &upgrade->request.build); break;
     case ASK_DRAIN: handle_drain_silo(api, unary, &upgrade->request.drain); break;
     case ASK_CANCEL_DRAIN: handle_cancel_drain(api, unary, &upgrade->request.cancel); break;
     case ASK_CHECK_STOP: handle_check_stop(api, unary, &upgrade->request.check_stop); break;

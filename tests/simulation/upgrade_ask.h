@@ -13,6 +13,7 @@ struct upgrade_ask {
     union {
         Quark__Version__V1__StartRolloutRequest start;
         Quark__Version__V1__ControlRolloutRequest control;
+        Quark__Version__V1__ControlBuildRequest build;
         Quark__Version__V1__DrainSiloRequest drain;
         Quark__Version__V1__CancelDrainRequest cancel;
         Quark__Version__V1__FindCompatibleSilosRequest find;

@@ -111,7 +111,7 @@ static void check_number(struct upgrade_judge *judge, uint64_t number)
 static void check_time(struct upgrade_judge *judge, const Quark__Version__V1__Rollout *before)
 {
     int64_t began_us = judge->step_began_us[before->number % UPGRADE_JUDGE_ROLLOUTS];
-    int64_t time_us = duration_us(before->steps[before->step]->time);
+    int64_t time_us = before->skipped ? 0 : duration_us(before->steps[before->step]->time);
     if (began_us != 0 && judge->stepped_us < began_us - CLOCK_HEARD_US && now(judge) < began_us + time_us - CLOCK_US) {
         BROKEN(judge, "step %u of rollout %" PRIu64 " is over after %" PRId64 " of %" PRId64 " ms", before->step,
                before->number, (now(judge) - began_us) / 1000, time_us / 1000);
@@ -133,7 +133,8 @@ static void check_step(struct upgrade_judge *judge, const struct change *change,
     uint32_t expected = before->step + (change->event == CHANGE_EVENT_ROLLOUT_STEPPED ? 1 : 0);
     bool was_open = rollout_is_open((enum proto_rollout_state)before->state);
     if (after->step != expected || (completes && before->step + 1 != before->n_steps) ||
-        (!was_open && change->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK)) {
+        (!was_open && change->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK &&
+         change->event != CHANGE_EVENT_BUILD_REJECTED)) {
         BROKEN(judge, "rollout %" PRIu64 " goes from step %u, state %d, to step %u, state %d", before->number,
                before->step, (int)before->state, after->step, (int)after->state);
     }

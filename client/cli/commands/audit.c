@@ -15,6 +15,7 @@
 
 typedef Quark__Version__V1__AuditEntry entry_message;
 
+#define EVENT(name) QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_##name
 #define KIND(name) QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_##name
 #define VALUE(name) QUARK__VERSION__V1__AUDITED_RECORD__VALUE_##name
 
@@ -27,6 +28,19 @@ static void add_record(struct table *table, const void *row)
                      entry->key + (is_number ? strspn(entry->key, "0") : 0));
 }
 
+/* The build that an entry about a service has rejected, or lets skip its steps. "": there is none. */
+static const char *find_build(const entry_message *entry, const service_message *service)
+{
+    for (size_t i = 0; entry->event == EVENT(BUILD_REJECTED) && entry->time != NULL && i < service->n_builds; i++) {
+        const Google__Protobuf__Timestamp *left_at = service->builds[i]->left_at;
+        if (service->builds[i]->standing == STANDING(REJECTED) && left_at != NULL &&
+            left_at->seconds == entry->time->seconds && left_at->nanos == entry->time->nanos) {
+            return build_name(service->builds[i]);
+        }
+    }
+    return entry->event == EVENT(SKIP_ORDERED) && service->skip != NULL ? service->skip->build : "";
+}
+
 /* The actor types and versions that the record's key does not name. */
 static void add_versions(struct table *table, const void *row)
 {
@@ -36,6 +50,9 @@ static void add_versions(struct table *table, const void *row)
         rollout_add_targets(table, record->rollout);
     } else if (record != NULL && record->value_case == VALUE(ACTOR_TYPE)) {
         table_add_format(table, "%s %s", entry->key, record->actor_type->current_version);
+    } else if (record != NULL && record->value_case == VALUE(SERVICE)) {
+        const char *build = find_build(entry, record->service);
+        table_add_format(table, "%s%s%s", entry->key, build[0] == '\0' ? "" : " ", build);
     } else {
         table_add(table, "");
     }
@@ -45,7 +62,7 @@ static void add_versions(struct table *table, const void *row)
 static void add_subject(struct table *table, const void *row)
 {
     const entry_message *entry = row;
-    if (entry->kind == KIND(ROLLOUT) || entry->kind == KIND(ACTOR_TYPE)) {
+    if (entry->kind == KIND(ROLLOUT) || entry->kind == KIND(ACTOR_TYPE) || entry->kind == KIND(SERVICE)) {
         add_versions(table, entry);
     } else {
         table_add(table, entry->kind == KIND(POLICY) && entry->key[0] == '\0' ? "(default)" : entry->key);

@@ -34,7 +34,8 @@ public sealed class ActorTypeView
         Overflow = state.Rollout != Rollout ? ActorVersion.Parse(state.TargetVersion) : null;
         rolledBack = [.. state.RolledBackVersions.Select(ActorVersion.Parse)];
         eligible = [.. snapshot.Silos.Where(IsEligible).OrderBy(silo => silo.SiloId, StringComparer.Ordinal)
-            .Select(silo => new Offer(silo, ActorVersion.Parse(silo.ActorTypeVersions[name].Version)) { Build = snapshot.BuildOf(silo) })];
+            .Select(silo => new Offer(silo, ActorVersion.Parse(silo.ActorTypeVersions[name].Version)) { Build = snapshot.BuildOf(silo) })
+            .Where(offer => offer.Build is not { Record.LacksStates: true } || offer.Silo.ActorTypeVersions[name].StateSchema is null)];
         Builds = [.. eligible.Where(offer => !offer.Silo.Suspect).Select(offer => offer.Build).OfType<ServiceBuild>().Distinct()];
     }
 

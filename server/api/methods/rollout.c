@@ -256,6 +256,19 @@ static bool apply_to_copy(rollout_message *copy, comparison_message *finding, in
     return true;
 }
 
+static void warn_of_second_rollback(struct encoder *encoder, const rollout_message *rollout)
+{
+    const struct rollout_words words = rollout_words(rollout, NULL);
+    size_t offset = encode_begin(encoder);
+    encode_note(encoder,
+                buf_printf(encoder->out, "nothing changed, because %s %s was rolled back already%s", words.noun,
+                           words.target,
+                           rollout_has_service(rollout)
+                               ? "; to leave another build, run `qvtctl rollout reject SERVICE BUILD --why TEXT`"
+                               : ""));
+    encode_end(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, offset);
+}
+
 static void answer_control(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
                            const struct image *image)
 {
@@ -272,11 +285,14 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
         action != asked && apply_to_copy(&after, &finding, action, command->control_rollout->gradually);
     encode_message(encoder, ANSWER_BODY, image_value(image));
     rollout_warn_of_control(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
-                            &after, action, *command->ends_freeze);
+                            &after, action, command->control_notes->ends_freeze);
     if (action != asked) {
         encode_uint(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_STATE_AFTER, after.state);
         loads_encode(encoder, fields, cluster, rollout, changes ? &after : rollout);
         return;
+    }
+    if (action == ROLLOUT_ACTION_ROLL_BACK && command->control_notes->changes_nothing) {
+        warn_of_second_rollback(encoder, rollout);
     }
     rollout_warn_of_silos(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, cluster, rollout);
     if (action == ROLLOUT_ACTION_ROLL_BACK || action == ROLLOUT_ACTION_ADVANCE || action == ROLLOUT_ACTION_FREEZE) {
@@ -287,11 +303,11 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
 API_HANDLER(handle_control_rollout, ControlRollout)
 {
     struct command command = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = request};
-    command.ends_freeze = qvt_rpc_unary_alloc(unary, sizeof *command.ends_freeze);
-    if (command.ends_freeze == NULL) {
+    command.control_notes = qvt_rpc_unary_alloc(unary, sizeof *command.control_notes);
+    if (command.control_notes == NULL) {
         answer_fail_without_memory(unary);
         return;
     }
-    *command.ends_freeze = false;
+    *command.control_notes = (struct control_notes){false, false};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_control));
 }

@@ -169,7 +169,7 @@ static void encode_service(struct encoder *encoder, const struct registry *regis
         if (field.number == SERVICE_FIELD_BUILDS) {
             size_t build = encode_begin(encoder);
             ENCODE_EXCEPT(encoder, field.bytes, BUILD_FIELD_STANDING, BUILD_FIELD_FIRST_RANK, BUILD_FIELD_SLOTS,
-                          BUILD_FIELD_SILOS);
+                          BUILD_FIELD_SILOS, BUILD_FIELD_SIZE, BUILD_FIELD_STANDBY_SILOS, BUILD_FIELD_LACKS_STATES);
             encode_uint(encoder, BUILD_FIELD_STANDING,
                         service_lasting_standing(registry, service, service->builds[i++]));
             encode_end(encoder, SERVICE_FIELD_BUILDS, build);

@@ -235,6 +235,28 @@ static void find_damping(const struct subject *subject)
                  UTF8_SHORT(subject->name), left_us / 1000000 + 1);
 }
 
+static void find_skips(const struct subject *subject)
+{
+    struct problems *problems = subject->problems;
+    const skip_message *skip = service_skip(image_message(subject->record), problems->wall_us);
+    const rollout_message *open = registry_open_rollout(problems->registry, subject->record);
+    struct problem problem = begin_problem(subject, PROBLEM_KIND_SKIP_ORDERED, SEVERITY_WARNING);
+    problem.command = (struct advice){"rollout skip", .arguments = {subject->name}, .flag = "--withdraw"};
+    if (skip != NULL) {
+        const int64_t minutes = (timestamp_us(skip->ends_at) - problems->wall_us - 1) / 60000000 + 1;
+        problems_add(problems, &problem,
+                     "%s%s of \"%s\" will skip the times and approvals of its steps if it is deployed within %" PRId64
+                     " min (%s%s%s); you can withdraw that",
+                     skip->build[0] == '\0' ? "the next new build" : "build ", UTF8_SHORT_TEXT(skip->build),
+                     UTF8_SHORT(subject->name), minutes, UTF8_SHORT_TEXT(skip->who), skip->who[0] == '\0' ? "" : ": ",
+                     UTF8_SHORT_TEXT(skip->why));
+    } else if (open != NULL && open->skipped) {
+        problems_add(problems, &problem,
+                     "build %s of \"%s\" skips the times and approvals of its steps; you can withdraw that",
+                     UTF8_SHORT_TEXT(build_name(open->target_build)), UTF8_SHORT(subject->name));
+    }
+}
+
 /* Two deployments may have one name by mistake. */
 static void find_left_over(const struct subject *subject)
 {
@@ -343,6 +365,7 @@ static void search_lineup(struct problems *problems, const struct image *record,
     }
     if (subject.kind == &OWNER_SERVICE) {
         find_damping(&subject);
+        find_skips(&subject);
         find_left_over(&subject);
     } else if (!skips_unused || subject.lineup.size > 0) {
         find_short_version(&subject);

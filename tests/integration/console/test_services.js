@@ -85,7 +85,8 @@ scenes({
     for (let n = 0; n < 2; n++) await deploy(tracker, NEW, n);
     const page = await open(tracker, '#service?name=orders');
     await until(async () => (await largeButtons(page)).join() === 'Approve');
-    assert.deepEqual(await page.locator('main .actions button').allTextContents(), ['Approve', 'Pause', 'Advance', 'Roll back']);
+    assert.deepEqual(await page.locator('main .actions button').allTextContents(),
+      ['Approve', 'Pause', 'Advance', 'Roll back', 'Skip steps', 'Reject', 'Skip for a fix']);
     await inspect(page, 'service-approval');
     await act(page, `Advance orders ${NEW}`, dialog => row(dialog, `${NEW} target 25% 50% 2 2.0 ×`).waitFor());
     await see(page, '50% of actors now (90% is set)');
@@ -102,6 +103,24 @@ scenes({
     await until(async () => (await largeButtons(page)).join() === 'Roll back');
     await follow(page, 'Audit log');
     await see(row(page, 'rollout frozen'), `orders, ${OLD} to ${NEW}`);
+  },
+
+  async 'an operator lets a fix skip its steps, and rejects it'({ start, open }) {
+    const tracker = await start();
+    const why = dialog => dialog.getByLabel('Why').fill('an incident');
+    const current = () => /(\S+) +PROVEN +current/.exec(tracker.run('qvtctl services'))[1];
+    await tracker.register('old', { Order: '1.0.0' }, { service: 'orders', buildId: OLD });
+    const page = await open(tracker, '#service?name=orders');
+    await act(page, 'Skip for a fix: orders', why);
+    await see(page, 'will skip the times and approvals');
+    await act(page, 'Withdraw skip: orders');
+    await tracker.register('new', { Order: '1.0.0' }, { service: 'orders', buildId: NEW });
+    await act(page, `Skip steps: orders ${NEW}`, why);
+    await until(() => current() === NEW);
+    await act(page, `Reject: orders ${NEW}`, why);
+    assert.equal(current(), OLD);
+    await follow(page, 'Audit log');
+    await see(row(page, 'build rejected'), `build ${NEW} → build ${OLD}`);
   },
 
   async 'builds are told apart as the tracker does it, and silos without a service count for the one that replaces them'({ start, open }) {

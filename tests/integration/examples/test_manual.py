@@ -130,6 +130,13 @@ class Tasks(Reader):
         self.start_rollout()
         self.follow(read("tasks/roll-back.md"))
 
+    def test_in_an_incident(self):
+        self.start_rollout()
+        self.repeat_until("qvtctl rollout advance orders", "COMPLETED")
+        self.start_silos("c0ffee1", 6)
+        self.follow(read("tasks/incident.md"))
+        self.assertRegex(self.succeed("qvtctl services orders"), OLD + r" +PROVEN +current +3 +100%")
+
     def test_my_rollout_waits(self):
         self.start_rollout()
         self.follow(read("tasks/rollout-waits.md"))

@@ -65,6 +65,80 @@ class Builds(PipelineCase):
         self.assertEqual(DONE, wait.process.wait(harness.PATIENCE_S))
         self.look(TIME_OVER, "h2")
 
+    def shares(self):
+        builds = self.server.curl("GET", "/v1/services").json["services"][0]["builds"]
+        return {build["buildId"]: build["slots"] for build in builds if "slots" in build}
+
+    def test_a_rollback_that_changes_nothing_names_reject(self):
+        self.deploy("one", "a")
+        self.deploy("two", "b")
+        self.complete()
+        self.deploy("three", "c")
+        self.assertNotIn("nothing changed", self.ends(DONE, "rollout", "rollback", "orders"))
+        self.assertRegex(self.ends(DONE, "rollout", "rollback", "orders"), "nothing changed.*rollout reject")
+        for words in (["two"], ["", "--why=prices"], ["--why=prices"]):
+            self.ends(USAGE, "rollout", "reject", "orders", *words)
+        for _ in range(2):
+            self.ends(DONE, "rollout", "reject", "orders", "two", "--why=prices", "--who=ann", "--request-id=r1")
+        self.assertEqual({"one": 1024}, self.shares())
+        self.assertRegex(self.run_ok("audit"), r"ann +BUILD_REJECTED .* prices +orders two\n$")
+        self.look(ROLLED_BACK, "two")
+
+    def test_a_skip_waives_times_and_approvals_but_not_silos(self):
+        self.run_ok("policy", "set", "orders", "--steps", "10%:1h:approval,100%:1h")
+        self.deploy("one", "a1", "a2", "a3")
+        self.ends(DONE, "rollout", "skip", "orders", "--why=outage", "--who=ann")
+        self.assertRegex(self.ends(DONE, "status"), "the next new build .* 30 min .ann: outage")
+        self.deploy("fix", "b1", "b2")
+        harness.until(lambda: self.shares()["fix"] > 512)
+        self.look(TIME_OVER, "fix")
+        self.deploy("fix", "b3")
+        self.ends(DONE, "rollout", "wait", "orders", "fix")
+        self.ends(DONE, "rollout", "skip", "orders", "one", "--why=worse")
+        self.ends(DONE, "rollout", "wait", "orders", "one")
+        self.deploy("next", "c1", "c2", "c3")
+        self.assertNotIn("skipped", self.server.curl("GET", "/v1/actor-types/orders/rollout").json["rollout"])
+
+    def test_the_size_follows_a_scale_in_after_a_while(self):
+        self.run_ok("policy", "set", "orders", "--keep-current")
+        self.deploy("blue", "a1", "a2", "a3")
+        self.deploy("green", "b1", "b2", "b3")
+        self.complete()
+        self.remove("b2", "b3")
+        harness.until(lambda: self.shares() == {"green": 1024})
+
+    def test_a_build_that_cannot_read_what_a_target_saved_gets_no_actors(self):
+        for build, reads, writes in (("one", 1, 1), ("two", 2, 1), ("three", 2, 2)):
+            schema = {"readsMin": 1, "readsMax": reads, "writes": writes}
+            self.silo(build, "0", service="orders", buildId=build, actorTypeVersions={"Order": {"stateSchema": schema}})
+            if build == "two":
+                self.complete()
+        self.ends(DONE, "rollout", "rollback", "orders")
+        for action, build in (("REJECT", "two"), ("SKIP", "one")):
+            refusal = self.server.curl("POST", "/v1/services/orders/builds", {"action": action, "build": build, "why": "x"})
+            self.assertIn("read the saved states", refusal.json["message"])
+        self.remove("two", "three")
+        self.assertNotEqual(200, self.server.curl("GET", "/v1/silos/one/ready").status)
+        self.assertEqual([], self.server.curl("GET", "/v1/actor-types/Order/compatible-silos").json["silos"])
+        self.ends(DONE, "floor", "set", "Order", "1")
+        harness.until(lambda: self.server.curl("GET", "/v1/actor-types/Order/compatible-silos").json["silos"])
+
+    def test_a_deleted_service_begins_anew(self):
+        self.deploy("one", "a")
+        self.deploy("bad", "b")
+        self.ends(DONE, "rollout", "rollback", "orders")
+        self.deploy("open", "c")
+        self.assertIn("still has 3 silos", self.server.curl("DELETE", "/v1/services/orders").json["message"])
+        self.remove("a", "b", "c")
+        self.ends(DONE, "service", "delete", "orders", "--who=ann")
+        self.assertRegex(self.run_ok("audit"), r"ann +SERVICE_DELETED +SERVICE orders")
+        self.assertNotIn("RUNNING", self.run_ok("rollout", "list"))
+        self.deploy("bad", "d")
+        self.look(DONE, "bad")
+        self.assertEqual(404, self.server.curl("GET", "/v1/actor-types/orders/rollout").status)
+        self.deploy("next", "e")
+        self.assertEqual("5", self.server.curl("GET", "/v1/actor-types/orders/rollout").json["rollout"]["number"])
+
     def test_a_name_of_two_builds_is_not_green_while_the_newer_one_is_on_trial(self):
         self.deploy("main", "old", version="1")
         self.deploy("main", "new", version="2")
@@ -96,8 +170,9 @@ class Builds(PipelineCase):
         self.assertEqual(DONE, wait.process.wait(harness.PATIENCE_S))
 
     def test_a_rollback_has_a_preview_and_fails_each_wait_until_a_new_start(self):
-        self.deploy("one", "old")
+        self.deploy("one", "old", "old-2")
         self.deploy("two", "new-1", "new-2", "new-3", "new-4")
+        self.remove("old-2")
         self.assertRegex(self.ends(DONE, "rollout", "rollback", "orders", "--dry-run"), r"one +PROVEN +1 +100% +4.0x")
         self.assertRegex(self.ends(DONE, "rollout", "rollback", "orders", "--dry-run", "--gradually"),
                          r"one +PROVEN +1 +50% +2.0x")

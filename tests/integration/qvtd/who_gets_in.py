@@ -61,6 +61,8 @@ GetActorTypeState       MMMM    UUUU  ...C    ...C  ...C      ...C
 ListAuditEntries        MMMM    UUUU  ...C    ...C  ...C      ...C
 StartRollout            MMMM    UUUU  RRRC    RRRC  ..TC      ...C
 ControlRollout          MMMM    UUUU  RRRC    RRRC  ..TC      ...C
+ControlBuild            MMMM    UUUU  RRRC    RRRC  ..VC      ...C
+DeleteService           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 CancelDrain             MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 SetStateFloor           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
 DrainSilo               MMMM    UUUU  RRRC    .S.C  .S.C      ...C
@@ -78,6 +80,7 @@ REFUSALS = {
     "C": ("PERMISSION_DENIED", "CLUSTER_NOT_ALLOWED"),
     "R": ("PERMISSION_DENIED", "ROLE_TOO_LOW"),
     "S": ("PERMISSION_DENIED", "SILO_NOT_ALLOWED"),
+    "V": ("PERMISSION_DENIED", "SERVICE_NOT_ALLOWED"),
     "T": ("PERMISSION_DENIED", "ACTOR_TYPE_NOT_ALLOWED"),
 }
 
@@ -194,6 +197,8 @@ def make_request(case: Case) -> Any:
         request.rollout.actor_types.add(actor_type=question.actor_type)
     if "actor_type" in fields:
         request.actor_type = question.actor_type
+    if "service" in fields:
+        request.service = question.actor_type
     return request
 
 

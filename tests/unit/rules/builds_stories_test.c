@@ -251,6 +251,8 @@ static void run_tracker(void)
     }
     for (uint32_t i = 0; i < lineup->count; i++) {
         build_tick(&lineup->builds[i], lineup, TICK_US);
+        lineup->builds[i].is_idle = lineup->builds[i].basis_points == 0;
+        lineup->builds[i].size = i == 0 || lineup->builds[i].silos.running > 0 ? lineup->builds[i].size : 0;
     }
     (void)lineup_follow_current(lineup, now_us());
     if (lineup_is_undone(lineup)) {
@@ -259,8 +261,10 @@ static void run_tracker(void)
     if (lineup_next_start(lineup) != NULL) {
         open_rollout(lineup_next_start(lineup)->key, false);
     }
+    lineup->remembered_size = lineup_has_shrunk(lineup) ? 0 : play.lasting_size;
     lineup->size = play.lasting_size;
     shares_follow_size(lineup);
+    shares_give(lineup);
     play.lasting_size = shares_lasting_size(lineup, play.lasting_size);
     if (lineup_is_open(lineup)) {
         move_rollout_on();
@@ -290,27 +294,31 @@ static void check_standing(const struct build *build)
             "a build is rejected without evidence, or no longer rejected");
 }
 
-/* Each build may be off by one basis point, because shares are rounded. */
-static void check_shares(void)
+/* Each build may be off by one basis point, because shares are rounded. The limit of load cannot hold if more than half of the silos have just stopped. */
+static void check_shares(uint32_t running)
 {
     const struct lineup *lineup = &play.lineup;
     uint32_t shares[TRUSTS] = {0}, silos[TRUSTS] = {0}, all = 0;
+    const uint32_t size = lineup->remembered_size > lineup->size ? lineup->remembered_size : lineup->size;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        require(build->basis_points * lineup->size <= 2 * ALL * build->silos.living + lineup->count * lineup->size,
+        const bool has_carried_all = trust_of(build) == PROVEN && build->size > 0 && build->silos.living >= build->size;
+        require(has_carried_all || 2 * running < size ||
+                    build->basis_points * size <= 2 * ALL * build->silos.living + lineup->count * size,
                 "a silo has more than twice its even share");
-        require(lineup->size >= build->silos.living, "the size is less than the largest build");
+        require(build->is_idle || build_is_standby(build, lineup) || lineup->size >= build->silos.living,
+                "the size is less than the largest build");
         shares[trust_of(build)] += build->basis_points;
         silos[trust_of(build)] += build->silos.living;
         all += build->basis_points;
     }
     require(all == ALL, "some actors have no build");
-    require(shares[TARGET] >= lineup->rollout.basis_points || shares[TARGET] * lineup->size >= 2 * ALL * silos[TARGET],
+    require(shares[TARGET] >= lineup->rollout.basis_points || shares[TARGET] * size >= 2 * ALL * silos[TARGET],
             "the target has room, and less than the share of its step");
     bool has_room = false;
     for (enum trust trust = PROVEN; trust < TRUSTS; trust++) {
         require(!has_room || shares[trust] <= (trust == TARGET ? lineup->rollout.basis_points : 0),
                 "a build has actors for which a more trusted one has room");
-        has_room = has_room || shares[trust] * lineup->size < 2 * ALL * silos[trust];
+        has_room = has_room || shares[trust] * size < 2 * ALL * silos[trust];
     }
     play.stranded = shares[REJECTED] > play.stranded ? shares[REJECTED] : play.stranded;
 }
@@ -324,7 +332,7 @@ static uint32_t check_builds(void)
         silos += play.lineup.builds[i].silos.living;
     }
     if (silos > 0) {
-        check_shares();
+        check_shares(silos);
     }
     return silos;
 }
@@ -444,7 +452,9 @@ static void named_stories_keep_the_promises_and_need_no_person(void)
 {
     for (const struct story *story = STORIES; story < STORIES + COUNT(STORIES); story++) {
         for (const struct way *way = WAYS; way < WAYS + COUNT(WAYS); way++) {
-            const uint32_t stranded = way->keeps_current ? 0 : 100 * story->stranded_percent;
+            /* A StatefulSet has no extra pod, so no old pod is left in its last step. */
+            const bool strands_all = way->is_stateful && story->stranded_percent > 0;
+            const uint32_t stranded = way->keeps_current ? 0 : strands_all ? ALL : 100 * story->stranded_percent;
             CU_ASSERT_FATAL(play_story(story, way, 10, 0));
             if (play.needed_person || play.stranded > stranded) {
                 (void)printf("%s (%s): %s\n", story->name, way->name,

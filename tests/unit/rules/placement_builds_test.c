@@ -13,13 +13,13 @@ enum { ORDERS_ORDER = 7, CARTS_ORDER = 8 };
 static const char ORDERS[] = "orders", CARTS[] = "carts";
 
 /* The members are: service, slot order, first rank, slots, trust, standing, is the target, is unnamed. */
-static const struct placement_build ORDERS_CURRENT = {ORDERS, ORDERS_ORDER, 300, 724, 0, STANDING_PROVEN, false, false},
-                                    ORDERS_EARLIER = {ORDERS, ORDERS_ORDER, 0, 0, 1, STANDING_PROVEN, false, false},
-                                    ORDERS_TARGET = {ORDERS, ORDERS_ORDER, 0, 100, 2, STANDING_UNTRIED, true, false},
-                                    ORDERS_REJECTED = {ORDERS, ORDERS_ORDER,      100,   200,
-                                                       3,      STANDING_REJECTED, false, false},
-                                    CARTS_CURRENT = {CARTS, CARTS_ORDER, 512, 512, 0, STANDING_PROVEN, false, false},
-                                    CARTS_TARGET = {CARTS, CARTS_ORDER, 0, 512, 1, STANDING_UNTRIED, true, false};
+static const struct placement_build
+    ORDERS_CURRENT = {ORDERS, ORDERS_ORDER, 300, 724, 0, STANDING_PROVEN, false, false, false},
+    ORDERS_EARLIER = {ORDERS, ORDERS_ORDER, 0, 0, 1, STANDING_PROVEN, false, false, false},
+    ORDERS_TARGET = {ORDERS, ORDERS_ORDER, 0, 100, 2, STANDING_UNTRIED, true, false, false},
+    ORDERS_REJECTED = {ORDERS, ORDERS_ORDER, 100, 200, 3, STANDING_REJECTED, false, false, false},
+    CARTS_CURRENT = {CARTS, CARTS_ORDER, 512, 512, 0, STANDING_PROVEN, false, false, false},
+    CARTS_TARGET = {CARTS, CARTS_ORDER, 0, 512, 1, STANDING_UNTRIED, true, false, false};
 
 static struct scene scene;
 

@@ -93,6 +93,27 @@ static void a_rollout_that_started_by_itself_is_rolled_back(void)
         (struct expected_service){.first_rollout = ROLLOUT_STATE_ROLLED_BACK, .bad_build = STANDING_REJECTED});
 }
 
+static void release_twice(struct scene *scene)
+{
+    scene_init(scene);
+    deploy(scene, "a");
+    deploy(scene, "bad");
+    for (int step = 0; step < 4; step++) {
+        control(scene, ACTION(ADVANCE));
+    }
+    deploy(scene, "next");
+    control(scene, ACTION(PAUSE));
+}
+
+static void a_rejection_that_changed_no_rollout_comes_back(void)
+{
+    release_twice(&tracker);
+    release_twice(&store);
+    CU_ASSERT_EQUAL(scene_control_build(&tracker, "orders", BUILD_ACTION_REJECT, "bad"), QVT_OK);
+    put_back();
+    end_expecting((struct expected_service){.first_rollout = ROLLOUT_STATE_COMPLETED, .bad_build = STANDING_REJECTED});
+}
+
 static void the_rejection_also_holds_if_that_rollout_has_ended(void)
 {
     begin();
@@ -280,6 +301,7 @@ static void rollouts_of_two_services_differ_if_they_start_at_once(void)
 
 SUITE_MAIN("server/mirror/rejections", SUITE_CASE(rollouts_of_two_services_differ_if_they_start_at_once),
            SUITE_CASE(a_rollout_that_started_by_itself_is_rolled_back),
+           SUITE_CASE(a_rejection_that_changed_no_rollout_comes_back),
            SUITE_CASE(the_rejection_also_holds_if_that_rollout_has_ended),
            SUITE_CASE(a_start_by_hand_ends_the_rejection_before_and_after_the_loss),
            SUITE_CASE(versions_that_started_again_by_themselves_are_rolled_back),

@@ -63,6 +63,18 @@ qvt_status scene_start(struct scene *scene, const struct start *start)
     return scene_run(scene, &command);
 }
 
+qvt_status scene_control_build(struct scene *scene, const char *service, int action, const char *build)
+{
+    Quark__Version__V1__ControlBuildRequest request;
+    quark__version__v1__control_build_request__init(&request);
+    request.service = text(service);
+    request.action = (Quark__Version__V1__BuildAction)action;
+    request.build = text(build);
+    request.why = text("an incident");
+    scene->now_us += 1000;
+    return scene_run(scene, &(const struct command){.kind = COMMAND_CONTROL_BUILD, .control_build = &request});
+}
+
 qvt_status scene_control(struct scene *scene, const char *actor_type, int action)
 {
     Quark__Version__V1__ControlRolloutRequest request;

@@ -2,6 +2,7 @@
 #ifndef QVT_TESTS_UNIT_SERVER_PROPOSE_ROLLOUT_SCENE_H
 #define QVT_TESTS_UNIT_SERVER_PROPOSE_ROLLOUT_SCENE_H
 
+#include "quark/version/v1/version_tracker.fields.h"
 #include "rules/comparison.h"
 #include "tests/unit/server/propose/scene.h"
 
@@ -37,6 +38,9 @@ qvt_status scene_set_steps(struct scene *scene, const char *actor_type, uint32_t
 
 qvt_status scene_start(struct scene *scene, const struct start *start);
 qvt_status scene_control(struct scene *scene, const char *actor_type, int action);
+
+/* action: a BuildAction. */
+qvt_status scene_control_build(struct scene *scene, const char *service, int action, const char *build);
 
 /* What a tracker does that sees the step's time over. finding: against the rollout's first type; NULL: none. */
 void scene_move(struct scene *scene, const char *actor_type, const struct comparison *finding);

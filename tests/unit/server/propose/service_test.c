@@ -142,7 +142,7 @@ static void a_new_build_gets_its_rollout_in_the_change_of_its_first_silo(void)
     control(ACTION(ADVANCE), 3);
     expect_builds("proven a: 819 slots, untried target b: 205 slots");
     control(ACTION(ADVANCE), 1);
-    expect_builds("proven b: 93 slots, proven a: 931 slots");
+    expect_builds("proven b: 204 slots, proven a: 820 slots");
     scene_deinit(&scene);
 }
 
@@ -173,6 +173,132 @@ static void a_target_that_had_more_silos_for_a_moment_does_not_need_them_later(v
     end("b", 11, 12);
     catch_up(NULL);
     CU_ASSERT_EQUAL(orders()->size, 10);
+    scene_deinit(&scene);
+}
+
+static void a_build_that_has_lost_no_silo_carries_all_that_it_carried(void)
+{
+    scene_init(&scene);
+    add("a", 1, 2);
+    add("b", 1, 8);
+    expect_builds("proven a: 972 slots, untried target b: 52 slots");
+    end("a", 2, 2);
+    expect_builds("proven a: 256 slots, untried target b: 768 slots");
+    add("a", 2, 2);
+    freeze();
+    catch_up(NULL);
+    expect_builds("proven a: 1024 slots, rejected b: 0 slots");
+    CU_ASSERT_EQUAL(orders()->size, 2);
+    scene_deinit(&scene);
+}
+
+static void silos_that_stop_before_their_successors_start_keep_the_size(void)
+{
+    struct lineup lineup;
+    begin();
+    end("a", 5, 10);
+    catch_up(NULL);
+    add("b", 1, 4);
+    expect_builds("proven a: 819 slots, untried target b: 205 slots");
+    CU_ASSERT_FATAL(registry_owner_lineup(&lineup, scene.registry, owner_service(qvt_slice_text("orders"))));
+    CU_ASSERT_EQUAL(shares_needed(lineup.size, 10000), 8);
+    build_tick(lineup.builds, &lineup, MINUTE_US);
+    lineup.size--; /* one more silo stops, so the time begins again */
+    build_tick(lineup.builds, &lineup, MINUTE_US);
+    build_tick(lineup.builds, &lineup, MINUTE_US);
+    CU_ASSERT_FALSE(lineup_has_shrunk(&lineup));
+    build_tick(lineup.builds, &lineup, MINUTE_US);
+    CU_ASSERT(lineup_has_shrunk(&lineup));
+    scene_deinit(&scene);
+}
+
+/* The builds a and b are proven, and have 10 silos each. */
+static void begin_with_standby(void)
+{
+    begin();
+    add("b", 1, 10);
+    control(ACTION(ADVANCE), 4);
+}
+
+static void a_standby_gets_only_what_the_current_build_cannot_carry(void)
+{
+    begin_with_standby();
+    end("a", 1, 1);
+    catch_up(NULL);
+    add("a", 1, 1);
+    end("b", 6, 10);
+    expect_builds("proven b: 1024 slots, proven a: 0 slots");
+    end("b", 5, 5);
+    expect_builds("proven b: 819 slots, proven a: 205 slots");
+    add("a", 11, 12);
+    expect_builds("proven b: 256 slots, proven a: 768 slots");
+    scene_deinit(&scene);
+}
+
+static qvt_status reject(const char *build)
+{
+    return scene_control_build(&scene, "orders", BUILD_ACTION_REJECT, build);
+}
+
+static qvt_status skip(const char *build)
+{
+    return scene_control_build(&scene, "orders", BUILD_ACTION_SKIP, build);
+}
+
+static void the_rejection_of_the_current_build_pauses_a_later_rollout(void)
+{
+    begin_with_standby();
+    add("c", 1, 2);
+    CU_ASSERT_EQUAL(reject("x"), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(reject("b"), QVT_OK);
+    expect_builds("proven a: 972 slots, untried target c: 52 slots, rejected b: 0 slots");
+    CU_ASSERT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_PAUSED);
+    EXPECT_TEXT(last_rollout()->from_build->build_id, "a");
+    CU_ASSERT(reject("b") == QVT_OK && scene.last.change == NULL);
+    CU_ASSERT_EQUAL(reject("c"), QVT_OK);
+    CU_ASSERT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_ROLLED_BACK);
+    CU_ASSERT_EQUAL(orders()->rollout, 0);
+    scene_deinit(&scene);
+}
+
+static void the_last_proven_build_is_neither_rejected_nor_rolled_back(void)
+{
+    begin_with_standby();
+    CU_ASSERT_EQUAL(reject("a"), QVT_OK);
+    CU_ASSERT_EQUAL(reject("b"), QVT_FAILED_PRECONDITION);
+    CU_ASSERT_EQUAL(scene_control(&scene, "orders", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
+    expect_builds("proven b: 1024 slots, rejected a: 0 slots");
+    scene_deinit(&scene);
+}
+
+static void a_rejection_completes_the_rollout_back_to_the_earlier_build(void)
+{
+    begin_with_standby();
+    CU_ASSERT(skip("a") == QVT_OK && last_rollout()->skipped);
+    CU_ASSERT_EQUAL(reject("b"), QVT_OK);
+    expect_builds("proven a: 1024 slots, rejected b: 0 slots");
+    CU_ASSERT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_COMPLETED);
+    scene_deinit(&scene);
+}
+
+static void a_skip_is_for_one_build_and_waits_for_half_an_hour(void)
+{
+    begin();
+    CU_ASSERT_EQUAL(skip(""), QVT_OK);
+    scene.now_us += 30 * MINUTE_US;
+    add("b", 1, 1);
+    CU_ASSERT_FALSE(last_rollout()->skipped);
+    CU_ASSERT_EQUAL(skip("fix"), QVT_OK);
+    add("c", 1, 1);
+    CU_ASSERT_FALSE(last_rollout()->skipped);
+    control(ACTION(PAUSE), 1);
+    scene.now_us += 29 * MINUTE_US;
+    add("fix", 1, 1);
+    CU_ASSERT(rollout_step_us(last_rollout()) == 0 && orders()->skip == NULL);
+    CU_ASSERT_EQUAL(scene_control_build(&scene, "orders", BUILD_ACTION_WITHDRAW_SKIP, ""), QVT_OK);
+    CU_ASSERT_EQUAL(rollout_step_us(last_rollout()), 2 * MINUTE_US);
+    freeze();
+    CU_ASSERT_EQUAL(skip("fix"), QVT_FAILED_PRECONDITION);
     scene_deinit(&scene);
 }
 
@@ -382,6 +508,13 @@ static void a_build_is_its_id_together_with_its_versions(void)
 SUITE_MAIN("server/propose/service", SUITE_CASE(a_new_build_gets_its_rollout_in_the_change_of_its_first_silo),
            SUITE_CASE(a_finding_keeps_the_limit_of_load_and_a_rollback_by_hand_does_not),
            SUITE_CASE(a_target_that_had_more_silos_for_a_moment_does_not_need_them_later),
+           SUITE_CASE(a_build_that_has_lost_no_silo_carries_all_that_it_carried),
+           SUITE_CASE(silos_that_stop_before_their_successors_start_keep_the_size),
+           SUITE_CASE(a_standby_gets_only_what_the_current_build_cannot_carry),
+           SUITE_CASE(the_rejection_of_the_current_build_pauses_a_later_rollout),
+           SUITE_CASE(the_last_proven_build_is_neither_rejected_nor_rolled_back),
+           SUITE_CASE(a_rejection_completes_the_rollout_back_to_the_earlier_build),
+           SUITE_CASE(a_skip_is_for_one_build_and_waits_for_half_an_hour),
            SUITE_CASE(only_a_start_by_hand_tries_a_rejected_build_again),
            SUITE_CASE(an_undone_build_starts_again_with_its_next_silo),
            SUITE_CASE(a_revert_is_ready_at_once_and_becomes_current_when_the_other_build_is_gone),

@@ -90,7 +90,13 @@ typedef enum _quark_version_v1_ChangeEvent {
     /* More actor types joined a rollout of a whole build. */
     quark_version_v1_ChangeEvent_CHANGE_EVENT_ROLLOUT_EXTENDED = 38,
     /* Actor types got their first current version, or a service its first current build. */
-    quark_version_v1_ChangeEvent_CHANGE_EVENT_CURRENT_VERSIONS_NOTED = 39
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_CURRENT_VERSIONS_NOTED = 39,
+    /* An operator rejected a build of a service. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_BUILD_REJECTED = 40,
+    /* An operator let a build skip the times and approvals of its steps. */
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_SKIP_ORDERED = 41,
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_SKIP_WITHDRAWN = 42,
+    quark_version_v1_ChangeEvent_CHANGE_EVENT_SERVICE_DELETED = 43
 } quark_version_v1_ChangeEvent;
 
 /* Struct definitions */
@@ -221,8 +227,8 @@ extern "C" {
 #define _quark_version_v1_RecordKind_ARRAYSIZE ((quark_version_v1_RecordKind)(quark_version_v1_RecordKind_RECORD_KIND_SERVICE+1))
 
 #define _quark_version_v1_ChangeEvent_MIN quark_version_v1_ChangeEvent_CHANGE_EVENT_UNSPECIFIED
-#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_CURRENT_VERSIONS_NOTED
-#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_CURRENT_VERSIONS_NOTED+1))
+#define _quark_version_v1_ChangeEvent_MAX quark_version_v1_ChangeEvent_CHANGE_EVENT_SERVICE_DELETED
+#define _quark_version_v1_ChangeEvent_ARRAYSIZE ((quark_version_v1_ChangeEvent)(quark_version_v1_ChangeEvent_CHANGE_EVENT_SERVICE_DELETED+1))
 
 
 

@@ -9,6 +9,9 @@
 PB_BIND(quark_version_v1_Build, quark_version_v1_Build, AUTO)
 
 
+PB_BIND(quark_version_v1_Skip, quark_version_v1_Skip, AUTO)
+
+
 PB_BIND(quark_version_v1_Service, quark_version_v1_Service, AUTO)
 
 

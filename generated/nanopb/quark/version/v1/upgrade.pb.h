@@ -79,6 +79,17 @@ typedef enum _quark_version_v1_DrainPhase {
 } quark_version_v1_DrainPhase;
 
 /* Struct definitions */
+/* An operator's order to take a build past the times and approvals of its steps. It waits for the build's first silo. */
+typedef struct _quark_version_v1_Skip {
+    /* The build's id or version. Empty: the next build whose rollout starts by itself. */
+    pb_callback_t build;
+    /* The order has no effect after this time. */
+    bool has_ends_at;
+    google_protobuf_Timestamp ends_at;
+    pb_callback_t who;
+    pb_callback_t why;
+} quark_version_v1_Skip;
+
 /* Silos that are deployed together and replace each other, such as those of one Deployment. This is all that a find needs to know of
  their rollouts. */
 typedef struct _quark_version_v1_Service {
@@ -101,6 +112,8 @@ typedef struct _quark_version_v1_Service {
     bool settling;
     /* When a new build last replaced an open rollout: the last three times, the oldest first. */
     pb_callback_t replaced_at;
+    bool has_skip;
+    quark_version_v1_Skip skip;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -137,6 +150,9 @@ typedef struct _quark_version_v1_ActorTypeState {
     /* When the current version became current. */
     bool has_current_since;
     google_protobuf_Timestamp current_since;
+    /* The highest state schema that the target of a service has written. Each build of a service must be able to read it, unless it is
+ current. SetStateFloor clears it. 0: none. */
+    uint32_t trial_schema;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -290,6 +306,13 @@ typedef struct _quark_version_v1_Build {
     pb_callback_t version;
     /* The build stands for the silos that name no service, and have the types that the service began with. */
     bool unnamed;
+    /* Of a proven build: so many of its silos have carried all actors. 0: that is not known. */
+    uint32_t size;
+    /* Of an earlier proven build: it is a standby while it has at most so many silos. */
+    bool has_standby_silos;
+    uint32_t standby_silos;
+    /* The build cannot read the saved states, so no caller gets its silos. */
+    bool lacks_states;
 } quark_version_v1_Build;
 
 /* How far the step of a rollout is. */
@@ -390,6 +413,10 @@ typedef struct _quark_version_v1_Rollout {
     google_protobuf_Duration current_run_time;
     /* Output only: the most silos of the target that were ready at a time. Their successors get these places, also in a pause. */
     uint32_t admitted;
+    /* Output only: by an operator's order, the steps take no time and need no approval. */
+    bool skipped;
+    /* Output only: the service was deleted. The rollout does not belong to a later service with the same name. */
+    bool service_deleted;
     /* Output only, in the audit log: how many more types the rollout has than `actor_types` lists. */
     uint32_t actor_types_left_out;
 } quark_version_v1_Rollout;
@@ -480,6 +507,7 @@ extern "C" {
 
 
 
+
 #define quark_version_v1_Comparison_verdict_ENUMTYPE quark_version_v1_Verdict
 
 
@@ -492,9 +520,10 @@ extern "C" {
 
 
 /* Initializer values for message structs */
-#define quark_version_v1_Build_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_default, 0, false, quark_version_v1_Crashes_init_default, {{NULL}, NULL}, 0}
-#define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}}
+#define quark_version_v1_Build_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_default, 0, false, quark_version_v1_Crashes_init_default, {{NULL}, NULL}, 0, 0, false, 0, 0}
+#define quark_version_v1_Skip_init_default       {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, 0, {{NULL}, NULL}}
+#define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_default {0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}}
 #define quark_version_v1_StepCalls_init_default  {0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default}
@@ -506,11 +535,12 @@ extern "C" {
 #define quark_version_v1_Crash_init_default      {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0}
+#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0}
-#define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}}
+#define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0}
+#define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, 0, {{NULL}, NULL}}
+#define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}}
 #define quark_version_v1_StepCalls_init_zero     {0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero}
@@ -522,10 +552,14 @@ extern "C" {
 #define quark_version_v1_Crash_init_zero         {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0}
+#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
+#define quark_version_v1_Skip_build_tag          1
+#define quark_version_v1_Skip_ends_at_tag        2
+#define quark_version_v1_Skip_who_tag            3
+#define quark_version_v1_Skip_why_tag            4
 #define quark_version_v1_Service_name_tag        1
 #define quark_version_v1_Service_builds_tag      2
 #define quark_version_v1_Service_rollout_tag     3
@@ -536,6 +570,7 @@ extern "C" {
 #define quark_version_v1_Service_created_at_tag  8
 #define quark_version_v1_Service_settling_tag    9
 #define quark_version_v1_Service_replaced_at_tag 10
+#define quark_version_v1_Service_skip_tag        11
 #define quark_version_v1_Service_mod_revision_tag 19
 #define quark_version_v1_Service_etag_tag        20
 #define quark_version_v1_ActorTypeState_actor_type_tag 1
@@ -550,6 +585,7 @@ extern "C" {
 #define quark_version_v1_ActorTypeState_short_version_tag 10
 #define quark_version_v1_ActorTypeState_overflows_tag 11
 #define quark_version_v1_ActorTypeState_current_since_tag 12
+#define quark_version_v1_ActorTypeState_trial_schema_tag 13
 #define quark_version_v1_ActorTypeState_mod_revision_tag 19
 #define quark_version_v1_ActorTypeState_etag_tag 20
 #define quark_version_v1_RolloutStep_basis_points_tag 1
@@ -604,6 +640,9 @@ extern "C" {
 #define quark_version_v1_Build_crashes_tag       9
 #define quark_version_v1_Build_version_tag       10
 #define quark_version_v1_Build_unnamed_tag       11
+#define quark_version_v1_Build_size_tag          12
+#define quark_version_v1_Build_standby_silos_tag 13
+#define quark_version_v1_Build_lacks_states_tag  14
 #define quark_version_v1_StepState_step_tag      1
 #define quark_version_v1_StepState_time_tag      2
 #define quark_version_v1_StepState_passed_tag    3
@@ -644,6 +683,8 @@ extern "C" {
 #define quark_version_v1_Rollout_target_run_time_tag 31
 #define quark_version_v1_Rollout_current_run_time_tag 32
 #define quark_version_v1_Rollout_admitted_tag    60
+#define quark_version_v1_Rollout_skipped_tag     61
+#define quark_version_v1_Rollout_service_deleted_tag 62
 #define quark_version_v1_Rollout_actor_types_left_out_tag 70
 #define quark_version_v1_Drain_silo_id_tag       1
 #define quark_version_v1_Drain_incarnation_tag   2
@@ -678,11 +719,23 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  left_at,           7) \
 X(a, STATIC,   SINGULAR, BOOL,     absolute,          8) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  crashes,           9) \
 X(a, CALLBACK, SINGULAR, STRING,   version,          10) \
-X(a, STATIC,   SINGULAR, BOOL,     unnamed,          11)
+X(a, STATIC,   SINGULAR, BOOL,     unnamed,          11) \
+X(a, STATIC,   SINGULAR, UINT32,   size,             12) \
+X(a, STATIC,   OPTIONAL, UINT32,   standby_silos,    13) \
+X(a, STATIC,   SINGULAR, BOOL,     lacks_states,     14)
 #define quark_version_v1_Build_CALLBACK pb_default_field_callback
 #define quark_version_v1_Build_DEFAULT NULL
 #define quark_version_v1_Build_left_at_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_Build_crashes_MSGTYPE quark_version_v1_Crashes
+
+#define quark_version_v1_Skip_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   build,             1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  ends_at,           2) \
+X(a, CALLBACK, SINGULAR, STRING,   who,               3) \
+X(a, CALLBACK, SINGULAR, STRING,   why,               4)
+#define quark_version_v1_Skip_CALLBACK pb_default_field_callback
+#define quark_version_v1_Skip_DEFAULT NULL
+#define quark_version_v1_Skip_ends_at_MSGTYPE google_protobuf_Timestamp
 
 #define quark_version_v1_Service_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   name,              1) \
@@ -695,6 +748,7 @@ X(a, CALLBACK, SINGULAR, STRING,   team,              7) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  created_at,        8) \
 X(a, STATIC,   SINGULAR, BOOL,     settling,          9) \
 X(a, CALLBACK, REPEATED, MESSAGE,  replaced_at,      10) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  skip,             11) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Service_CALLBACK pb_default_field_callback
@@ -702,6 +756,7 @@ X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Service_builds_MSGTYPE quark_version_v1_Build
 #define quark_version_v1_Service_created_at_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_Service_replaced_at_MSGTYPE google_protobuf_Timestamp
+#define quark_version_v1_Service_skip_MSGTYPE quark_version_v1_Skip
 
 #define quark_version_v1_ActorTypeState_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   actor_type,        1) \
@@ -716,6 +771,7 @@ X(a, CALLBACK, REPEATED, MESSAGE,  versions,          9) \
 X(a, CALLBACK, SINGULAR, STRING,   short_version,    10) \
 X(a, STATIC,   SINGULAR, BOOL,     overflows,        11) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  current_since,    12) \
+X(a, STATIC,   SINGULAR, UINT32,   trial_schema,     13) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_ActorTypeState_CALLBACK pb_default_field_callback
@@ -865,6 +921,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  tolerate,         30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  target_run_time,  31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  current_run_time,  32) \
 X(a, STATIC,   SINGULAR, UINT32,   admitted,         60) \
+X(a, STATIC,   SINGULAR, BOOL,     skipped,          61) \
+X(a, STATIC,   SINGULAR, BOOL,     service_deleted,  62) \
 X(a, STATIC,   SINGULAR, UINT32,   actor_types_left_out,  70)
 #define quark_version_v1_Rollout_CALLBACK pb_default_field_callback
 #define quark_version_v1_Rollout_DEFAULT NULL
@@ -913,6 +971,7 @@ X(a, STATIC,   SINGULAR, BOOL,     by_silo,          30)
 #define quark_version_v1_Drain_awaited_until_MSGTYPE google_protobuf_Timestamp
 
 extern const pb_msgdesc_t quark_version_v1_Build_msg;
+extern const pb_msgdesc_t quark_version_v1_Skip_msg;
 extern const pb_msgdesc_t quark_version_v1_Service_msg;
 extern const pb_msgdesc_t quark_version_v1_ActorTypeState_msg;
 extern const pb_msgdesc_t quark_version_v1_RolloutStep_msg;
@@ -931,6 +990,7 @@ extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 
 /* Defines for backwards compatibility with code written before nanopb-0.4.0 */
 #define quark_version_v1_Build_fields &quark_version_v1_Build_msg
+#define quark_version_v1_Skip_fields &quark_version_v1_Skip_msg
 #define quark_version_v1_Service_fields &quark_version_v1_Service_msg
 #define quark_version_v1_ActorTypeState_fields &quark_version_v1_ActorTypeState_msg
 #define quark_version_v1_RolloutStep_fields &quark_version_v1_RolloutStep_msg
@@ -949,6 +1009,7 @@ extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 
 /* Maximum encoded size of messages (where known) */
 /* quark_version_v1_Build_size depends on runtime parameters */
+/* quark_version_v1_Skip_size depends on runtime parameters */
 /* quark_version_v1_Service_size depends on runtime parameters */
 /* quark_version_v1_ActorTypeState_size depends on runtime parameters */
 /* quark_version_v1_CallSum_size depends on runtime parameters */

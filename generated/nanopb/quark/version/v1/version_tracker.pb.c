@@ -255,6 +255,18 @@ PB_BIND(quark_version_v1_BuildLoad, quark_version_v1_BuildLoad, AUTO)
 PB_BIND(quark_version_v1_ControlRolloutResponse, quark_version_v1_ControlRolloutResponse, 2)
 
 
+PB_BIND(quark_version_v1_ControlBuildRequest, quark_version_v1_ControlBuildRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_ControlBuildResponse, quark_version_v1_ControlBuildResponse, 2)
+
+
+PB_BIND(quark_version_v1_DeleteServiceRequest, quark_version_v1_DeleteServiceRequest, AUTO)
+
+
+PB_BIND(quark_version_v1_DeleteServiceResponse, quark_version_v1_DeleteServiceResponse, AUTO)
+
+
 PB_BIND(quark_version_v1_CheckSiloReadyRequest, quark_version_v1_CheckSiloReadyRequest, AUTO)
 
 
@@ -400,6 +412,7 @@ PB_BIND(quark_version_v1_GetProxiesRequest, quark_version_v1_GetProxiesRequest, 
 
 
 PB_BIND(quark_version_v1_GetProxiesResponse, quark_version_v1_GetProxiesResponse, AUTO)
+
 
 
 

@@ -150,7 +150,9 @@ typedef enum _quark_version_v1_ProblemKind {
     /* A silo: it is cordoned. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_SILO_CORDONED = 33,
     /* A zone: all its silos are DEAD. */
-    quark_version_v1_ProblemKind_PROBLEM_KIND_ZONE_LOST = 34
+    quark_version_v1_ProblemKind_PROBLEM_KIND_ZONE_LOST = 34,
+    /* A service: an operator has let a build skip its steps. The order waits for the build, or its rollout is open. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED = 39
 } quark_version_v1_ProblemKind;
 
 typedef enum _quark_version_v1_Severity {
@@ -240,6 +242,17 @@ typedef enum _quark_version_v1_RolloutAction {
     /* The same for FREEZE. It needs no `why`. */
     quark_version_v1_RolloutAction_ROLLOUT_ACTION_PREVIEW_FREEZE = 9
 } quark_version_v1_RolloutAction;
+
+typedef enum _quark_version_v1_BuildAction {
+    quark_version_v1_BuildAction_BUILD_ACTION_UNSPECIFIED = 0,
+    /* Rejects the build. If it is current, the last proven build that can read the saved states takes its place. The open rollout of a
+ later build pauses. */
+    quark_version_v1_BuildAction_BUILD_ACTION_REJECT = 1,
+    /* Takes the build past the times and approvals of its steps. If it has no silo yet, the order waits for 30 minutes. */
+    quark_version_v1_BuildAction_BUILD_ACTION_SKIP = 2,
+    /* Ends the skip that waits, or else that of the open rollout. */
+    quark_version_v1_BuildAction_BUILD_ACTION_WITHDRAW_SKIP = 3
+} quark_version_v1_BuildAction;
 
 /* Whether a version of an actor type is still needed. */
 typedef enum _quark_version_v1_VersionState {
@@ -1354,6 +1367,58 @@ typedef struct _quark_version_v1_ControlRolloutResponse {
     quark_version_v1_RolloutState state_after;
 } quark_version_v1_ControlRolloutResponse;
 
+typedef struct _quark_version_v1_ControlBuildRequest {
+    pb_callback_t cluster;
+    pb_callback_t service;
+    quark_version_v1_BuildAction action;
+    /* The build's id, or else its version. A skip without it is for the target of the open rollout, or else for the next new build. */
+    pb_callback_t build;
+    /* For a rejection: the build keeps the actors that the other builds cannot carry within `max_load`. */
+    bool gradually;
+    /* The etag of the service. */
+    pb_callback_t if_match;
+    pb_callback_t request_id;
+    pb_callback_t who;
+    /* Required, except to withdraw a skip. */
+    pb_callback_t why;
+} quark_version_v1_ControlBuildRequest;
+
+typedef struct _quark_version_v1_ControlBuildResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+    bool has_service;
+    quark_version_v1_Service service;
+    /* For people: what needs attention in the service now. */
+    pb_callback_t warnings;
+    /* The open rollout of the service, if it has one. */
+    bool has_rollout;
+    quark_version_v1_Rollout rollout;
+    /* Nothing was left to do. */
+    bool unchanged;
+} quark_version_v1_ControlBuildResponse;
+
+typedef struct _quark_version_v1_DeleteServiceRequest {
+    pb_callback_t cluster;
+    pb_callback_t service;
+    pb_callback_t if_match;
+    pb_callback_t request_id;
+    pb_callback_t who;
+    pb_callback_t why;
+} quark_version_v1_DeleteServiceRequest;
+
+typedef struct _quark_version_v1_DeleteServiceResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+} quark_version_v1_DeleteServiceResponse;
+
 typedef struct _quark_version_v1_CheckSiloReadyRequest {
     pb_callback_t cluster;
     pb_callback_t silo_id;
@@ -2043,8 +2108,8 @@ extern "C" {
 #define _quark_version_v1_ExpiryPause_ARRAYSIZE ((quark_version_v1_ExpiryPause)(quark_version_v1_ExpiryPause_EXPIRY_PAUSE_NEW_LEASES+1))
 
 #define _quark_version_v1_ProblemKind_MIN quark_version_v1_ProblemKind_PROBLEM_KIND_UNSPECIFIED
-#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_ZONE_LOST
-#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_ZONE_LOST+1))
+#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED
+#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED+1))
 
 #define _quark_version_v1_Severity_MIN quark_version_v1_Severity_SEVERITY_UNSPECIFIED
 #define _quark_version_v1_Severity_MAX quark_version_v1_Severity_SEVERITY_CRITICAL
@@ -2065,6 +2130,10 @@ extern "C" {
 #define _quark_version_v1_RolloutAction_MIN quark_version_v1_RolloutAction_ROLLOUT_ACTION_UNSPECIFIED
 #define _quark_version_v1_RolloutAction_MAX quark_version_v1_RolloutAction_ROLLOUT_ACTION_PREVIEW_FREEZE
 #define _quark_version_v1_RolloutAction_ARRAYSIZE ((quark_version_v1_RolloutAction)(quark_version_v1_RolloutAction_ROLLOUT_ACTION_PREVIEW_FREEZE+1))
+
+#define _quark_version_v1_BuildAction_MIN quark_version_v1_BuildAction_BUILD_ACTION_UNSPECIFIED
+#define _quark_version_v1_BuildAction_MAX quark_version_v1_BuildAction_BUILD_ACTION_WITHDRAW_SKIP
+#define _quark_version_v1_BuildAction_ARRAYSIZE ((quark_version_v1_BuildAction)(quark_version_v1_BuildAction_BUILD_ACTION_WITHDRAW_SKIP+1))
 
 #define _quark_version_v1_VersionState_MIN quark_version_v1_VersionState_VERSION_STATE_UNSPECIFIED
 #define _quark_version_v1_VersionState_MAX quark_version_v1_VersionState_VERSION_STATE_UNKNOWN
@@ -2183,6 +2252,11 @@ extern "C" {
 #define quark_version_v1_BuildLoad_standing_ENUMTYPE quark_version_v1_Standing
 
 #define quark_version_v1_ControlRolloutResponse_state_after_ENUMTYPE quark_version_v1_RolloutState
+
+#define quark_version_v1_ControlBuildRequest_action_ENUMTYPE quark_version_v1_BuildAction
+
+
+
 
 
 
@@ -2330,6 +2404,10 @@ extern "C" {
 #define quark_version_v1_ControlRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_BuildLoad_init_default  {{{NULL}, NULL}, _quark_version_v1_Standing_MIN, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ControlRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutState_MIN}
+#define quark_version_v1_ControlBuildRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_BuildAction_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ControlBuildResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Service_init_default, {{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, 0}
+#define quark_version_v1_DeleteServiceRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_DeleteServiceResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_CheckSiloReadyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_Caller_init_default     {{{NULL}, NULL}, 0, _quark_version_v1_EmptyReason_MIN}
@@ -2462,6 +2540,10 @@ extern "C" {
 #define quark_version_v1_ControlRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_BuildLoad_init_zero     {{{NULL}, NULL}, _quark_version_v1_Standing_MIN, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ControlRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutState_MIN}
+#define quark_version_v1_ControlBuildRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_BuildAction_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ControlBuildResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Service_init_zero, {{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, 0}
+#define quark_version_v1_DeleteServiceRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_DeleteServiceResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_CheckSiloReadyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_CheckSiloReadyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_Caller_init_zero        {{{NULL}, NULL}, 0, _quark_version_v1_EmptyReason_MIN}
@@ -2958,6 +3040,31 @@ extern "C" {
 #define quark_version_v1_ControlRolloutResponse_loads_tag 6
 #define quark_version_v1_ControlRolloutResponse_effect_tag 7
 #define quark_version_v1_ControlRolloutResponse_state_after_tag 8
+#define quark_version_v1_ControlBuildRequest_cluster_tag 1
+#define quark_version_v1_ControlBuildRequest_service_tag 2
+#define quark_version_v1_ControlBuildRequest_action_tag 3
+#define quark_version_v1_ControlBuildRequest_build_tag 4
+#define quark_version_v1_ControlBuildRequest_gradually_tag 5
+#define quark_version_v1_ControlBuildRequest_if_match_tag 11
+#define quark_version_v1_ControlBuildRequest_request_id_tag 12
+#define quark_version_v1_ControlBuildRequest_who_tag 13
+#define quark_version_v1_ControlBuildRequest_why_tag 14
+#define quark_version_v1_ControlBuildResponse_position_tag 1
+#define quark_version_v1_ControlBuildResponse_cache_ttl_tag 2
+#define quark_version_v1_ControlBuildResponse_age_tag 3
+#define quark_version_v1_ControlBuildResponse_service_tag 4
+#define quark_version_v1_ControlBuildResponse_warnings_tag 5
+#define quark_version_v1_ControlBuildResponse_rollout_tag 6
+#define quark_version_v1_ControlBuildResponse_unchanged_tag 7
+#define quark_version_v1_DeleteServiceRequest_cluster_tag 1
+#define quark_version_v1_DeleteServiceRequest_service_tag 2
+#define quark_version_v1_DeleteServiceRequest_if_match_tag 11
+#define quark_version_v1_DeleteServiceRequest_request_id_tag 12
+#define quark_version_v1_DeleteServiceRequest_who_tag 13
+#define quark_version_v1_DeleteServiceRequest_why_tag 14
+#define quark_version_v1_DeleteServiceResponse_position_tag 1
+#define quark_version_v1_DeleteServiceResponse_cache_ttl_tag 2
+#define quark_version_v1_DeleteServiceResponse_age_tag 3
 #define quark_version_v1_CheckSiloReadyRequest_cluster_tag 1
 #define quark_version_v1_CheckSiloReadyRequest_silo_id_tag 2
 #define quark_version_v1_CheckSiloReadyResponse_position_tag 1
@@ -4202,6 +4309,55 @@ X(a, STATIC,   SINGULAR, UENUM,    state_after,       8)
 #define quark_version_v1_ControlRolloutResponse_rollout_MSGTYPE quark_version_v1_Rollout
 #define quark_version_v1_ControlRolloutResponse_loads_MSGTYPE quark_version_v1_BuildLoad
 
+#define quark_version_v1_ControlBuildRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, SINGULAR, STRING,   service,           2) \
+X(a, STATIC,   SINGULAR, UENUM,    action,            3) \
+X(a, CALLBACK, SINGULAR, STRING,   build,             4) \
+X(a, STATIC,   SINGULAR, BOOL,     gradually,         5) \
+X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
+X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
+X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
+X(a, CALLBACK, SINGULAR, STRING,   why,              14)
+#define quark_version_v1_ControlBuildRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_ControlBuildRequest_DEFAULT NULL
+
+#define quark_version_v1_ControlBuildResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  service,           4) \
+X(a, CALLBACK, REPEATED, STRING,   warnings,          5) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  rollout,           6) \
+X(a, STATIC,   SINGULAR, BOOL,     unchanged,         7)
+#define quark_version_v1_ControlBuildResponse_CALLBACK pb_default_field_callback
+#define quark_version_v1_ControlBuildResponse_DEFAULT NULL
+#define quark_version_v1_ControlBuildResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_ControlBuildResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_ControlBuildResponse_age_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_ControlBuildResponse_service_MSGTYPE quark_version_v1_Service
+#define quark_version_v1_ControlBuildResponse_rollout_MSGTYPE quark_version_v1_Rollout
+
+#define quark_version_v1_DeleteServiceRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, CALLBACK, SINGULAR, STRING,   service,           2) \
+X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
+X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
+X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
+X(a, CALLBACK, SINGULAR, STRING,   why,              14)
+#define quark_version_v1_DeleteServiceRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_DeleteServiceRequest_DEFAULT NULL
+
+#define quark_version_v1_DeleteServiceResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3)
+#define quark_version_v1_DeleteServiceResponse_CALLBACK NULL
+#define quark_version_v1_DeleteServiceResponse_DEFAULT NULL
+#define quark_version_v1_DeleteServiceResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_DeleteServiceResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_DeleteServiceResponse_age_MSGTYPE google_protobuf_Duration
+
 #define quark_version_v1_CheckSiloReadyRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           2)
@@ -4870,6 +5026,10 @@ extern const pb_msgdesc_t quark_version_v1_ListRolloutsResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_ControlRolloutRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_BuildLoad_msg;
 extern const pb_msgdesc_t quark_version_v1_ControlRolloutResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_ControlBuildRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_ControlBuildResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_DeleteServiceRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_DeleteServiceResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_CheckSiloReadyRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_CheckSiloReadyResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_Caller_msg;
@@ -5004,6 +5164,10 @@ extern const pb_msgdesc_t quark_version_v1_GetProxiesResponse_msg;
 #define quark_version_v1_ControlRolloutRequest_fields &quark_version_v1_ControlRolloutRequest_msg
 #define quark_version_v1_BuildLoad_fields &quark_version_v1_BuildLoad_msg
 #define quark_version_v1_ControlRolloutResponse_fields &quark_version_v1_ControlRolloutResponse_msg
+#define quark_version_v1_ControlBuildRequest_fields &quark_version_v1_ControlBuildRequest_msg
+#define quark_version_v1_ControlBuildResponse_fields &quark_version_v1_ControlBuildResponse_msg
+#define quark_version_v1_DeleteServiceRequest_fields &quark_version_v1_DeleteServiceRequest_msg
+#define quark_version_v1_DeleteServiceResponse_fields &quark_version_v1_DeleteServiceResponse_msg
 #define quark_version_v1_CheckSiloReadyRequest_fields &quark_version_v1_CheckSiloReadyRequest_msg
 #define quark_version_v1_CheckSiloReadyResponse_fields &quark_version_v1_CheckSiloReadyResponse_msg
 #define quark_version_v1_Caller_fields &quark_version_v1_Caller_msg
@@ -5126,6 +5290,9 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_ControlRolloutRequest_size depends on runtime parameters */
 /* quark_version_v1_BuildLoad_size depends on runtime parameters */
 /* quark_version_v1_ControlRolloutResponse_size depends on runtime parameters */
+/* quark_version_v1_ControlBuildRequest_size depends on runtime parameters */
+/* quark_version_v1_ControlBuildResponse_size depends on runtime parameters */
+/* quark_version_v1_DeleteServiceRequest_size depends on runtime parameters */
 /* quark_version_v1_CheckSiloReadyRequest_size depends on runtime parameters */
 /* quark_version_v1_Caller_size depends on runtime parameters */
 /* quark_version_v1_ActorTypeVersion_size depends on runtime parameters */
@@ -5173,6 +5340,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_CheckSiloReadyResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_CreateClusterResponse_size (56 + quark_version_v1_Position_size)
 #define quark_version_v1_DeletePolicyResponse_size (54 + quark_version_v1_Position_size)
+#define quark_version_v1_DeleteServiceResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_EndMovesResponse_size   (54 + quark_version_v1_Position_size)
 #define quark_version_v1_HeartbeatResponse_size  (108 + quark_version_v1_Position_size)
 #define quark_version_v1_ResumeExpiryResponse_size (54 + quark_version_v1_Position_size)

@@ -1251,7 +1251,7 @@ const ProtobufCEnumDescriptor quark__version__v1__record_kind__descriptor =
   quark__version__v1__record_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[40] =
+static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by_number[44] =
 {
   { "CHANGE_EVENT_UNSPECIFIED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_UNSPECIFIED", 0 },
   { "CHANGE_EVENT_CLUSTER_CREATED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CLUSTER_CREATED", 1 },
@@ -1293,12 +1293,17 @@ static const ProtobufCEnumValue quark__version__v1__change_event__enum_values_by
   { "CHANGE_EVENT_ROLLOUT_REPLACED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_REPLACED", 37 },
   { "CHANGE_EVENT_ROLLOUT_EXTENDED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_EXTENDED", 38 },
   { "CHANGE_EVENT_CURRENT_VERSIONS_NOTED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CURRENT_VERSIONS_NOTED", 39 },
+  { "CHANGE_EVENT_BUILD_REJECTED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_BUILD_REJECTED", 40 },
+  { "CHANGE_EVENT_SKIP_ORDERED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SKIP_ORDERED", 41 },
+  { "CHANGE_EVENT_SKIP_WITHDRAWN", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SKIP_WITHDRAWN", 42 },
+  { "CHANGE_EVENT_SERVICE_DELETED", "QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SERVICE_DELETED", 43 },
 };
 static const ProtobufCIntRange quark__version__v1__change_event__value_ranges[] = {
-{0, 0},{0, 40}
+{0, 0},{0, 44}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[40] =
+static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_values_by_name[44] =
 {
+  { "CHANGE_EVENT_BUILD_REJECTED", 40 },
   { "CHANGE_EVENT_CLUSTER_CREATED", 1 },
   { "CHANGE_EVENT_CLUSTER_DELETED", 15 },
   { "CHANGE_EVENT_CURRENT_VERSIONS_NOTED", 39 },
@@ -1326,6 +1331,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_valu
   { "CHANGE_EVENT_ROLLOUT_ROLLED_BACK", 22 },
   { "CHANGE_EVENT_ROLLOUT_STARTED", 16 },
   { "CHANGE_EVENT_ROLLOUT_STEPPED", 17 },
+  { "CHANGE_EVENT_SERVICE_DELETED", 43 },
   { "CHANGE_EVENT_SHARES_CHANGED", 33 },
   { "CHANGE_EVENT_SILO_EXPIRED", 6 },
   { "CHANGE_EVENT_SILO_HEALTH", 8 },
@@ -1336,6 +1342,8 @@ static const ProtobufCEnumValueIndex quark__version__v1__change_event__enum_valu
   { "CHANGE_EVENT_SILO_SUSPECT", 7 },
   { "CHANGE_EVENT_SILO_UPDATED", 3 },
   { "CHANGE_EVENT_SILO_VERSIONS_REGISTERED", 4 },
+  { "CHANGE_EVENT_SKIP_ORDERED", 41 },
+  { "CHANGE_EVENT_SKIP_WITHDRAWN", 42 },
   { "CHANGE_EVENT_SNAPSHOT_RESTORED", 14 },
   { "CHANGE_EVENT_STATE_FLOOR_SET", 25 },
   { "CHANGE_EVENT_UNSPECIFIED", 0 },
@@ -1347,9 +1355,9 @@ const ProtobufCEnumDescriptor quark__version__v1__change_event__descriptor =
   "ChangeEvent",
   "Quark__Version__V1__ChangeEvent",
   "quark.version.v1",
-  40,
+  44,
   quark__version__v1__change_event__enum_values_by_number,
-  40,
+  44,
   quark__version__v1__change_event__enum_values_by_name,
   1,
   quark__version__v1__change_event__value_ranges,

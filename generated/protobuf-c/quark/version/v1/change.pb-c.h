@@ -144,7 +144,17 @@ typedef enum _Quark__Version__V1__ChangeEvent {
   /*
    * Actor types got their first current version, or a service its first current build.
    */
-  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CURRENT_VERSIONS_NOTED = 39
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_CURRENT_VERSIONS_NOTED = 39,
+  /*
+   * An operator rejected a build of a service.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_BUILD_REJECTED = 40,
+  /*
+   * An operator let a build skip the times and approvals of its steps.
+   */
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SKIP_ORDERED = 41,
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SKIP_WITHDRAWN = 42,
+  QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SERVICE_DELETED = 43
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHANGE_EVENT)
 } Quark__Version__V1__ChangeEvent;
 

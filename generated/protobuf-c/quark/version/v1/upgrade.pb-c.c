@@ -52,6 +52,51 @@ void   quark__version__v1__build__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__build__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__skip__init
+                     (Quark__Version__V1__Skip         *message)
+{
+  static const Quark__Version__V1__Skip init_value = QUARK__VERSION__V1__SKIP__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__skip__get_packed_size
+                     (const Quark__Version__V1__Skip *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__skip__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__skip__pack
+                     (const Quark__Version__V1__Skip *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__skip__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__skip__pack_to_buffer
+                     (const Quark__Version__V1__Skip *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__skip__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__Skip *
+       quark__version__v1__skip__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__Skip *)
+     protobuf_c_message_unpack (&quark__version__v1__skip__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__skip__free_unpacked
+                     (Quark__Version__V1__Skip *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__skip__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__service__init
                      (Quark__Version__V1__Service         *message)
 {
@@ -727,7 +772,7 @@ void   quark__version__v1__drain__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__drain__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor quark__version__v1__build__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__build__field_descriptors[14] =
 {
   {
     "build_id",
@@ -861,6 +906,42 @@ static const ProtobufCFieldDescriptor quark__version__v1__build__field_descripto
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "size",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Build, size),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "standby_silos",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Quark__Version__V1__Build, _standby_silos_case),
+    offsetof(Quark__Version__V1__Build, standby_silos),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "lacks_states",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Build, lacks_states),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__build__field_indices_by_name[] = {
   7,   /* field[7] = absolute */
@@ -868,9 +949,12 @@ static const unsigned quark__version__v1__build__field_indices_by_name[] = {
   8,   /* field[8] = crashes */
   3,   /* field[3] = first_rank */
   1,   /* field[1] = key */
+  13,   /* field[13] = lacks_states */
   6,   /* field[6] = left_at */
   5,   /* field[5] = silos */
+  11,   /* field[11] = size */
   4,   /* field[4] = slots */
+  12,   /* field[12] = standby_silos */
   2,   /* field[2] = standing */
   10,   /* field[10] = unnamed */
   9,   /* field[9] = version */
@@ -878,7 +962,7 @@ static const unsigned quark__version__v1__build__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__build__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__build__descriptor =
 {
@@ -888,14 +972,91 @@ const ProtobufCMessageDescriptor quark__version__v1__build__descriptor =
   "Quark__Version__V1__Build",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Build),
-  11,
+  14,
   quark__version__v1__build__field_descriptors,
   quark__version__v1__build__field_indices_by_name,
   1,  quark__version__v1__build__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__build__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__service__field_descriptors[12] =
+static const ProtobufCFieldDescriptor quark__version__v1__skip__field_descriptors[4] =
+{
+  {
+    "build",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Skip, build),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "ends_at",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Skip, ends_at),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "who",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Skip, who),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "why",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Skip, why),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__skip__field_indices_by_name[] = {
+  0,   /* field[0] = build */
+  1,   /* field[1] = ends_at */
+  2,   /* field[2] = who */
+  3,   /* field[3] = why */
+};
+static const ProtobufCIntRange quark__version__v1__skip__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__skip__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Skip",
+  "Skip",
+  "Quark__Version__V1__Skip",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__Skip),
+  4,
+  quark__version__v1__skip__field_descriptors,
+  quark__version__v1__skip__field_indices_by_name,
+  1,  quark__version__v1__skip__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__skip__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__service__field_descriptors[13] =
 {
   {
     "name",
@@ -1018,6 +1179,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__service__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "skip",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Service, skip),
+    &quark__version__v1__skip__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -1045,13 +1218,14 @@ static const ProtobufCFieldDescriptor quark__version__v1__service__field_descrip
 static const unsigned quark__version__v1__service__field_indices_by_name[] = {
   1,   /* field[1] = builds */
   7,   /* field[7] = created_at */
-  11,   /* field[11] = etag */
-  10,   /* field[10] = mod_revision */
+  12,   /* field[12] = etag */
+  11,   /* field[11] = mod_revision */
   0,   /* field[0] = name */
   9,   /* field[9] = replaced_at */
   2,   /* field[2] = rollout */
   8,   /* field[8] = settling */
   5,   /* field[5] = size */
+  10,   /* field[10] = skip */
   4,   /* field[4] = slot_order */
   3,   /* field[3] = target */
   6,   /* field[6] = team */
@@ -1059,8 +1233,8 @@ static const unsigned quark__version__v1__service__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__service__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 10 },
-  { 0, 12 }
+  { 19, 11 },
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__service__descriptor =
 {
@@ -1070,14 +1244,14 @@ const ProtobufCMessageDescriptor quark__version__v1__service__descriptor =
   "Quark__Version__V1__Service",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Service),
-  12,
+  13,
   quark__version__v1__service__field_descriptors,
   quark__version__v1__service__field_indices_by_name,
   2,  quark__version__v1__service__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__service__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__actor_type_state__field_descriptors[14] =
+static const ProtobufCFieldDescriptor quark__version__v1__actor_type_state__field_descriptors[15] =
 {
   {
     "actor_type",
@@ -1224,6 +1398,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__actor_type_state__fiel
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "trial_schema",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ActorTypeState, trial_schema),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -1253,8 +1439,8 @@ static const unsigned quark__version__v1__actor_type_state__field_indices_by_nam
   4,   /* field[4] = basis_points */
   11,   /* field[11] = current_since */
   1,   /* field[1] = current_version */
-  13,   /* field[13] = etag */
-  12,   /* field[12] = mod_revision */
+  14,   /* field[14] = etag */
+  13,   /* field[13] = mod_revision */
   10,   /* field[10] = overflows */
   6,   /* field[6] = rolled_back_versions */
   2,   /* field[2] = rollout */
@@ -1262,13 +1448,14 @@ static const unsigned quark__version__v1__actor_type_state__field_indices_by_nam
   7,   /* field[7] = size */
   5,   /* field[5] = state_floor */
   3,   /* field[3] = target_version */
+  12,   /* field[12] = trial_schema */
   8,   /* field[8] = versions */
 };
 static const ProtobufCIntRange quark__version__v1__actor_type_state__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 12 },
-  { 0, 14 }
+  { 19, 13 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__actor_type_state__descriptor =
 {
@@ -1278,7 +1465,7 @@ const ProtobufCMessageDescriptor quark__version__v1__actor_type_state__descripto
   "Quark__Version__V1__ActorTypeState",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ActorTypeState),
-  14,
+  15,
   quark__version__v1__actor_type_state__field_descriptors,
   quark__version__v1__actor_type_state__field_indices_by_name,
   2,  quark__version__v1__actor_type_state__number_ranges,
@@ -2186,7 +2373,7 @@ const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
   (ProtobufCMessageInit) quark__version__v1__step_state__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[34] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[36] =
 {
   {
     "number",
@@ -2585,6 +2772,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "skipped",
+    61,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, skipped),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "service_deleted",
+    62,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, service_deleted),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "actor_types_left_out",
     70,
     PROTOBUF_C_LABEL_NONE,
@@ -2600,7 +2811,7 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
 static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   28,   /* field[28] = absolute */
   2,   /* field[2] = actor_types */
-  33,   /* field[33] = actor_types_left_out */
+  35,   /* field[35] = actor_types_left_out */
   32,   /* field[32] = admitted */
   21,   /* field[21] = automatic */
   7,   /* field[7] = changed_at */
@@ -2620,6 +2831,8 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   10,   /* field[10] = require_comparison */
   13,   /* field[13] = rolled_back_as */
   24,   /* field[24] = service */
+  34,   /* field[34] = service_deleted */
+  33,   /* field[33] = skipped */
   6,   /* field[6] = started_at */
   5,   /* field[5] = state */
   4,   /* field[4] = step */
@@ -2637,8 +2850,8 @@ static const ProtobufCIntRange quark__version__v1__rollout__number_ranges[3 + 1]
 {
   { 1, 0 },
   { 60, 32 },
-  { 70, 33 },
-  { 0, 34 }
+  { 70, 35 },
+  { 0, 36 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
 {
@@ -2648,7 +2861,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   "Quark__Version__V1__Rollout",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Rollout),
-  34,
+  36,
   quark__version__v1__rollout__field_descriptors,
   quark__version__v1__rollout__field_indices_by_name,
   3,  quark__version__v1__rollout__number_ranges,

@@ -18,6 +18,7 @@ PROTOBUF_C__BEGIN_DECLS
 #include "google/protobuf/timestamp.pb-c.h"
 
 typedef struct Quark__Version__V1__Build Quark__Version__V1__Build;
+typedef struct Quark__Version__V1__Skip Quark__Version__V1__Skip;
 typedef struct Quark__Version__V1__Service Quark__Version__V1__Service;
 typedef struct Quark__Version__V1__ActorTypeState Quark__Version__V1__ActorTypeState;
 typedef struct Quark__Version__V1__RolloutStep Quark__Version__V1__RolloutStep;
@@ -150,6 +151,12 @@ typedef enum _Quark__Version__V1__DrainPhase {
 
 /* --- messages --- */
 
+typedef enum {
+  QUARK__VERSION__V1__BUILD___STANDBY_SILOS__NOT_SET = 0,
+  QUARK__VERSION__V1__BUILD___STANDBY_SILOS_STANDBY_SILOS = 13
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__BUILD___STANDBY_SILOS__CASE)
+} Quark__Version__V1__Build__StandbySilosCase;
+
 /*
  * One build of a service. In the state of an actor type, it stands for one version.
  */
@@ -198,10 +205,47 @@ struct  Quark__Version__V1__Build
    * The build stands for the silos that name no service, and have the types that the service began with.
    */
   protobuf_c_boolean unnamed;
+  /*
+   * Of a proven build: so many of its silos have carried all actors. 0: that is not known.
+   */
+  uint32_t size;
+  /*
+   * The build cannot read the saved states, so no caller gets its silos.
+   */
+  protobuf_c_boolean lacks_states;
+  Quark__Version__V1__Build__StandbySilosCase _standby_silos_case;
+  union {
+    /*
+     * Of an earlier proven build: it is a standby while it has at most so many silos.
+     */
+    uint32_t standby_silos;
+  };
 };
 #define QUARK__VERSION__V1__BUILD__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__build__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__STANDING__STANDING_UNSPECIFIED, 0, 0, 0, NULL, 0, NULL, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__STANDING__STANDING_UNSPECIFIED, 0, 0, 0, NULL, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, 0, QUARK__VERSION__V1__BUILD___STANDBY_SILOS__NOT_SET, {0} }
+
+
+/*
+ * An operator's order to take a build past the times and approvals of its steps. It waits for the build's first silo.
+ */
+struct  Quark__Version__V1__Skip
+{
+  ProtobufCMessage base;
+  /*
+   * The build's id or version. Empty: the next build whose rollout starts by itself.
+   */
+  char *build;
+  /*
+   * The order has no effect after this time.
+   */
+  Google__Protobuf__Timestamp *ends_at;
+  char *who;
+  char *why;
+};
+#define QUARK__VERSION__V1__SKIP__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__skip__descriptor) \
+    , (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -247,6 +291,7 @@ struct  Quark__Version__V1__Service
    */
   size_t n_replaced_at;
   Google__Protobuf__Timestamp **replaced_at;
+  Quark__Version__V1__Skip *skip;
   /*
    * Output only: the revision of the record's last change.
    */
@@ -258,7 +303,7 @@ struct  Quark__Version__V1__Service
 };
 #define QUARK__VERSION__V1__SERVICE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__service__descriptor) \
-    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL, NULL, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -319,6 +364,11 @@ struct  Quark__Version__V1__ActorTypeState
    */
   Google__Protobuf__Timestamp *current_since;
   /*
+   * The highest state schema that the target of a service has written. Each build of a service must be able to read it, unless it is
+   * current. SetStateFloor clears it. 0: none.
+   */
+  uint32_t trial_schema;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -329,7 +379,7 @@ struct  Quark__Version__V1__ActorTypeState
 };
 #define QUARK__VERSION__V1__ACTOR_TYPE_STATE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__actor_type_state__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -733,6 +783,14 @@ struct  Quark__Version__V1__Rollout
    * Output only: the most silos of the target that were ready at a time. Their successors get these places, also in a pause.
    */
   uint32_t admitted;
+  /*
+   * Output only: by an operator's order, the steps take no time and need no approval.
+   */
+  protobuf_c_boolean skipped;
+  /*
+   * Output only: the service was deleted. The rollout does not belong to a later service with the same name.
+   */
+  protobuf_c_boolean service_deleted;
   Quark__Version__V1__Tolerance *tolerate;
   /*
    * Output only: for how long the silos of the target have run in this rollout, all together. Crashes are judged by this time.
@@ -755,7 +813,7 @@ struct  Quark__Version__V1__Rollout
 };
 #define QUARK__VERSION__V1__ROLLOUT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -862,6 +920,25 @@ Quark__Version__V1__Build *
                       const uint8_t       *data);
 void   quark__version__v1__build__free_unpacked
                      (Quark__Version__V1__Build *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__Skip methods */
+void   quark__version__v1__skip__init
+                     (Quark__Version__V1__Skip         *message);
+size_t quark__version__v1__skip__get_packed_size
+                     (const Quark__Version__V1__Skip   *message);
+size_t quark__version__v1__skip__pack
+                     (const Quark__Version__V1__Skip   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__skip__pack_to_buffer
+                     (const Quark__Version__V1__Skip   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__Skip *
+       quark__version__v1__skip__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__skip__free_unpacked
+                     (Quark__Version__V1__Skip *message,
                       ProtobufCAllocator *allocator);
 /* Quark__Version__V1__Service methods */
 void   quark__version__v1__service__init
@@ -1153,6 +1230,9 @@ void   quark__version__v1__drain__free_unpacked
 typedef void (*Quark__Version__V1__Build_Closure)
                  (const Quark__Version__V1__Build *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__Skip_Closure)
+                 (const Quark__Version__V1__Skip *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__Service_Closure)
                  (const Quark__Version__V1__Service *message,
                   void *closure_data);
@@ -1210,6 +1290,7 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__bad_version_action__
 extern const ProtobufCEnumDescriptor    quark__version__v1__verdict__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__drain_phase__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__build__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__skip__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__service__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__actor_type_state__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout_step__descriptor;

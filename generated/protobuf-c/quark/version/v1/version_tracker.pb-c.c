@@ -3664,6 +3664,186 @@ void   quark__version__v1__control_rollout_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__control_rollout_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__control_build_request__init
+                     (Quark__Version__V1__ControlBuildRequest         *message)
+{
+  static const Quark__Version__V1__ControlBuildRequest init_value = QUARK__VERSION__V1__CONTROL_BUILD_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__control_build_request__get_packed_size
+                     (const Quark__Version__V1__ControlBuildRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__control_build_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__control_build_request__pack
+                     (const Quark__Version__V1__ControlBuildRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__control_build_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__control_build_request__pack_to_buffer
+                     (const Quark__Version__V1__ControlBuildRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__control_build_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__ControlBuildRequest *
+       quark__version__v1__control_build_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__ControlBuildRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__control_build_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__control_build_request__free_unpacked
+                     (Quark__Version__V1__ControlBuildRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__control_build_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__control_build_response__init
+                     (Quark__Version__V1__ControlBuildResponse         *message)
+{
+  static const Quark__Version__V1__ControlBuildResponse init_value = QUARK__VERSION__V1__CONTROL_BUILD_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__control_build_response__get_packed_size
+                     (const Quark__Version__V1__ControlBuildResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__control_build_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__control_build_response__pack
+                     (const Quark__Version__V1__ControlBuildResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__control_build_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__control_build_response__pack_to_buffer
+                     (const Quark__Version__V1__ControlBuildResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__control_build_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__ControlBuildResponse *
+       quark__version__v1__control_build_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__ControlBuildResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__control_build_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__control_build_response__free_unpacked
+                     (Quark__Version__V1__ControlBuildResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__control_build_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__delete_service_request__init
+                     (Quark__Version__V1__DeleteServiceRequest         *message)
+{
+  static const Quark__Version__V1__DeleteServiceRequest init_value = QUARK__VERSION__V1__DELETE_SERVICE_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__delete_service_request__get_packed_size
+                     (const Quark__Version__V1__DeleteServiceRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__delete_service_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__delete_service_request__pack
+                     (const Quark__Version__V1__DeleteServiceRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__delete_service_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__delete_service_request__pack_to_buffer
+                     (const Quark__Version__V1__DeleteServiceRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__delete_service_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__DeleteServiceRequest *
+       quark__version__v1__delete_service_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__DeleteServiceRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__delete_service_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__delete_service_request__free_unpacked
+                     (Quark__Version__V1__DeleteServiceRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__delete_service_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__delete_service_response__init
+                     (Quark__Version__V1__DeleteServiceResponse         *message)
+{
+  static const Quark__Version__V1__DeleteServiceResponse init_value = QUARK__VERSION__V1__DELETE_SERVICE_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__delete_service_response__get_packed_size
+                     (const Quark__Version__V1__DeleteServiceResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__delete_service_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__delete_service_response__pack
+                     (const Quark__Version__V1__DeleteServiceResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__delete_service_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__delete_service_response__pack_to_buffer
+                     (const Quark__Version__V1__DeleteServiceResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__delete_service_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__DeleteServiceResponse *
+       quark__version__v1__delete_service_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__DeleteServiceResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__delete_service_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__delete_service_response__free_unpacked
+                     (Quark__Version__V1__DeleteServiceResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__delete_service_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__check_silo_ready_request__init
                      (Quark__Version__V1__CheckSiloReadyRequest         *message)
 {
@@ -13764,6 +13944,433 @@ const ProtobufCMessageDescriptor quark__version__v1__control_rollout_response__d
   (ProtobufCMessageInit) quark__version__v1__control_rollout_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
+static const ProtobufCFieldDescriptor quark__version__v1__control_build_request__field_descriptors[9] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "service",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, service),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "action",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, action),
+    &quark__version__v1__build_action__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "build",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, build),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "gradually",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, gradually),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "if_match",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, if_match),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "request_id",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, request_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "who",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, who),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "why",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildRequest, why),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__control_build_request__field_indices_by_name[] = {
+  2,   /* field[2] = action */
+  3,   /* field[3] = build */
+  0,   /* field[0] = cluster */
+  4,   /* field[4] = gradually */
+  5,   /* field[5] = if_match */
+  6,   /* field[6] = request_id */
+  1,   /* field[1] = service */
+  7,   /* field[7] = who */
+  8,   /* field[8] = why */
+};
+static const ProtobufCIntRange quark__version__v1__control_build_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 11, 5 },
+  { 0, 9 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__control_build_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ControlBuildRequest",
+  "ControlBuildRequest",
+  "Quark__Version__V1__ControlBuildRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__ControlBuildRequest),
+  9,
+  quark__version__v1__control_build_request__field_descriptors,
+  quark__version__v1__control_build_request__field_indices_by_name,
+  2,  quark__version__v1__control_build_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__control_build_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__control_build_response__field_descriptors[7] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "service",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildResponse, service),
+    &quark__version__v1__service__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "warnings",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__ControlBuildResponse, n_warnings),
+    offsetof(Quark__Version__V1__ControlBuildResponse, warnings),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "rollout",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildResponse, rollout),
+    &quark__version__v1__rollout__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unchanged",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlBuildResponse, unchanged),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__control_build_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  0,   /* field[0] = position */
+  5,   /* field[5] = rollout */
+  3,   /* field[3] = service */
+  6,   /* field[6] = unchanged */
+  4,   /* field[4] = warnings */
+};
+static const ProtobufCIntRange quark__version__v1__control_build_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 7 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__control_build_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ControlBuildResponse",
+  "ControlBuildResponse",
+  "Quark__Version__V1__ControlBuildResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__ControlBuildResponse),
+  7,
+  quark__version__v1__control_build_response__field_descriptors,
+  quark__version__v1__control_build_response__field_indices_by_name,
+  1,  quark__version__v1__control_build_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__control_build_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__delete_service_request__field_descriptors[6] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "service",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceRequest, service),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "if_match",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceRequest, if_match),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "request_id",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceRequest, request_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "who",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceRequest, who),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "why",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceRequest, why),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__delete_service_request__field_indices_by_name[] = {
+  0,   /* field[0] = cluster */
+  2,   /* field[2] = if_match */
+  3,   /* field[3] = request_id */
+  1,   /* field[1] = service */
+  4,   /* field[4] = who */
+  5,   /* field[5] = why */
+};
+static const ProtobufCIntRange quark__version__v1__delete_service_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 11, 2 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__delete_service_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.DeleteServiceRequest",
+  "DeleteServiceRequest",
+  "Quark__Version__V1__DeleteServiceRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__DeleteServiceRequest),
+  6,
+  quark__version__v1__delete_service_request__field_descriptors,
+  quark__version__v1__delete_service_request__field_indices_by_name,
+  2,  quark__version__v1__delete_service_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__delete_service_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__delete_service_response__field_descriptors[3] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DeleteServiceResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__delete_service_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  0,   /* field[0] = position */
+};
+static const ProtobufCIntRange quark__version__v1__delete_service_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__delete_service_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.DeleteServiceResponse",
+  "DeleteServiceResponse",
+  "Quark__Version__V1__DeleteServiceResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__DeleteServiceResponse),
+  3,
+  quark__version__v1__delete_service_response__field_descriptors,
+  quark__version__v1__delete_service_response__field_indices_by_name,
+  1,  quark__version__v1__delete_service_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__delete_service_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
 static const ProtobufCFieldDescriptor quark__version__v1__check_silo_ready_request__field_descriptors[2] =
 {
   {
@@ -18860,7 +19467,7 @@ const ProtobufCEnumDescriptor quark__version__v1__expiry_pause__descriptor =
   quark__version__v1__expiry_pause__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[35] =
+static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[36] =
 {
   { "PROBLEM_KIND_UNSPECIFIED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNSPECIFIED", 0 },
   { "PROBLEM_KIND_UNPROVEN_BUILD_SERVES", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNPROVEN_BUILD_SERVES", 1 },
@@ -18897,11 +19504,12 @@ static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by
   { "PROBLEM_KIND_SILO_DRAINED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SILO_DRAINED", 32 },
   { "PROBLEM_KIND_SILO_CORDONED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SILO_CORDONED", 33 },
   { "PROBLEM_KIND_ZONE_LOST", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ZONE_LOST", 34 },
+  { "PROBLEM_KIND_SKIP_ORDERED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED", 39 },
 };
 static const ProtobufCIntRange quark__version__v1__problem_kind__value_ranges[] = {
-{0, 0},{0, 35}
+{0, 0},{39, 35},{0, 36}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[35] =
+static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[36] =
 {
   { "PROBLEM_KIND_BUILD_HELD", 14 },
   { "PROBLEM_KIND_BUILD_LACKS_SILOS", 13 },
@@ -18930,6 +19538,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_valu
   { "PROBLEM_KIND_SILO_DRAINED", 32 },
   { "PROBLEM_KIND_SILO_SUSPECT", 27 },
   { "PROBLEM_KIND_SILO_UNHEALTHY", 30 },
+  { "PROBLEM_KIND_SKIP_ORDERED", 35 },
   { "PROBLEM_KIND_STORE_SILENT", 2 },
   { "PROBLEM_KIND_TOO_MANY_BUILDS", 16 },
   { "PROBLEM_KIND_TOO_MANY_QUESTIONS", 21 },
@@ -18946,11 +19555,11 @@ const ProtobufCEnumDescriptor quark__version__v1__problem_kind__descriptor =
   "ProblemKind",
   "Quark__Version__V1__ProblemKind",
   "quark.version.v1",
-  35,
+  36,
   quark__version__v1__problem_kind__enum_values_by_number,
-  35,
+  36,
   quark__version__v1__problem_kind__enum_values_by_name,
-  1,
+  2,
   quark__version__v1__problem_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
@@ -19148,6 +19757,38 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_action__descriptor =
   quark__version__v1__rollout_action__enum_values_by_name,
   1,
   quark__version__v1__rollout_action__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__build_action__enum_values_by_number[4] =
+{
+  { "BUILD_ACTION_UNSPECIFIED", "QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_UNSPECIFIED", 0 },
+  { "BUILD_ACTION_REJECT", "QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_REJECT", 1 },
+  { "BUILD_ACTION_SKIP", "QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP", 2 },
+  { "BUILD_ACTION_WITHDRAW_SKIP", "QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_WITHDRAW_SKIP", 3 },
+};
+static const ProtobufCIntRange quark__version__v1__build_action__value_ranges[] = {
+{0, 0},{0, 4}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__build_action__enum_values_by_name[4] =
+{
+  { "BUILD_ACTION_REJECT", 1 },
+  { "BUILD_ACTION_SKIP", 2 },
+  { "BUILD_ACTION_UNSPECIFIED", 0 },
+  { "BUILD_ACTION_WITHDRAW_SKIP", 3 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__build_action__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.BuildAction",
+  "BuildAction",
+  "Quark__Version__V1__BuildAction",
+  "quark.version.v1",
+  4,
+  quark__version__v1__build_action__enum_values_by_number,
+  4,
+  quark__version__v1__build_action__enum_values_by_name,
+  1,
+  quark__version__v1__build_action__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
 static const ProtobufCEnumValue quark__version__v1__version_state__enum_values_by_number[6] =

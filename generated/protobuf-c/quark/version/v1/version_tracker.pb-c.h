@@ -106,6 +106,10 @@ typedef struct Quark__Version__V1__ListRolloutsResponse Quark__Version__V1__List
 typedef struct Quark__Version__V1__ControlRolloutRequest Quark__Version__V1__ControlRolloutRequest;
 typedef struct Quark__Version__V1__BuildLoad Quark__Version__V1__BuildLoad;
 typedef struct Quark__Version__V1__ControlRolloutResponse Quark__Version__V1__ControlRolloutResponse;
+typedef struct Quark__Version__V1__ControlBuildRequest Quark__Version__V1__ControlBuildRequest;
+typedef struct Quark__Version__V1__ControlBuildResponse Quark__Version__V1__ControlBuildResponse;
+typedef struct Quark__Version__V1__DeleteServiceRequest Quark__Version__V1__DeleteServiceRequest;
+typedef struct Quark__Version__V1__DeleteServiceResponse Quark__Version__V1__DeleteServiceResponse;
 typedef struct Quark__Version__V1__CheckSiloReadyRequest Quark__Version__V1__CheckSiloReadyRequest;
 typedef struct Quark__Version__V1__CheckSiloReadyResponse Quark__Version__V1__CheckSiloReadyResponse;
 typedef struct Quark__Version__V1__Caller Quark__Version__V1__Caller;
@@ -397,7 +401,11 @@ typedef enum _Quark__Version__V1__ProblemKind {
   /*
    * A zone: all its silos are DEAD.
    */
-  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ZONE_LOST = 34
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ZONE_LOST = 34,
+  /*
+   * A service: an operator has let a build skip its steps. The order waits for the build, or its rollout is open.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED = 39
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__PROBLEM_KIND)
 } Quark__Version__V1__ProblemKind;
 typedef enum _Quark__Version__V1__Severity {
@@ -558,6 +566,23 @@ typedef enum _Quark__Version__V1__RolloutAction {
   QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PREVIEW_FREEZE = 9
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_ACTION)
 } Quark__Version__V1__RolloutAction;
+typedef enum _Quark__Version__V1__BuildAction {
+  QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_UNSPECIFIED = 0,
+  /*
+   * Rejects the build. If it is current, the last proven build that can read the saved states takes its place. The open rollout of a
+   * later build pauses.
+   */
+  QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_REJECT = 1,
+  /*
+   * Takes the build past the times and approvals of its steps. If it has no silo yet, the order waits for 30 minutes.
+   */
+  QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP = 2,
+  /*
+   * Ends the skip that waits, or else that of the open rollout.
+   */
+  QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_WITHDRAW_SKIP = 3
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__BUILD_ACTION)
+} Quark__Version__V1__BuildAction;
 /*
  * Whether a version of an actor type is still needed.
  */
@@ -2499,6 +2524,89 @@ struct  Quark__Version__V1__ControlRolloutResponse
 #define QUARK__VERSION__V1__CONTROL_ROLLOUT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__control_rollout_response__descriptor) \
     , NULL, NULL, NULL, NULL, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED }
+
+
+struct  Quark__Version__V1__ControlBuildRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  char *service;
+  Quark__Version__V1__BuildAction action;
+  /*
+   * The build's id, or else its version. A skip without it is for the target of the open rollout, or else for the next new build.
+   */
+  char *build;
+  /*
+   * For a rejection: the build keeps the actors that the other builds cannot carry within `max_load`.
+   */
+  protobuf_c_boolean gradually;
+  /*
+   * The etag of the service.
+   */
+  char *if_match;
+  char *request_id;
+  char *who;
+  /*
+   * Required, except to withdraw a skip.
+   */
+  char *why;
+};
+#define QUARK__VERSION__V1__CONTROL_BUILD_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__control_build_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+struct  Quark__Version__V1__ControlBuildResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+  Quark__Version__V1__Service *service;
+  /*
+   * For people: what needs attention in the service now.
+   */
+  size_t n_warnings;
+  char **warnings;
+  /*
+   * The open rollout of the service, if it has one.
+   */
+  Quark__Version__V1__Rollout *rollout;
+  /*
+   * Nothing was left to do.
+   */
+  protobuf_c_boolean unchanged;
+};
+#define QUARK__VERSION__V1__CONTROL_BUILD_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__control_build_response__descriptor) \
+    , NULL, NULL, NULL, NULL, 0,NULL, NULL, 0 }
+
+
+struct  Quark__Version__V1__DeleteServiceRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  char *service;
+  char *if_match;
+  char *request_id;
+  char *who;
+  char *why;
+};
+#define QUARK__VERSION__V1__DELETE_SERVICE_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__delete_service_request__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+struct  Quark__Version__V1__DeleteServiceResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+};
+#define QUARK__VERSION__V1__DELETE_SERVICE_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__delete_service_response__descriptor) \
+    , NULL, NULL, NULL }
 
 
 struct  Quark__Version__V1__CheckSiloReadyRequest
@@ -5282,6 +5390,82 @@ Quark__Version__V1__ControlRolloutResponse *
 void   quark__version__v1__control_rollout_response__free_unpacked
                      (Quark__Version__V1__ControlRolloutResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__ControlBuildRequest methods */
+void   quark__version__v1__control_build_request__init
+                     (Quark__Version__V1__ControlBuildRequest         *message);
+size_t quark__version__v1__control_build_request__get_packed_size
+                     (const Quark__Version__V1__ControlBuildRequest   *message);
+size_t quark__version__v1__control_build_request__pack
+                     (const Quark__Version__V1__ControlBuildRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__control_build_request__pack_to_buffer
+                     (const Quark__Version__V1__ControlBuildRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__ControlBuildRequest *
+       quark__version__v1__control_build_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__control_build_request__free_unpacked
+                     (Quark__Version__V1__ControlBuildRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__ControlBuildResponse methods */
+void   quark__version__v1__control_build_response__init
+                     (Quark__Version__V1__ControlBuildResponse         *message);
+size_t quark__version__v1__control_build_response__get_packed_size
+                     (const Quark__Version__V1__ControlBuildResponse   *message);
+size_t quark__version__v1__control_build_response__pack
+                     (const Quark__Version__V1__ControlBuildResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__control_build_response__pack_to_buffer
+                     (const Quark__Version__V1__ControlBuildResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__ControlBuildResponse *
+       quark__version__v1__control_build_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__control_build_response__free_unpacked
+                     (Quark__Version__V1__ControlBuildResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__DeleteServiceRequest methods */
+void   quark__version__v1__delete_service_request__init
+                     (Quark__Version__V1__DeleteServiceRequest         *message);
+size_t quark__version__v1__delete_service_request__get_packed_size
+                     (const Quark__Version__V1__DeleteServiceRequest   *message);
+size_t quark__version__v1__delete_service_request__pack
+                     (const Quark__Version__V1__DeleteServiceRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__delete_service_request__pack_to_buffer
+                     (const Quark__Version__V1__DeleteServiceRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__DeleteServiceRequest *
+       quark__version__v1__delete_service_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__delete_service_request__free_unpacked
+                     (Quark__Version__V1__DeleteServiceRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__DeleteServiceResponse methods */
+void   quark__version__v1__delete_service_response__init
+                     (Quark__Version__V1__DeleteServiceResponse         *message);
+size_t quark__version__v1__delete_service_response__get_packed_size
+                     (const Quark__Version__V1__DeleteServiceResponse   *message);
+size_t quark__version__v1__delete_service_response__pack
+                     (const Quark__Version__V1__DeleteServiceResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__delete_service_response__pack_to_buffer
+                     (const Quark__Version__V1__DeleteServiceResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__DeleteServiceResponse *
+       quark__version__v1__delete_service_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__delete_service_response__free_unpacked
+                     (Quark__Version__V1__DeleteServiceResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__CheckSiloReadyRequest methods */
 void   quark__version__v1__check_silo_ready_request__init
                      (Quark__Version__V1__CheckSiloReadyRequest         *message);
@@ -6464,6 +6648,18 @@ typedef void (*Quark__Version__V1__BuildLoad_Closure)
 typedef void (*Quark__Version__V1__ControlRolloutResponse_Closure)
                  (const Quark__Version__V1__ControlRolloutResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__ControlBuildRequest_Closure)
+                 (const Quark__Version__V1__ControlBuildRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__ControlBuildResponse_Closure)
+                 (const Quark__Version__V1__ControlBuildResponse *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__DeleteServiceRequest_Closure)
+                 (const Quark__Version__V1__DeleteServiceRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__DeleteServiceResponse_Closure)
+                 (const Quark__Version__V1__DeleteServiceResponse *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__CheckSiloReadyRequest_Closure)
                  (const Quark__Version__V1__CheckSiloReadyRequest *message,
                   void *closure_data);
@@ -6627,6 +6823,7 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__restore_outcome__des
 extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_wait__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__traffic_period__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_action__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__build_action__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__version_state__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__stop_result__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__move_reason__descriptor;
@@ -6713,6 +6910,10 @@ extern const ProtobufCMessageDescriptor quark__version__v1__list_rollouts_respon
 extern const ProtobufCMessageDescriptor quark__version__v1__control_rollout_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__build_load__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__control_rollout_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__control_build_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__control_build_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__delete_service_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__delete_service_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__check_silo_ready_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__check_silo_ready_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__caller__descriptor;

@@ -15,9 +15,21 @@ static const struct json_field quark_version_v1_build_fields[] = {
     {"crashes", ",\"crashes\":", &quark_version_v1_crashes_json_type, NULL},
     {"version", ",\"version\":", NULL, NULL},
     {"unnamed", ",\"unnamed\":", NULL, NULL},
+    {"size", ",\"size\":", NULL, NULL},
+    {"standbySilos", ",\"standbySilos\":", NULL, NULL},
+    {"lacksStates", ",\"lacksStates\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_build_json_type = {
     &quark__version__v1__build__descriptor, quark_version_v1_build_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_skip_fields[] = {
+    {"build", ",\"build\":", NULL, NULL},
+    {"endsAt", ",\"endsAt\":", &google_protobuf_timestamp_json_type, NULL},
+    {"who", ",\"who\":", NULL, NULL},
+    {"why", ",\"why\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_skip_json_type = {
+    &quark__version__v1__skip__descriptor, quark_version_v1_skip_fields, false, NULL, NULL};
 
 static const struct json_field quark_version_v1_service_fields[] = {
     {"name", ",\"name\":", NULL, NULL},
@@ -30,6 +42,7 @@ static const struct json_field quark_version_v1_service_fields[] = {
     {"createdAt", ",\"createdAt\":", &google_protobuf_timestamp_json_type, NULL},
     {"settling", ",\"settling\":", NULL, NULL},
     {"replacedAt", ",\"replacedAt\":", &google_protobuf_timestamp_json_type, NULL},
+    {"skip", ",\"skip\":", &quark_version_v1_skip_json_type, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };
@@ -49,6 +62,7 @@ static const struct json_field quark_version_v1_actor_type_state_fields[] = {
     {"shortVersion", ",\"shortVersion\":", NULL, NULL},
     {"overflows", ",\"overflows\":", NULL, NULL},
     {"currentSince", ",\"currentSince\":", &google_protobuf_timestamp_json_type, NULL},
+    {"trialSchema", ",\"trialSchema\":", NULL, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };
@@ -192,6 +206,8 @@ static const struct json_field quark_version_v1_rollout_fields[] = {
     {"targetRunTime", ",\"targetRunTime\":", &google_protobuf_duration_json_type, NULL},
     {"currentRunTime", ",\"currentRunTime\":", &google_protobuf_duration_json_type, NULL},
     {"admitted", ",\"admitted\":", NULL, NULL},
+    {"skipped", ",\"skipped\":", NULL, NULL},
+    {"serviceDeleted", ",\"serviceDeleted\":", NULL, NULL},
     {"actorTypesLeftOut", ",\"actorTypesLeftOut\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_json_type = {
@@ -224,6 +240,7 @@ const struct json_message_type quark_version_v1_drain_json_type = {
 
 const struct json_message_type *const quark_version_v1_upgrade_json_types[] = {
     &quark_version_v1_build_json_type,
+    &quark_version_v1_skip_json_type,
     &quark_version_v1_service_json_type,
     &quark_version_v1_actor_type_state_json_type,
     &quark_version_v1_rollout_step_json_type,

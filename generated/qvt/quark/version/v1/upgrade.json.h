@@ -12,6 +12,7 @@ extern "C" {
 #endif
 
 extern const struct json_message_type quark_version_v1_build_json_type;
+extern const struct json_message_type quark_version_v1_skip_json_type;
 extern const struct json_message_type quark_version_v1_service_json_type;
 extern const struct json_message_type quark_version_v1_actor_type_state_json_type;
 extern const struct json_message_type quark_version_v1_rollout_step_json_type;

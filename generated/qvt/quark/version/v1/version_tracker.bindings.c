@@ -337,6 +337,28 @@ static void dispatch_version_tracker__control_rollout(const void *handlers, void
     typed->control_rollout(self, unary, (const Quark__Version__V1__ControlRolloutRequest *)request);
 }
 
+static void dispatch_version_tracker__control_build(const void *handlers, void *self, qvt_rpc_unary *unary,
+    const ProtobufCMessage *request)
+{
+    const quark_version_v1_version_tracker_handlers *typed = handlers;
+    if (typed->control_build == NULL) {
+        refuse(unary, "ControlBuild");
+        return;
+    }
+    typed->control_build(self, unary, (const Quark__Version__V1__ControlBuildRequest *)request);
+}
+
+static void dispatch_version_tracker__delete_service(const void *handlers, void *self, qvt_rpc_unary *unary,
+    const ProtobufCMessage *request)
+{
+    const quark_version_v1_version_tracker_handlers *typed = handlers;
+    if (typed->delete_service == NULL) {
+        refuse(unary, "DeleteService");
+        return;
+    }
+    typed->delete_service(self, unary, (const Quark__Version__V1__DeleteServiceRequest *)request);
+}
+
 static void dispatch_version_tracker__check_silo_ready(const void *handlers, void *self, qvt_rpc_unary *unary,
     const ProtobufCMessage *request)
 {
@@ -635,70 +657,78 @@ const struct json_binding quark_version_v1_version_tracker_bindings[] = {
      &quark_version_v1_control_rollout_response_json_type,
      dispatch_version_tracker__control_rollout},
     {&quark_version_v1_version_tracker_methods[30],
+     &quark_version_v1_control_build_request_json_type,
+     &quark_version_v1_control_build_response_json_type,
+     dispatch_version_tracker__control_build},
+    {&quark_version_v1_version_tracker_methods[31],
+     &quark_version_v1_delete_service_request_json_type,
+     &quark_version_v1_delete_service_response_json_type,
+     dispatch_version_tracker__delete_service},
+    {&quark_version_v1_version_tracker_methods[32],
      &quark_version_v1_check_silo_ready_request_json_type,
      &quark_version_v1_check_silo_ready_response_json_type,
      dispatch_version_tracker__check_silo_ready},
-    {&quark_version_v1_version_tracker_methods[31],
+    {&quark_version_v1_version_tracker_methods[33],
      &quark_version_v1_list_versions_request_json_type,
      &quark_version_v1_list_versions_response_json_type,
      dispatch_version_tracker__list_versions},
-    {&quark_version_v1_version_tracker_methods[32],
+    {&quark_version_v1_version_tracker_methods[34],
      &quark_version_v1_check_stop_request_json_type,
      &quark_version_v1_check_stop_response_json_type,
      dispatch_version_tracker__check_stop},
-    {&quark_version_v1_version_tracker_methods[33],
+    {&quark_version_v1_version_tracker_methods[35],
      &quark_version_v1_drain_silo_request_json_type,
      &quark_version_v1_drain_silo_response_json_type,
      dispatch_version_tracker__drain_silo},
-    {&quark_version_v1_version_tracker_methods[34],
+    {&quark_version_v1_version_tracker_methods[36],
      &quark_version_v1_get_drain_request_json_type,
      &quark_version_v1_get_drain_response_json_type,
      dispatch_version_tracker__get_drain},
-    {&quark_version_v1_version_tracker_methods[35],
+    {&quark_version_v1_version_tracker_methods[37],
      &quark_version_v1_list_drains_request_json_type,
      &quark_version_v1_list_drains_response_json_type,
      dispatch_version_tracker__list_drains},
-    {&quark_version_v1_version_tracker_methods[36],
+    {&quark_version_v1_version_tracker_methods[38],
      &quark_version_v1_cancel_drain_request_json_type,
      &quark_version_v1_cancel_drain_response_json_type,
      dispatch_version_tracker__cancel_drain},
-    {&quark_version_v1_version_tracker_methods[37],
+    {&quark_version_v1_version_tracker_methods[39],
      &quark_version_v1_get_actor_type_state_request_json_type,
      &quark_version_v1_get_actor_type_state_response_json_type,
      dispatch_version_tracker__get_actor_type_state},
-    {&quark_version_v1_version_tracker_methods[38],
+    {&quark_version_v1_version_tracker_methods[40],
      &quark_version_v1_set_state_floor_request_json_type,
      &quark_version_v1_set_state_floor_response_json_type,
      dispatch_version_tracker__set_state_floor},
-    {&quark_version_v1_version_tracker_methods[39],
+    {&quark_version_v1_version_tracker_methods[41],
      &quark_version_v1_end_moves_request_json_type,
      &quark_version_v1_end_moves_response_json_type,
      dispatch_version_tracker__end_moves},
-    {&quark_version_v1_version_tracker_methods[40],
+    {&quark_version_v1_version_tracker_methods[42],
      &quark_version_v1_get_homes_request_json_type,
      &quark_version_v1_get_homes_response_json_type,
      dispatch_version_tracker__get_homes},
-    {&quark_version_v1_version_tracker_methods[41],
+    {&quark_version_v1_version_tracker_methods[43],
      &quark_version_v1_move_actor_request_json_type,
      &quark_version_v1_move_actor_response_json_type,
      dispatch_version_tracker__move_actor},
-    {&quark_version_v1_version_tracker_methods[42],
+    {&quark_version_v1_version_tracker_methods[44],
      &quark_version_v1_get_routes_request_json_type,
      &quark_version_v1_get_routes_response_json_type,
      dispatch_version_tracker__get_routes},
-    {&quark_version_v1_version_tracker_methods[43],
+    {&quark_version_v1_version_tracker_methods[45],
      &quark_version_v1_report_proxy_request_json_type,
      &quark_version_v1_report_proxy_response_json_type,
      dispatch_version_tracker__report_proxy},
-    {&quark_version_v1_version_tracker_methods[44],
+    {&quark_version_v1_version_tracker_methods[46],
      &quark_version_v1_get_proxies_request_json_type,
      &quark_version_v1_get_proxies_response_json_type,
      dispatch_version_tracker__get_proxies},
-    {&quark_version_v1_version_tracker_methods[45],
+    {&quark_version_v1_version_tracker_methods[47],
      &quark_version_v1_list_audit_entries_request_json_type,
      &quark_version_v1_list_audit_entries_response_json_type,
      dispatch_version_tracker__list_audit_entries},
-    {&quark_version_v1_version_tracker_methods[46],
+    {&quark_version_v1_version_tracker_methods[48],
      &quark_version_v1_watch_request_json_type,
      &quark_version_v1_watch_response_json_type,
      NULL},

@@ -854,6 +854,51 @@ static const struct json_field quark_version_v1_control_rollout_response_fields[
 const struct json_message_type quark_version_v1_control_rollout_response_json_type = {
     &quark__version__v1__control_rollout_response__descriptor, quark_version_v1_control_rollout_response_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_control_build_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"service", ",\"service\":", NULL, NULL},
+    {"action", ",\"action\":", NULL, NULL},
+    {"build", ",\"build\":", NULL, NULL},
+    {"gradually", ",\"gradually\":", NULL, NULL},
+    {"ifMatch", ",\"ifMatch\":", NULL, NULL},
+    {"requestId", ",\"requestId\":", NULL, NULL},
+    {"who", ",\"who\":", NULL, NULL},
+    {"why", ",\"why\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_control_build_request_json_type = {
+    &quark__version__v1__control_build_request__descriptor, quark_version_v1_control_build_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_control_build_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+    {"service", ",\"service\":", &quark_version_v1_service_json_type, NULL},
+    {"warnings", ",\"warnings\":", NULL, NULL},
+    {"rollout", ",\"rollout\":", &quark_version_v1_rollout_json_type, NULL},
+    {"unchanged", ",\"unchanged\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_control_build_response_json_type = {
+    &quark__version__v1__control_build_response__descriptor, quark_version_v1_control_build_response_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_delete_service_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"service", ",\"service\":", NULL, NULL},
+    {"ifMatch", ",\"ifMatch\":", NULL, NULL},
+    {"requestId", ",\"requestId\":", NULL, NULL},
+    {"who", ",\"who\":", NULL, NULL},
+    {"why", ",\"why\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_delete_service_request_json_type = {
+    &quark__version__v1__delete_service_request__descriptor, quark_version_v1_delete_service_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_delete_service_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_delete_service_response_json_type = {
+    &quark__version__v1__delete_service_response__descriptor, quark_version_v1_delete_service_response_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_check_silo_ready_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"siloId", ",\"siloId\":", NULL, NULL},
@@ -1464,6 +1509,10 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_control_rollout_request_json_type,
     &quark_version_v1_build_load_json_type,
     &quark_version_v1_control_rollout_response_json_type,
+    &quark_version_v1_control_build_request_json_type,
+    &quark_version_v1_control_build_response_json_type,
+    &quark_version_v1_delete_service_request_json_type,
+    &quark_version_v1_delete_service_response_json_type,
     &quark_version_v1_check_silo_ready_request_json_type,
     &quark_version_v1_check_silo_ready_response_json_type,
     &quark_version_v1_caller_json_type,

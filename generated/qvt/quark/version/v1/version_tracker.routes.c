@@ -145,9 +145,8 @@ static const struct json_segment quark_version_v1_version_tracker_segments_26[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_27[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
+    {"services", NULL},
+    {NULL, "service"},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_28[] = {
@@ -159,16 +158,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_28[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_29[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
     {"silos", NULL},
-    {NULL, "silo_id"},
-    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_30[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"capabilities", NULL},
+    {"heartbeat", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_31[] = {
@@ -180,43 +179,43 @@ static const struct json_segment quark_version_v1_version_tracker_segments_31[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_32[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
     {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_33[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_34[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_35[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"policy", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_36[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"policy", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_37[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_36[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
+    {"policy", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_37[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
     {"policy", NULL},
 };
 
@@ -224,20 +223,20 @@ static const struct json_segment quark_version_v1_version_tracker_segments_38[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"policies", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_39[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"policies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_40[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
     {"policy", NULL},
 };
 
@@ -245,21 +244,21 @@ static const struct json_segment quark_version_v1_version_tracker_segments_41[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"policies", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_42[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"status", NULL},
+    {"policies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_43[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"snapshot", NULL},
+    {"status", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_44[] = {
@@ -273,91 +272,91 @@ static const struct json_segment quark_version_v1_version_tracker_segments_45[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"services", NULL},
+    {"snapshot", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_46[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"rollouts", NULL},
+    {"services", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_47[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"rollouts", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_48[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"traffic", NULL},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_49[] = {
+    {"v1", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"traffic", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
     {"v1", NULL},
     {"rollouts", NULL},
     {NULL, "rollout"},
     {"traffic", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_50[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_51[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"rollouts", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_51[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_52[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
     {"rollout", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_52[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_53[] = {
+    {"v1", NULL},
+    {"services", NULL},
+    {NULL, "service"},
+    {"builds", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
     {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"ready", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_53[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"versions", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_54[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
     {"stop-check", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_55[] = {
-    {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_56[] = {
-    {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
-};
-
 static const struct json_segment quark_version_v1_version_tracker_segments_57[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"drains", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_58[] = {
@@ -369,96 +368,94 @@ static const struct json_segment quark_version_v1_version_tracker_segments_58[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_59[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"drains", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_60[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_61[] = {
     {"v1", NULL},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ended-moves", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_62[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"homes", NULL},
+    {"state-floor", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_63[] = {
     {"v1", NULL},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"moves", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"ended-moves", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_64[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"routes", NULL},
+    {"homes", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_65[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"proxies", NULL},
+    {"moves", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_66[] = {
     {"v1", NULL},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"proxies", NULL},
+    {"routes", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_67[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"audit", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"proxies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_68[] = {
     {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"watch", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"proxies", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_69[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"expiry", NULL},
-    {"resume", NULL},
+    {"audit", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_70[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
+    {"watch", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_71[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
+    {"expiry", NULL},
+    {"resume", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_72[] = {
@@ -471,13 +468,29 @@ static const struct json_segment quark_version_v1_version_tracker_segments_72[] 
 
 static const struct json_segment quark_version_v1_version_tracker_segments_73[] = {
     {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_74[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_75[] = {
+    {"v1", NULL},
     {"silos", NULL},
     {NULL, "silo_id"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_74[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_76[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -485,7 +498,15 @@ static const struct json_segment quark_version_v1_version_tracker_segments_74[] 
     {NULL, "number"},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_75[] = {
+static const struct json_segment quark_version_v1_version_tracker_segments_77[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"services", NULL},
+    {NULL, "service"},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_78[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -494,49 +515,22 @@ static const struct json_segment quark_version_v1_version_tracker_segments_75[] 
     {"heartbeat", NULL},
 };
 
-static const struct json_segment quark_version_v1_version_tracker_segments_76[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"capabilities", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_77[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"capabilities", NULL},
-};
-
-static const struct json_segment quark_version_v1_version_tracker_segments_78[] = {
-    {"v1", NULL},
-    {"clusters", NULL},
-    {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"compatible-silos", NULL},
-};
-
 static const struct json_segment quark_version_v1_version_tracker_segments_79[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_80[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"policy", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"capabilities", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_81[] = {
@@ -545,7 +539,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_81[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"policy", NULL},
+    {"compatible-silos", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_82[] = {
@@ -554,7 +548,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_82[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"rollout", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_83[] = {
@@ -563,16 +557,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_83[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"traffic", NULL},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_84[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"rollouts", NULL},
-    {NULL, "rollout"},
-    {"traffic", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"policy", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_85[] = {
@@ -588,54 +582,54 @@ static const struct json_segment quark_version_v1_version_tracker_segments_86[] 
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"ready", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"traffic", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_87[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
+    {"rollouts", NULL},
+    {NULL, "rollout"},
+    {"traffic", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_88[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"rollout", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_89[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"silos", NULL},
-    {NULL, "silo_id"},
-    {"drain", NULL},
+    {"services", NULL},
+    {NULL, "service"},
+    {"builds", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_90[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"ready", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_91[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"state-floor", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_92[] = {
@@ -644,16 +638,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_92[] 
     {NULL, "cluster"},
     {"silos", NULL},
     {NULL, "silo_id"},
-    {"ended-moves", NULL},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_93[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"homes", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"drain", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_94[] = {
@@ -662,7 +656,7 @@ static const struct json_segment quark_version_v1_version_tracker_segments_94[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"moves", NULL},
+    {"state", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_95[] = {
@@ -671,16 +665,16 @@ static const struct json_segment quark_version_v1_version_tracker_segments_95[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"routes", NULL},
+    {"state-floor", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_96[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
-    {"actor-types", NULL},
-    {NULL, "actor_type"},
-    {"proxies", NULL},
+    {"silos", NULL},
+    {NULL, "silo_id"},
+    {"ended-moves", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_97[] = {
@@ -689,10 +683,46 @@ static const struct json_segment quark_version_v1_version_tracker_segments_97[] 
     {NULL, "cluster"},
     {"actor-types", NULL},
     {NULL, "actor_type"},
-    {"proxies", NULL},
+    {"homes", NULL},
 };
 
 static const struct json_segment quark_version_v1_version_tracker_segments_98[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"moves", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_99[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"routes", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_100[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"proxies", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_101[] = {
+    {"v1", NULL},
+    {"clusters", NULL},
+    {NULL, "cluster"},
+    {"actor-types", NULL},
+    {NULL, "actor_type"},
+    {"proxies", NULL},
+};
+
+static const struct json_segment quark_version_v1_version_tracker_segments_102[] = {
     {"v1", NULL},
     {"clusters", NULL},
     {NULL, "cluster"},
@@ -734,15 +764,15 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
     {JSON_VERB_GET, "/v1/rollouts",
      quark_version_v1_version_tracker_segments_14, 2, 28, NULL},
     {JSON_VERB_GET, "/v1/versions",
-     quark_version_v1_version_tracker_segments_15, 2, 31, NULL},
+     quark_version_v1_version_tracker_segments_15, 2, 33, NULL},
     {JSON_VERB_POST, "/v1/stop-check",
-     quark_version_v1_version_tracker_segments_16, 2, 32, "*"},
+     quark_version_v1_version_tracker_segments_16, 2, 34, "*"},
     {JSON_VERB_GET, "/v1/drains",
-     quark_version_v1_version_tracker_segments_17, 2, 35, NULL},
+     quark_version_v1_version_tracker_segments_17, 2, 37, NULL},
     {JSON_VERB_GET, "/v1/audit",
-     quark_version_v1_version_tracker_segments_18, 2, 45, NULL},
+     quark_version_v1_version_tracker_segments_18, 2, 47, NULL},
     {JSON_VERB_GET, "/v1/watch",
-     quark_version_v1_version_tracker_segments_19, 2, 46, NULL},
+     quark_version_v1_version_tracker_segments_19, 2, 48, NULL},
     {JSON_VERB_POST, "/v1/expiry/resume",
      quark_version_v1_version_tracker_segments_20, 3, 23, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}",
@@ -757,151 +787,159 @@ static const struct json_route quark_version_v1_version_tracker_route_list[] = {
      quark_version_v1_version_tracker_segments_25, 3, 20, NULL},
     {JSON_VERB_GET, "/v1/rollouts/{number}",
      quark_version_v1_version_tracker_segments_26, 3, 26, NULL},
+    {JSON_VERB_DELETE, "/v1/services/{service}",
+     quark_version_v1_version_tracker_segments_27, 3, 31, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos",
-     quark_version_v1_version_tracker_segments_27, 4, 0, "*"},
+     quark_version_v1_version_tracker_segments_28, 4, 0, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos",
-     quark_version_v1_version_tracker_segments_28, 4, 2, NULL},
+     quark_version_v1_version_tracker_segments_29, 4, 2, NULL},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_29, 4, 5, "*"},
+     quark_version_v1_version_tracker_segments_30, 4, 5, "*"},
     {JSON_VERB_PUT, "/v1/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_30, 4, 7, "*"},
+     quark_version_v1_version_tracker_segments_31, 4, 7, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_31, 4, 8, NULL},
+     quark_version_v1_version_tracker_segments_32, 4, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/capabilities",
-     quark_version_v1_version_tracker_segments_32, 4, 9, NULL},
+     quark_version_v1_version_tracker_segments_33, 4, 9, NULL},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_33, 4, 11, NULL},
+     quark_version_v1_version_tracker_segments_34, 4, 11, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_34, 4, 12, "*"},
-    {JSON_VERB_PUT, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_35, 4, 12, "*"},
+    {JSON_VERB_PUT, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_36, 4, 12, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_36, 4, 13, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_37, 4, 13, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_38, 4, 13, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/policies",
-     quark_version_v1_version_tracker_segments_38, 4, 14, NULL},
+     quark_version_v1_version_tracker_segments_39, 4, 14, NULL},
     {JSON_VERB_DELETE, "/v1/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_39, 4, 15, NULL},
-    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/policy",
      quark_version_v1_version_tracker_segments_40, 4, 15, NULL},
+    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/policy",
+     quark_version_v1_version_tracker_segments_41, 4, 15, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/policies",
-     quark_version_v1_version_tracker_segments_41, 4, 16, "*"},
+     quark_version_v1_version_tracker_segments_42, 4, 16, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/status",
-     quark_version_v1_version_tracker_segments_42, 4, 17, NULL},
+     quark_version_v1_version_tracker_segments_43, 4, 17, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/snapshot",
-     quark_version_v1_version_tracker_segments_43, 4, 21, NULL},
+     quark_version_v1_version_tracker_segments_44, 4, 21, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/snapshot",
-     quark_version_v1_version_tracker_segments_44, 4, 22, "*"},
+     quark_version_v1_version_tracker_segments_45, 4, 22, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/services",
-     quark_version_v1_version_tracker_segments_45, 4, 24, NULL},
+     quark_version_v1_version_tracker_segments_46, 4, 24, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/rollouts",
-     quark_version_v1_version_tracker_segments_46, 4, 25, "*"},
+     quark_version_v1_version_tracker_segments_47, 4, 25, "*"},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_47, 4, 26, NULL},
+     quark_version_v1_version_tracker_segments_48, 4, 26, NULL},
     {JSON_VERB_GET, "/v1/actor-types/{actor_type}/traffic",
-     quark_version_v1_version_tracker_segments_48, 4, 27, NULL},
-    {JSON_VERB_GET, "/v1/rollouts/{rollout}/traffic",
      quark_version_v1_version_tracker_segments_49, 4, 27, NULL},
+    {JSON_VERB_GET, "/v1/rollouts/{rollout}/traffic",
+     quark_version_v1_version_tracker_segments_50, 4, 27, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts",
-     quark_version_v1_version_tracker_segments_50, 4, 28, NULL},
+     quark_version_v1_version_tracker_segments_51, 4, 28, NULL},
     {JSON_VERB_POST, "/v1/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_51, 4, 29, "*"},
+     quark_version_v1_version_tracker_segments_52, 4, 29, "*"},
+    {JSON_VERB_POST, "/v1/services/{service}/builds",
+     quark_version_v1_version_tracker_segments_53, 4, 30, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_52, 4, 30, NULL},
+     quark_version_v1_version_tracker_segments_54, 4, 32, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/versions",
-     quark_version_v1_version_tracker_segments_53, 4, 31, NULL},
+     quark_version_v1_version_tracker_segments_55, 4, 33, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/stop-check",
-     quark_version_v1_version_tracker_segments_54, 4, 32, "*"},
+     quark_version_v1_version_tracker_segments_56, 4, 34, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_55, 4, 33, "*"},
+     quark_version_v1_version_tracker_segments_57, 4, 35, "*"},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_56, 4, 34, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/drains",
-     quark_version_v1_version_tracker_segments_57, 4, 35, NULL},
-    {JSON_VERB_DELETE, "/v1/silos/{silo_id}/drain",
      quark_version_v1_version_tracker_segments_58, 4, 36, NULL},
-    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/state",
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/drains",
      quark_version_v1_version_tracker_segments_59, 4, 37, NULL},
+    {JSON_VERB_DELETE, "/v1/silos/{silo_id}/drain",
+     quark_version_v1_version_tracker_segments_60, 4, 38, NULL},
+    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/state",
+     quark_version_v1_version_tracker_segments_61, 4, 39, NULL},
     {JSON_VERB_PUT, "/v1/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_60, 4, 38, "*"},
+     quark_version_v1_version_tracker_segments_62, 4, 40, "*"},
     {JSON_VERB_POST, "/v1/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_61, 4, 39, "*"},
-    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_62, 4, 40, NULL},
-    {JSON_VERB_POST, "/v1/actor-types/{actor_type}/moves",
      quark_version_v1_version_tracker_segments_63, 4, 41, "*"},
-    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/routes",
+    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/homes",
      quark_version_v1_version_tracker_segments_64, 4, 42, NULL},
-    {JSON_VERB_POST, "/v1/actor-types/{actor_type}/proxies",
+    {JSON_VERB_POST, "/v1/actor-types/{actor_type}/moves",
      quark_version_v1_version_tracker_segments_65, 4, 43, "*"},
-    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/proxies",
+    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/routes",
      quark_version_v1_version_tracker_segments_66, 4, 44, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
-     quark_version_v1_version_tracker_segments_67, 4, 45, NULL},
-    {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
+    {JSON_VERB_POST, "/v1/actor-types/{actor_type}/proxies",
+     quark_version_v1_version_tracker_segments_67, 4, 45, "*"},
+    {JSON_VERB_GET, "/v1/actor-types/{actor_type}/proxies",
      quark_version_v1_version_tracker_segments_68, 4, 46, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/audit",
+     quark_version_v1_version_tracker_segments_69, 4, 47, NULL},
+    {JSON_VERB_GET, "/v1/clusters/{cluster}/watch",
+     quark_version_v1_version_tracker_segments_70, 4, 48, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/expiry/resume",
-     quark_version_v1_version_tracker_segments_69, 5, 23, "*"},
+     quark_version_v1_version_tracker_segments_71, 5, 23, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_70, 5, 1, NULL},
+     quark_version_v1_version_tracker_segments_72, 5, 1, NULL},
     {JSON_VERB_PATCH, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_71, 5, 3, "*"},
+     quark_version_v1_version_tracker_segments_73, 5, 3, "*"},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}",
-     quark_version_v1_version_tracker_segments_72, 5, 4, NULL},
+     quark_version_v1_version_tracker_segments_74, 5, 4, NULL},
     {JSON_VERB_GET, "/v1/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_73, 5, 10, NULL},
+     quark_version_v1_version_tracker_segments_75, 5, 10, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts/{number}",
-     quark_version_v1_version_tracker_segments_74, 5, 26, NULL},
+     quark_version_v1_version_tracker_segments_76, 5, 26, NULL},
+    {JSON_VERB_DELETE, "/v1/clusters/{cluster}/services/{service}",
+     quark_version_v1_version_tracker_segments_77, 5, 31, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/heartbeat",
-     quark_version_v1_version_tracker_segments_75, 6, 5, "*"},
+     quark_version_v1_version_tracker_segments_78, 6, 5, "*"},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_76, 6, 7, "*"},
+     quark_version_v1_version_tracker_segments_79, 6, 7, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/capabilities",
-     quark_version_v1_version_tracker_segments_77, 6, 8, NULL},
+     quark_version_v1_version_tracker_segments_80, 6, 8, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/compatible-silos",
-     quark_version_v1_version_tracker_segments_78, 6, 11, NULL},
+     quark_version_v1_version_tracker_segments_81, 6, 11, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_79, 6, 12, "*"},
+     quark_version_v1_version_tracker_segments_82, 6, 12, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_80, 6, 13, NULL},
+     quark_version_v1_version_tracker_segments_83, 6, 13, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/actor-types/{actor_type}/policy",
-     quark_version_v1_version_tracker_segments_81, 6, 15, NULL},
+     quark_version_v1_version_tracker_segments_84, 6, 15, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_82, 6, 26, NULL},
+     quark_version_v1_version_tracker_segments_85, 6, 26, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/traffic",
-     quark_version_v1_version_tracker_segments_83, 6, 27, NULL},
+     quark_version_v1_version_tracker_segments_86, 6, 27, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/rollouts/{rollout}/traffic",
-     quark_version_v1_version_tracker_segments_84, 6, 27, NULL},
+     quark_version_v1_version_tracker_segments_87, 6, 27, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/rollout",
-     quark_version_v1_version_tracker_segments_85, 6, 29, "*"},
+     quark_version_v1_version_tracker_segments_88, 6, 29, "*"},
+    {JSON_VERB_POST, "/v1/clusters/{cluster}/services/{service}/builds",
+     quark_version_v1_version_tracker_segments_89, 6, 30, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/ready",
-     quark_version_v1_version_tracker_segments_86, 6, 30, NULL},
+     quark_version_v1_version_tracker_segments_90, 6, 32, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_87, 6, 33, "*"},
+     quark_version_v1_version_tracker_segments_91, 6, 35, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_88, 6, 34, NULL},
+     quark_version_v1_version_tracker_segments_92, 6, 36, NULL},
     {JSON_VERB_DELETE, "/v1/clusters/{cluster}/silos/{silo_id}/drain",
-     quark_version_v1_version_tracker_segments_89, 6, 36, NULL},
+     quark_version_v1_version_tracker_segments_93, 6, 38, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/state",
-     quark_version_v1_version_tracker_segments_90, 6, 37, NULL},
+     quark_version_v1_version_tracker_segments_94, 6, 39, NULL},
     {JSON_VERB_PUT, "/v1/clusters/{cluster}/actor-types/{actor_type}/state-floor",
-     quark_version_v1_version_tracker_segments_91, 6, 38, "*"},
+     quark_version_v1_version_tracker_segments_95, 6, 40, "*"},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/silos/{silo_id}/ended-moves",
-     quark_version_v1_version_tracker_segments_92, 6, 39, "*"},
+     quark_version_v1_version_tracker_segments_96, 6, 41, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/homes",
-     quark_version_v1_version_tracker_segments_93, 6, 40, NULL},
+     quark_version_v1_version_tracker_segments_97, 6, 42, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/moves",
-     quark_version_v1_version_tracker_segments_94, 6, 41, "*"},
+     quark_version_v1_version_tracker_segments_98, 6, 43, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/routes",
-     quark_version_v1_version_tracker_segments_95, 6, 42, NULL},
+     quark_version_v1_version_tracker_segments_99, 6, 44, NULL},
     {JSON_VERB_POST, "/v1/clusters/{cluster}/actor-types/{actor_type}/proxies",
-     quark_version_v1_version_tracker_segments_96, 6, 43, "*"},
+     quark_version_v1_version_tracker_segments_100, 6, 45, "*"},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/actor-types/{actor_type}/proxies",
-     quark_version_v1_version_tracker_segments_97, 6, 44, NULL},
+     quark_version_v1_version_tracker_segments_101, 6, 46, NULL},
     {JSON_VERB_GET, "/v1/clusters/{cluster}/silos/{silo_id}/actor-types/{actor_type}",
-     quark_version_v1_version_tracker_segments_98, 7, 10, NULL},
+     quark_version_v1_version_tracker_segments_102, 7, 10, NULL},
 };
 
-const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 99};
+const struct json_routes quark_version_v1_version_tracker_routes = {quark_version_v1_version_tracker_route_list, 103};
 

@@ -122,6 +122,10 @@ typedef struct quark_version_v1_version_tracker_handlers {
     /* Pauses, resumes, advances, approves, freezes or rolls back the open rollout of an actor type or a service.
      * A completed rollout can be rolled back too. */
     void (*control_rollout)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ControlRolloutRequest *request);
+    /* Rejects a build of a service, or lets one skip the times and approvals of its steps. */
+    void (*control_build)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ControlBuildRequest *request);
+    /* Deletes a service whose silos are all DEAD, with its builds and its rollouts. Its policy stays. */
+    void (*delete_service)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__DeleteServiceRequest *request);
     /* For readiness probes. OK: the deployment may go on and replace the next silo. Else FAILED_PRECONDITION with the reason
      * NOT_READY, and the message says what the silo waits for. */
     void (*check_silo_ready)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__CheckSiloReadyRequest *request);

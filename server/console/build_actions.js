@@ -1,0 +1,47 @@
+// What an operator can do with a build of a service: reject it, or let it skip its steps.
+import { h } from './dom.js';
+import { sentence } from './format.js';
+import { checkbox, field } from './parts.js';
+
+/** @typedef {import('./builds.js').Service} Service */
+
+/** What all these actions share. @param {Service} service @param {string} label @param {string} done @param {string} [build] */
+const control = ({ name, types }, label, done, build = '') => ({
+  label, title: `${label}: ${name} ${build}`.trim(), deploys: { service: name, types: types.length > 0 ? types : [name] },
+  /** @param {Message<'ControlBuildResponse'>} answer */
+  outcome: ({ unchanged, rollout }) => sentence(`${unchanged ? 'nothing was left to do' : done}${
+    rollout?.state === 'ROLLOUT_STATE_PAUSED' ? ', and the open rollout is paused' : ''}`),
+});
+
+/** @param {Service} service */
+const pathOf = service => ['services', service.name, 'builds'];
+
+/** @param {Service} service @param {string} build @returns {Action} */
+export const rejectBuild = (service, build) => ({
+  ...control(service, 'Reject', 'the build is rejected', build), dangerous: true, needsWhy: true,
+  effect: 'Its actors go to other builds. If it is current, the last proven build takes its place. The open rollout of a later build pauses.',
+  fields: () => checkbox('gradually', 'Gradually: move only as many actors as the other silos can carry'),
+  write: form => ({ method: 'POST', path: pathOf(service), body: { action: 'BUILD_ACTION_REJECT', build, gradually: form.has('gradually') },
+    command: 'rollout reject', operands: [service.name, build], flags: { gradually: form.has('gradually') } }),
+});
+
+/** @param {Service} service @param {string} [known] without it, the dialog asks for the build @returns {Action} */
+export const skipSteps = (service, known) => ({
+  ...control(service, known ? 'Skip steps' : 'Skip for a fix', 'the build skips its steps', known), needsWhy: true,
+  effect: 'The build gets all actors as soon as it has the silos, without the times and approvals of its steps. So the guard has little time to '
+    + 'judge it. If the build has no silo yet, the skip waits for 30 minutes.',
+  fields: () => !known && field(service.record?.rollout ? 'Build' : 'Build (empty: the next new one)', h('input', { name: 'build' })),
+  write(form) {
+    const build = known ?? String(form.get('build') ?? '').trim();
+    if (!build && service.record?.rollout) throw new Error('Name the build of the fix, because another rollout is open.');
+    return { method: 'POST', path: pathOf(service), body: { action: 'BUILD_ACTION_SKIP', build },
+      command: 'rollout skip', operands: [service.name, build].filter(Boolean) };
+  },
+});
+
+/** @param {Service} service @returns {Action} */
+export const withdrawSkip = service => ({
+  ...control(service, 'Withdraw skip', 'the skip is withdrawn'), effect: 'The times and approvals of the remaining steps apply again.',
+  write: () => ({ method: 'POST', path: pathOf(service), body: { action: 'BUILD_ACTION_WITHDRAW_SKIP' },
+    command: 'rollout skip', operands: [service.name], flags: { withdraw: true } }),
+});
