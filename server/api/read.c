@@ -105,14 +105,17 @@ static void reply(struct encoder *encoder, qvt_rpc_unary *unary)
     }
 }
 
-/* Sends the complete answer, or the error. */
-static void end_answer(struct read *read, qvt_rpc_unary *unary, qvt_status status, const qvt_error *error)
+/* Sends the complete answer, or the error. An error from an old mirror has its age, because another tracker may know more. */
+static void end_answer(struct read *read, qvt_rpc_unary *unary, qvt_status status, qvt_error *error)
 {
     if (status == QVT_OK) {
         reply(&read->encoder, unary);
-    } else {
-        answer_fail(unary, error);
+        return;
     }
+    if (read->age_ms > 0 && error->reason != NULL) {
+        qvt_error_fact(error, "age_ms", "%u", (unsigned)read->age_ms);
+    }
+    answer_fail(unary, error);
 }
 
 /* ---- answers that take several turns ---- */

@@ -20,6 +20,7 @@
 #include "credentials/caller.h"
 #include "rpc/call/server_caller.h"
 #include "server/identity/authorizer.h"
+#include "server/mirror/requests.h"
 #include "server/propose/propose.h"
 #include "server/propose/rollout_action.h"
 
@@ -117,7 +118,8 @@ static void reply(struct write *write, const struct replica_outcome *outcome)
     } else {
         write->plan.answer(&encoder, cluster, &write->plan.command, outcome->image);
     }
-    encode_unchanged(&encoder, &write->plan, !outcome->changed);
+    const bool is_repeated = requests_has(replica_registry(cluster->replica), qvt_slice_text(write->plan.request_id));
+    encode_unchanged(&encoder, &write->plan, !outcome->changed && !is_repeated);
     if (store_is_shared(cluster->api->options.store) && is_decision(&write->plan.command)) {
         reply_when_replicated(write, &encoder);
     } else {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "server/mirror/state.h"
 
 struct request {
     struct list link;
@@ -115,6 +116,11 @@ struct change *requests_find(const struct requests *requests, qvt_slice request_
 {
     const struct request *request = table_find(&requests->table, table_hash(request_id, 0), has_id, &request_id);
     return request == NULL ? NULL : request->change;
+}
+
+bool requests_has(const struct registry *registry, qvt_slice request_id)
+{
+    return request_id.len > 0 && requests_find(&registry->requests, request_id) != NULL;
 }
 
 static bool touches_silo(const struct change *change)

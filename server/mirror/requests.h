@@ -16,6 +16,7 @@
 /* For a change that was loaded from a store. Its age counts from the next requests_trim. */
 #define REQUESTS_UNDATED INT64_MIN
 
+struct registry;
 struct request;
 
 /* Start from requests_init. */
@@ -45,6 +46,9 @@ void requests_trim(struct requests *requests, const struct registry_limits *limi
 
 /* The change that was made for the request id (not empty), or NULL. Borrowed. */
 struct change *requests_find(const struct requests *requests, qvt_slice request_id);
+
+/* Whether the registry remembers a change with this request id, which may be empty. */
+bool requests_has(const struct registry *registry, qvt_slice request_id);
 
 /* Takes over the requests of `before` up to the revision; without_silos: none that touched a silo. They
  * count as older than those that are here. NO_MEMORY. */
