@@ -69,6 +69,7 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
         decode_message(answer, &result->arena, quark_version_v1_ListSiloCapabilitiesResponse_fields, &response, error));
     decode_answer(&response.position, store_id, &response.cache_ttl, response.has_age ? &response.age : NULL,
                   &result->answer);
+    query->is_aged = response.has_age;
     query->again = result->next_page[0] != '\0';
     return QVT_OK;
 }

@@ -111,6 +111,9 @@ void client_on_notice(qvt_client *client);
  * connecting to one of several endpoints. Loop thread. */
 void client_leave_endpoint(qvt_client *client);
 
+/* The same, and the heartbeats move at once too. Loop thread. */
+void client_leave_tracker(qvt_client *client);
+
 /* The tracker says that it is cut from its store. Moves watches, questions and heartbeats to another tracker, if there may
  * be one. If all are cut, it moves only every few seconds. Loop thread. */
 void client_leave_cut_tracker(qvt_client *client);

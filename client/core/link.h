@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "base/buf.h"
 #include "client/core/headers.h"
 #include "qvt/client.h"
 #include "qvt/quark/version/v1/version_tracker.methods.h"
@@ -70,9 +71,18 @@ struct unary {
     const struct link *link;
     qvt_rpc_client_call *call; /* under way; the local tracker answers at once */
     qvt_error error;           /* of decode, or of the local tracker */
+
+    /* What channel.c needs to repeat the call at another tracker. */
+    const qvt_rpc_method *method;
+    struct buf request;
+    int64_t end_us;
+    unsigned repeats_left;
+    unsigned moves;               /* of the channel when this attempt began */
+    const char *awaited_endpoint; /* where the channel was to connect then; NULL: it was connected */
 };
 
-/* Calls the method with the encoded request, copied. timeout_ms > 0. fail_fast: not waiting for a connection. */
+/* Calls the method with the encoded request, copied. timeout_ms > 0. If one of several trackers is silent or unavailable, the
+ * next one gets the call, so it must be safe to repeat. fail_fast: the call is not repeated, and waits for no connection. */
 void unary_start(struct unary *unary, const struct link *link, const qvt_rpc_method *method, qvt_slice request,
                  uint32_t timeout_ms, bool fail_fast);
 

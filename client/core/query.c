@@ -1,7 +1,5 @@
 #include "client/core/query.h"
 
-#include <string.h>
-
 /* A question changes nothing, so it may be asked again when a tracker goes away. */
 #define ATTEMPTS 4
 
@@ -55,27 +53,11 @@ static void ask_again(struct query *query)
     }
 }
 
-/* Whether the tracker says that it is starting or stopping. */
-static bool is_starting_or_stopping(const qvt_error *error)
-{
-    return error->reason != NULL &&
-           (strcmp(error->reason, "WARMING_UP") == 0 || strcmp(error->reason, "SHUTTING_DOWN") == 0);
-}
-
+/* Whether the connection to the only tracker broke. With several trackers, the channel has repeated the call already. */
 static bool may_retry(struct query *query, const qvt_error *error)
 {
-    bool has_others = query->client->options.endpoint_count > 1;
-    return error->status == QVT_UNAVAILABLE && !query->fail_fast && !query->is_answered && query->attempts_left > 0 &&
-           (error->reason == NULL || (is_starting_or_stopping(error) && has_others)) && has_time(query);
-}
-
-static void retry(struct query *query, const qvt_error *error)
-{
-    query->attempts_left--;
-    if (error->reason != NULL && query->moves == query->client->channel_moves) {
-        client_leave_endpoint(query->client);
-    }
-    send_round(query);
+    return error->status == QVT_UNAVAILABLE && error->reason == NULL && !query->client->link.has_many_trackers &&
+           !query->fail_fast && !query->is_answered && query->attempts_left > 0 && has_time(query);
 }
 
 static void on_round(struct unary *unary, const qvt_error *error)
@@ -84,7 +66,8 @@ static void on_round(struct unary *unary, const qvt_error *error)
     if (error->status == QVT_OK && query->again) {
         ask_again(query);
     } else if (may_retry(query, error)) {
-        retry(query, error);
+        query->attempts_left--;
+        send_round(query);
     } else {
         if (error->status == QVT_DEADLINE_EXCEEDED) {
             client_blame_endpoint(query->client, query->timeout_ms, query->moves);

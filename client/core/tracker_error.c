@@ -77,6 +77,17 @@ void tracker_error_keep(qvt_error *out, const qvt_error *received)
     }
 }
 
+bool tracker_error_is_of_cut_tracker(const qvt_error *received)
+{
+    for (size_t i = 0; i < received->fact_count; i++) {
+        if (strcmp(received->facts[i].name, "age_ms") == 0) {
+            return true;
+        }
+    }
+    return received->reason != NULL &&
+           (strcmp(received->reason, "STORE_UNAVAILABLE") == 0 || strcmp(received->reason, "BEHIND") == 0);
+}
+
 /* A proxy that has no tracker behind it answers 404, 500 or 503, and gRPC turns these into statuses such as UNIMPLEMENTED,
  * UNKNOWN and PERMISSION_DENIED. So a status alone proves nothing: only a tracker gives a reason with it. INVALID_ARGUMENT
  * needs no reason, because gRPC makes it of no HTTP status. */

@@ -4,6 +4,8 @@
 
 #include <stdbool.h>
 
+#include <stdbool.h>
+
 #include "qvt/error.h"
 
 /* Copies an error, so that it can outlive the answer that it came with. A reason that this library does not know goes to the
@@ -24,5 +26,8 @@ static inline bool refusal_is_final(const qvt_error *error)
 {
     return refusal_of(error) >= REFUSAL_OF_CALLER;
 }
+
+/* Whether the error, as it was received, shows that its tracker is cut from its store or lags behind it. */
+bool tracker_error_is_of_cut_tracker(const qvt_error *received);
 
 #endif

@@ -117,7 +117,7 @@ void watch_restart_all(qvt_client *client)
 static void on_silence(struct qvt_watch *watch)
 {
     if (watch->moves == watch->client->channel_moves) {
-        client_leave_endpoint(watch->client);
+        client_leave_tracker(watch->client);
     }
     if (watch->moves != watch->client->channel_moves && stream_is_open(&watch->stream)) {
         restart(watch, "the tracker was silent");

@@ -390,9 +390,26 @@ static void tracker_that_comes_or_goes_is_left_for_another(void)
     CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 2);
     CU_ASSERT_EQUAL(find_failing(1, "SHUTTING_DOWN", NULL, false, &asked), QVT_UNAVAILABLE);
     CU_ASSERT_EQUAL(asked, 1);
-    CU_ASSERT_EQUAL(find_failing(1, "BEHIND", know_two_endpoints, false, &asked), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(asked, 1);
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 2);
+    CU_ASSERT_EQUAL(find_failing(1, "BEHIND", know_two_endpoints, false, &asked), QVT_OK);
+    CU_ASSERT_EQUAL(asked, 2);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 4);
+}
+
+static void write_goes_to_the_other_trackers_within_its_time(void)
+{
+    const unsigned before = fake_rpc_left_endpoints();
+    qvt_silo_options silo = a_silo();
+    qvt_client *client = tracker_connect(know_two_endpoints);
+    tracker.hold_registers = true;
+    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_DEADLINE_EXCEEDED);
+    CU_ASSERT_EQUAL(tracker.registers, 3);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 3);
+    tracker.hold_registers = false;
+    tracker.register_status = QVT_UNAVAILABLE;
+    tracker.failing_reason = "STORE_UNAVAILABLE";
+    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_UNAVAILABLE);
+    CU_ASSERT_EQUAL(tracker.registers, 3 + 4);
+    qvt_client_free(client);
 }
 
 static void keep_status(void *data, qvt_find_result *result, const qvt_error *error)
@@ -518,6 +535,7 @@ SUITE_MAIN("client", SUITE_CASE(registration_sends_silo_and_versions_and_keeps_w
            SUITE_CASE(refusal_reaches_the_caller_and_the_client), SUITE_CASE(call_options_set_deadline_and_waiting),
            SUITE_CASE(endpoint_that_leaves_a_patient_call_without_answer_is_left),
            SUITE_CASE(question_whose_connection_breaks_is_asked_again),
+           SUITE_CASE(write_goes_to_the_other_trackers_within_its_time),
            SUITE_CASE(tracker_that_comes_or_goes_is_left_for_another), SUITE_CASE(free_cancels_what_is_under_way),
            SUITE_CASE(threads_share_a_client), SUITE_CASE(callbacks_that_call_the_library_are_refused),
            SUITE_CASE(bad_options_are_refused_with_the_field))

@@ -308,8 +308,8 @@ static void ten_minutes_without_a_tracker(void)
     stop(&tracker);
 }
 
-/* No answer for TTL/6 → the next endpoint, which does not know the silo. */
-static void tracker_that_stands_still_is_left_after_a_sixth_of_the_ttl(void)
+/* Both times count from the registration. The second tracker does not know the silo. */
+static void expect_move_from_frozen_tracker(int64_t frozen_us, int64_t left_us)
 {
     static struct tracker first, second;
     const char *endpoints[] = {first.endpoint, second.endpoint};
@@ -318,10 +318,9 @@ static void tracker_that_stands_still_is_left_after_a_sixth_of_the_ttl(void)
     start(&first);
     start(&second);
     begin(&silos[0], 0, endpoints, 2);
-    virtual_run_us(S);
-    int64_t asked_us = silos[0].registered_us + TTL / 3;
+    virtual_run_us(frozen_us);
     atomic_store(&first.is_frozen, true);
-    virtual_run_us(asked_us + TTL / 6 - 20 * MS - virtual_now_us());
+    virtual_run_us(silos[0].registered_us + left_us - 20 * MS - virtual_now_us());
     CU_ASSERT_EQUAL(silos[0].registrations, 1);
     virtual_run_us(100 * MS);
     CU_ASSERT_EQUAL(silos[0].registrations, 2);
@@ -331,6 +330,17 @@ static void tracker_that_stands_still_is_left_after_a_sixth_of_the_ttl(void)
     end(&silos[0]);
     stop(&first);
     await_end(&second);
+}
+
+/* The watch has just had a message, so the heartbeat notices the silence first. */
+static void tracker_that_stands_still_is_left_after_a_sixth_of_the_ttl(void)
+{
+    expect_move_from_frozen_tracker(4500 * MS, TTL / 3 + TTL / 6);
+}
+
+static void heartbeats_follow_a_watch_that_leaves_a_silent_tracker(void)
+{
+    expect_move_from_frozen_tracker(S, 6 * S);
 }
 
 /* Without a confirmed renewal for a TTL, from when it was sent. */
@@ -360,4 +370,5 @@ static void lease_is_lost_a_ttl_after_the_last_confirmed_heartbeat_was_sent(void
 
 SUITE_MAIN("client/outage", SUITE_CASE(ten_minutes_without_a_tracker),
            SUITE_CASE(tracker_that_stands_still_is_left_after_a_sixth_of_the_ttl),
+           SUITE_CASE(heartbeats_follow_a_watch_that_leaves_a_silent_tracker),
            SUITE_CASE(lease_is_lost_a_ttl_after_the_last_confirmed_heartbeat_was_sent))
