@@ -77,6 +77,29 @@ public sealed class CutTrackerTests : TrackerTest
         Assert.Equal(Scheduling.Cordoned, watch.Snapshot?.Silo("first")?.Scheduling);
     }
 
+    [Fact]
+    public async Task AllTriesOfAWriteHaveOneRequestId()
+    {
+        await other.ControlAsync("silo register new --address new:1 --type Order=9.0.0");
+        await other.ControlAsync("rollout start Order 9.0.0 --from 1.0.0 --steps 1%,2%,3%,4%,100% --step-time 1h");
+        using TrackerClient client = Connect(other.Address);
+        var advance = new ControlRolloutRequest { ActorType = "Order", Action = RolloutAction.Advance };
+        int tries = 0;
+        var answer = await client.CallAsync((tracker, call) =>
+        {
+            var sent = tracker.ControlRolloutAsync(advance, call);
+            return tries++ > 0 ? sent : new(Lose(sent.ResponseAsync), sent.ResponseHeadersAsync, sent.GetStatus, sent.GetTrailers, sent.Dispose);
+        });
+        Assert.Equal((2, 1u), (tries, answer.Rollout.Step));
+        Assert.Equal(2u, (await client.CallAsync((tracker, call) => tracker.ControlRolloutAsync(advance, call))).Rollout.Step);
+
+        static async Task<T> Lose<T>(Task<T> response)
+        {
+            await response;
+            throw new Grpc.Core.RpcException(new(Grpc.Core.StatusCode.Unavailable, "the answer was lost"));
+        }
+    }
+
     private static Task<FindCompatibleSilosResponse> Find(TrackerClient client) =>
         client.CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(new() { ActorType = "Order" }, call));
 

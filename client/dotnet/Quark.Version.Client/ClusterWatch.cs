@@ -12,9 +12,6 @@ namespace Quark.Version.Client;
 /// </summary>
 public sealed class ClusterWatch : IAsyncDisposable
 {
-    // The tracker sends something every 4 s.
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(12);
-
     private readonly TrackerClient client;
     private readonly Func<IEnumerable<DemandCount>>? demand;
     private readonly CancellationTokenSource stop = new();
@@ -46,6 +43,9 @@ public sealed class ClusterWatch : IAsyncDisposable
 
     /// <summary>Whether a tracker delivers changes now. If not, the snapshot may be old.</summary>
     public bool IsLive => isLive;
+
+    // The tracker sends something every 4 s.
+    private TimeSpan LongestSilence => TimeSpan.FromSeconds(client.HasManyTrackers ? 6 : 12);
 
     /// <summary>Waits until the newest snapshot meets the condition, and returns it.</summary>
     /// <exception cref="TrackerException">There is no snapshot yet, and the tracker refuses the watch.</exception>

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -37,25 +38,29 @@ public sealed class TrackerClient : IDisposable
 
     internal ILogger Logger { get; }
 
+    internal bool HasManyTrackers => trackers.Length > 1;
+
     /// <summary>
     /// Calls any unary method with the token and a deadline. After a transient error, it asks each other tracker once.
-    /// Give a write a <c>RequestId</c>, so that this is safe.
+    /// All get the same <c>RequestId</c>, so a write acts once.
     /// If the answer has an <c>Age</c>, its tracker is cut from its store, and the next call goes to the next tracker.
     /// </summary>
     /// <example><c>await client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))</c></example>
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
     public async Task<T> CallAsync<T>(Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method, CancellationToken cancel = default)
     {
+        Interceptor[] interceptors = HasManyTrackers ? [new RequestId()] : [];
         for (int tries = 1; ; tries++)
         {
+            TimeSpan timeout = tries < trackers.Length ? settings.CallTimeout / trackers.Length : settings.CallTimeout;
             try
             {
                 T answer = default!;
                 int index = await UseTrackerAsync(async (tracker, options) =>
                 {
-                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + settings.CallTimeout));
+                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + timeout));
                     answer = await call.ConfigureAwait(false);
-                }, cancel).ConfigureAwait(false);
+                }, cancel, interceptors).ConfigureAwait(false);
                 if (answer is IMessage message && message.Descriptor.FindFieldByName("age")?.Accessor.HasValue(message) == true)
                 {
                     TurnFrom(index);
@@ -80,19 +85,19 @@ public sealed class TrackerClient : IDisposable
     }
 
     /// <summary>Runs calls on the current tracker, and returns its index. After a transient error, the next tracker is the current one.</summary>
-    internal async Task<int> UseTrackerAsync(Func<VersionTrackerClient, CallOptions, Task> use, CancellationToken cancel)
+    internal async Task<int> UseTrackerAsync(Func<VersionTrackerClient, CallOptions, Task> use, CancellationToken cancel, params Interceptor[] interceptors)
     {
         int index = Volatile.Read(ref current);
         try
         {
-            await use(new(trackers[index].Channel), new(token.Headers(), cancellationToken: cancel)).ConfigureAwait(false);
+            await use(new(trackers[index].Channel.Intercept(interceptors)), new(token.Headers(), cancellationToken: cancel)).ConfigureAwait(false);
             return index;
         }
         catch (RpcException cause)
         {
             cancel.ThrowIfCancellationRequested();
             var error = new TrackerException(trackers[index].Address, cause);
-            if (error.IsTransient)
+            if (error.IsTransient || error.Metadata.ContainsKey("age_ms"))
             {
                 TurnFrom(index);
                 TakeRenewedCertificates();

@@ -38,7 +38,7 @@ public class TrackerOptions
     /// <summary>The name in the tracker's certificate, if it is not the host. Default: QVT_CLIENT_TLS_SERVER_NAME.</summary>
     public string? TlsServerName { get; set; } = TlsVariable("QVT_CLIENT_TLS_SERVER_NAME");
 
-    /// <summary>How long one tracker may take to answer one call.</summary>
+    /// <summary>How long one tracker may take to answer one call. Of n trackers, all but the last that is asked get 1/n of it.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Checks the numbers and times. <see cref="TrackerClient"/> calls this, and checks addresses and files.</summary>
