@@ -5,6 +5,7 @@ qvt_library(qvtctl_commands
         async_call.c
         command.c
         document.c
+        failover.c
         flags.c
         help.c
         library.c

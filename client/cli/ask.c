@@ -19,14 +19,6 @@
 
 /* ---- a cluster that does not exist ---- */
 
-/* NULL: the answer has none. */
-static const Quark__Version__V1__Position *position_of(const ProtobufCMessage *answer)
-{
-    const ProtobufCFieldDescriptor *field =
-        protobuf_c_message_descriptor_get_field_by_name(answer->descriptor, "position");
-    return field != NULL ? *(const void *const *)((const char *)answer + field->offset) : NULL;
-}
-
 /* Returns the answer to an RPC without parameters, or NULL. The session's error stays as it is. */
 static const void *ask_aside(struct session *session, const struct rpc *rpc)
 {
@@ -61,7 +53,7 @@ static void check_cluster(struct session *session, const struct rpc *rpc, const 
         rpc = &command_policy_get.rpc;
         answer = ask_aside(session, rpc);
     }
-    const Quark__Version__V1__Position *position = answer != NULL ? position_of(answer) : NULL;
+    const Quark__Version__V1__Position *position = answer != NULL ? request_read_pointer(answer, "position") : NULL;
     if (position == NULL || rpc->method->idempotency != QVT_RPC_NO_SIDE_EFFECTS) {
         return;
     }
@@ -203,7 +195,7 @@ enum exit_code ask_on(struct session *session, const struct rpc *rpc, ProtobufCM
 /* Whether the list differs from the last view. Both are printed without ages, which change all the time. */
 static bool has_changed(const struct rpc *rpc, const ProtobufCMessage *answer, struct output_view *view)
 {
-    const Quark__Version__V1__Position *position = position_of(answer);
+    const Quark__Version__V1__Position *position = request_read_pointer(answer, "position");
     struct table_view before = table_set_view((struct table_view){.is_wide = false});
     output_view_begin(view);
     (void)rpc->show(answer);

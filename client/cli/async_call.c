@@ -1,21 +1,12 @@
 #include "client/cli/async_call.h"
 
-#include <string.h>
-
 #include "base/check.h"
 
 enum { TIMEOUT_S = 2 };
 
-static char *copy_text(struct arena *memory, const char *text)
-{
-    return memcpy(command_alloc(memory, strlen(text) + 1), text, strlen(text));
-}
-
 void async_call_init(struct async_call *call, const struct invocation *invocation)
 {
     *call = (struct async_call){.settings = *invocation->settings};
-    call->endpoints = copy_text(invocation->memory, invocation->settings->endpoints);
-    call->settings.endpoints = copy_text(invocation->memory, call->endpoints);
     if (command_milliseconds(call->settings.timeout, 0) > TIMEOUT_S * 1000) {
         call->settings.timeout = command_alloc(invocation->memory, sizeof *call->settings.timeout);
         call->settings.timeout->seconds = TIMEOUT_S;
@@ -38,15 +29,9 @@ void async_call_deinit(struct async_call *call)
     arena_deinit(&call->memory);
 }
 
-/* A session reads the token only once, and waits longer and longer before it connects again. So each failure ends it. The next
- * one begins with another tracker, because this one may hang. session_open cuts the list of endpoints, so it gets a copy. */
+/* A session reads the token only once, so each failure ends it. */
 static void renew_session(struct async_call *call)
 {
-    char *list = call->settings.endpoints;
-    const size_t len = strlen(call->endpoints);
-    const char *comma = strchr(call->endpoints + call->first, ',');
-    call->first = call->has_session && comma != NULL ? (size_t)(comma + 1 - call->endpoints) : 0;
-    snprintf(list, len + 1, "%s,%s", call->endpoints + call->first, call->endpoints);
     close_session(call);
     call->has_session = session_open(&call->session, &call->settings) == EXIT_DONE;
 }

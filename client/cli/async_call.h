@@ -9,8 +9,6 @@
 
 struct async_call {
     struct settings settings;
-    const char *endpoints;
-    size_t first;                /* the offset in `endpoints` of the tracker that the session asks first */
     void (*on_done)(void *data); /* set it before async_call_send; it runs on the thread of the call */
     void *data;
     struct arena memory; /* holds the request; async_call_take empties it */
@@ -26,7 +24,7 @@ struct async_call {
     qvt_error error;
 };
 
-/* Call this before any session of the invocation is opened. The struct borrows from the invocation, and must not move. */
+/* The struct borrows from the invocation, and must not move. */
 void async_call_init(struct async_call *call, const struct invocation *invocation);
 
 /* Waits for the call that runs, which takes 2 s at most. */

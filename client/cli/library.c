@@ -5,12 +5,13 @@
 #include "base/secrets.h"
 #include "base/trim.h"
 #include "client/cli/output/report.h"
+#include "client/cli/request.h"
 
 static void read_endpoints(qvt_client_options *options, struct arena *memory, const char *list)
 {
-    const size_t len = strlen(list), most = len / 2 + 1;
+    const size_t most = strlen(list) / 2 + 1;
     const char **endpoints = command_alloc(memory, most * sizeof *endpoints);
-    options->endpoint_count = trim_list(memcpy(command_alloc(memory, len + 1), list, len), endpoints, most);
+    options->endpoint_count = trim_list(request_copy_text(memory, list), endpoints, most);
     options->endpoints = endpoints;
 }
 

@@ -6,7 +6,7 @@
 #include "client/cli/command.h"
 
 /* Fills the options with the endpoints, cluster, timeout, token and TLS of the settings. The options borrow from the
- * invocation. The settings stay as they are, so the command may open a session too. libqvt logs to stderr. EXIT_DONE;
+ * invocation. libqvt logs to stderr. EXIT_DONE;
  * otherwise the failure was reported. */
 enum exit_code library_options(qvt_client_options *out, const struct invocation *invocation);
 

@@ -13,6 +13,17 @@ ProtobufCMessage *request_new_message(struct arena *memory, const ProtobufCMessa
     return message;
 }
 
+const void *request_read_pointer(const ProtobufCMessage *message, const char *name)
+{
+    const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name);
+    return field != NULL ? *(const void *const *)((const char *)message + field->offset) : NULL;
+}
+
+char *request_copy_text(struct arena *memory, const char *text)
+{
+    return memcpy(command_alloc(memory, strlen(text) + 1), text, strlen(text) + 1);
+}
+
 void *request_append(struct arena *memory, void **items, size_t *count, size_t size)
 {
     /* There is room for the next power of two. */

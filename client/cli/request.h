@@ -22,6 +22,11 @@ struct request_field {
  * a repeated field. The field then counts as set, and is added to the request's update_mask if there is one. */
 struct request_field request_field(struct arena *memory, ProtobufCMessage *message, const char *path);
 
+/* Returns the text or message in the field with that name, also of an answer. NULL: there is no such field, or no message in it. */
+const void *request_read_pointer(const ProtobufCMessage *message, const char *name);
+
+char *request_copy_text(struct arena *memory, const char *text);
+
 /* A new element of `size` bytes at the end of an array that grew only by this function. */
 void *request_append(struct arena *memory, void **items, size_t *count, size_t size);
 

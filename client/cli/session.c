@@ -2,18 +2,23 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "base/check.h"
 #include "base/secrets.h"
 #include "base/trace.h"
 #include "base/trim.h"
+#include "client/cli/failover.h"
 #include "client/cli/output/report.h"
-#include "qvt/blob.h"
+#include "client/cli/request.h"
 #include "qvt/rpc/blocking.h"
 #include "qvt/rpc/message.h"
 
-enum { ENDPOINTS_MAX = 16 };
+/* An endpoint with dns:/// stands for several trackers. If it is the only one, it gets several channels. Each begins at a random
+ * address, and soon gives up a silent one. */
+enum { DNS_CHANNELS = 6, DNS_CONNECT_MS = 2000 };
+
 #define MESSAGE_BYTES_MAX (64u << 20) /* as much as --max-message-bytes lets a tracker send */
 /* A list of many silos needs much memory. MESSAGE_BYTES_MAX already bounds the bytes on the wire. */
 #define ANSWER_BUDGET_BYTES ((size_t)256 << 20)
@@ -33,9 +38,26 @@ static qvt_status read_tls(qvt_rpc_tls **out, const struct settings *settings, q
     return qvt_rpc_tls_new_client(out, &options, error);
 }
 
-static qvt_status open_channel(struct session *session, qvt_error *error)
+static qvt_status add_channels(struct session *session, qvt_rpc_channel_options options, qvt_error *error)
 {
-    const char *endpoints[ENDPOINTS_MAX];
+    const char *endpoints[SESSION_CHANNELS_MAX];
+    char *list = request_copy_text(&session->memory, session->settings->endpoints);
+    const size_t count = trim_list(list, endpoints, SESSION_CHANNELS_MAX);
+    if (count == 0) {
+        return qvt_error_field(error, "endpoint", "no endpoint given");
+    }
+    const bool is_dns = count == 1 && strncmp(endpoints[0], "dns:///", 7) == 0;
+    options.connect_timeout_ms = is_dns ? DNS_CONNECT_MS : options.connect_timeout_ms;
+    for (size_t i = 0; i < (is_dns ? DNS_CHANNELS : count); i++) {
+        QVT_TRY(
+            qvt_rpc_channel_new(&session->channels[i], session->runtime, &endpoints[i % count], 1, &options, error));
+        session->channel_count++;
+    }
+    return QVT_OK;
+}
+
+static qvt_status open_channels(struct session *session, qvt_error *error)
+{
     qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
     char header[AUTHORIZATION_MAX];
     const struct trace trace = trace_read(qvt_slice_text(getenv("TRACEPARENT")));
@@ -58,10 +80,7 @@ static qvt_status open_channel(struct session *session, qvt_error *error)
         entries[options.metadata.count++] =
             (qvt_rpc_metadata_entry){qvt_slice_text(TRACE_HEADER), qvt_slice_text(trace.parent)};
     }
-    /* This cuts the text of the settings, which is harmless because a command opens one session. */
-    size_t count = trim_list(session->settings->endpoints, endpoints, ENDPOINTS_MAX);
-    status = count == 0 ? qvt_error_field(error, "endpoint", "no endpoint given")
-                        : qvt_rpc_channel_new(&session->channel, session->runtime, endpoints, count, &options, error);
+    status = add_channels(session, options, error);
     secrets_wipe(header, sizeof header);
     qvt_rpc_tls_unref(options.tls);
     return status;
@@ -77,10 +96,10 @@ enum exit_code session_open(struct session *session, const struct settings *sett
         qvt_error_set(&error, status, NULL, "no event loop: %s", qvt_status_text(status));
         return report_error(&error);
     }
-    status = open_channel(session, &error);
+    status = open_channels(session, &error);
     if (status != QVT_OK) {
         enum exit_code code = report_error(&error);
-        qvt_rpc_runtime_free(session->runtime);
+        session_close(session);
         /* Wrong endpoints are wrong usage. */
         return status == QVT_INVALID_ARGUMENT ? EXIT_USAGE : code;
     }
@@ -89,7 +108,9 @@ enum exit_code session_open(struct session *session, const struct settings *sett
 
 void session_close(struct session *session)
 {
-    qvt_rpc_channel_close_blocking(session->runtime, session->channel);
+    for (size_t i = 0; i < session->channel_count; i++) {
+        qvt_rpc_channel_close_blocking(session->runtime, session->channels[i]);
+    }
     qvt_rpc_runtime_free(session->runtime);
     arena_deinit(&session->memory);
 }
@@ -123,19 +144,6 @@ qvt_status session_decode(struct session *session, const ProtobufCMessageDescrip
     return qvt_rpc_message_decode(out, type, wire, &memory, error);
 }
 
-static qvt_status call_once(struct session *session, const qvt_rpc_method *method, const ProtobufCMessage *request,
-                            const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer, qvt_error *error)
-{
-    qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
-    qvt_blob *response;
-    options.timeout_ms = command_milliseconds(session->settings->timeout, 0);
-    QVT_TRY(qvt_rpc_call_blocking(session->runtime, session->channel, method, session_encode(session, request),
-                                  &options, &response, error));
-    qvt_status status = session_decode(session, type, qvt_blob_slice(response), answer, error);
-    qvt_blob_unref(response);
-    return status;
-}
-
 int64_t session_now_ms(void)
 {
     struct timespec now;
@@ -153,13 +161,13 @@ qvt_status session_call(struct session *session, const qvt_rpc_method *method, c
 {
     const struct timespec pause = {.tv_nsec = 250000000};
     int64_t end_ms = session_now_ms() + (session->is_patient ? SESSION_PATIENCE_S * 1000 : 0);
-    qvt_status status = call_once(session, method, request, type, answer, error);
+    qvt_status status = failover_call(session, method, request, type, answer, error);
     if (session->is_patient && session_is_away(status)) {
         (void)report(EXIT_DONE, "warning: the tracker does not answer; trying again for %d s", SESSION_PATIENCE_S);
     }
     while (session_is_away(status) && session_now_ms() < end_ms) {
         (void)nanosleep(&pause, NULL);
-        status = call_once(session, method, request, type, answer, error);
+        status = failover_call(session, method, request, type, answer, error);
     }
     return status;
 }

@@ -1,4 +1,4 @@
-/* One connection to the tracker, and calls on it that block. */
+/* The connections to the trackers, and calls on them that block. */
 #ifndef QVT_CLIENT_CLI_SESSION_H
 #define QVT_CLIENT_CLI_SESSION_H
 
@@ -6,12 +6,14 @@
 #include "qvt/rpc/client.h"
 #include "client/cli/command.h"
 
-enum { SESSION_PATIENCE_S = 60 };
+enum { SESSION_PATIENCE_S = 60, SESSION_CHANNELS_MAX = 16 };
 
 struct session {
     const struct settings *settings;
     qvt_rpc_runtime *runtime;
-    qvt_rpc_channel *channel;
+    qvt_rpc_channel *channels[SESSION_CHANNELS_MAX]; /* each has one endpoint, and connects at its first call */
+    size_t channel_count;
+    size_t current;           /* the channel that the next call tries first */
     struct arena memory;      /* of requests on their way and of answers */
     qvt_error error;          /* why the last ask_tracker failed */
     bool has_checked_cluster; /* ask_tracker no longer warns of a cluster that does not exist */
@@ -19,7 +21,7 @@ struct session {
     bool is_patient; /* if the tracker goes away, session_call asks again for a minute; only for calls that read */
 };
 
-/* Prepares a channel to the endpoints of the settings. EXIT_DONE; otherwise the failure was reported. */
+/* Prepares channels to the endpoints of the settings. EXIT_DONE; otherwise the failure was reported. */
 enum exit_code session_open(struct session *session, const struct settings *settings);
 
 /* Frees the answers too. */
@@ -30,8 +32,8 @@ typedef enum exit_code session_work(struct session *session, const struct invoca
 /* Opens a session, does the work, and closes the session. Returns the exit code of what failed. */
 enum exit_code session_run(const struct invocation *invocation, session_work *work);
 
-/* Calls the method within the timeout of the settings. OK: *answer is of the type. Otherwise error says why; what it
- * borrows lives until the session's next call. */
+/* Calls the method at any tracker that works, within the timeout of the settings. OK: *answer is of the type. Otherwise error says
+ * why; what it borrows lives in the session's memory. */
 QVT_MUST_CHECK qvt_status session_call(struct session *session, const qvt_rpc_method *method,
                                        const ProtobufCMessage *request, const ProtobufCMessageDescriptor *type,
                                        ProtobufCMessage **answer, qvt_error *error);

@@ -1,7 +1,8 @@
-/* qvtctl watch: opens one Watch stream, and prints each message as it comes.
+/* qvtctl watch: opens a Watch stream, and prints each message as it comes.
  *
- * qvtctl ends the watch after --count messages, on SIGINT or SIGTERM, and when nobody reads its output. If the
- * tracker ends the stream with an error, qvtctl reports it and does not connect again. */
+ * qvtctl ends the watch after --count messages, on SIGINT or SIGTERM, and when nobody reads its output. If one of
+ * several trackers fails, is silent or is cut from its store, the watch resumes at the next one. If all trackers fail
+ * in a row, qvtctl reports the last error. */
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "qvt/answer.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/home.h"
 #include "rules/position.h"
@@ -195,13 +197,23 @@ static const struct flag flags[] = {
     {.name = NULL},
 };
 
+/* How long the watch stays at a tracker: before its first message, after a message, and after it said that it is cut from its
+ * store. A tracker sends a message at least every 4 s. */
+enum { FIRST_MESSAGE_MS = 2000, SILENCE_MS = 6000, CUT_MS = 1000 };
+
 struct watch {
     struct session session;
     const struct options *options;
     qvt_rpc_client_call *call; /* NULL: it has ended */
     uv_signal_t signals[2];
+    Quark__Version__V1__WatchRequest *request;
+    Quark__Version__V1__Position position; /* the last one that came */
+    char store_id[QVT_STORE_ID_MAX + 1];
+    uv_timer_t leave;
+    bool is_cut, is_left; /* the tracker of this call */
+    size_t failures;      /* of calls, in a row */
     uint32_t shown;
-    bool is_stopped; /* by us */
+    bool is_stopped;
     enum exit_code code;
 };
 
@@ -217,6 +229,46 @@ static void on_signal(uv_signal_t *handle, int number)
 {
     (void)number;
     stop(handle->data);
+}
+
+static void on_leave(uv_timer_t *timer)
+{
+    struct watch *watch = timer->data;
+    qvt_rpc_channel *channel = watch->session.channels[watch->session.current];
+    watch->is_left = true;
+    qvt_rpc_client_call_cancel(watch->call);
+    if (!watch->is_cut) {
+        (void)report(EXIT_DONE, "warning: %s is silent; trying the next tracker", qvt_rpc_channel_endpoint(channel));
+        qvt_rpc_channel_try_next(channel); /* the connection may be dead */
+    }
+}
+
+static void leave_tracker_in(struct watch *watch, uint64_t delay_ms)
+{
+    if (watch->session.channel_count > 1) {
+        uv_update_time(watch->leave.loop);
+        (void)uv_timer_start(&watch->leave, on_leave, delay_ms, 0);
+    }
+}
+
+static void note_message(struct watch *watch, const Quark__Version__V1__WatchResponse *message)
+{
+    watch->failures = 0;
+    if (message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET) {
+        watch->request->resume_after = NULL;
+    } else if (message->position != NULL) {
+        snprintf(watch->store_id, sizeof watch->store_id, "%s", message->position->store_id);
+        quark__version__v1__position__init(&watch->position);
+        watch->position.store_id = watch->store_id;
+        watch->position.revision = message->position->revision;
+        watch->position.token = message->position->token;
+        watch->request->resume_after = &watch->position;
+    }
+    if (!watch->is_cut) {
+        watch->is_cut =
+            message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_PROGRESS && message->progress->age != NULL;
+        leave_tracker_in(watch, watch->is_cut ? CUT_MS : SILENCE_MS);
+    }
 }
 
 static void show_message(struct watch *watch, const Quark__Version__V1__WatchResponse *message)
@@ -263,6 +315,7 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice wire, void *data)
         return;
     }
     show_message(watch, (const Quark__Version__V1__WatchResponse *)message);
+    note_message(watch, (const Quark__Version__V1__WatchResponse *)message);
     arena_reset(&watch->session.memory);
 }
 
@@ -278,10 +331,16 @@ static void on_end(qvt_rpc_client_call *call, const qvt_rpc_result *result, void
     struct watch *watch = data;
     (void)call;
     watch->call = NULL;
-    if (!watch->is_stopped && result->error->status != QVT_OK) {
-        watch->code = report_error(result->error);
+    (void)uv_timer_stop(&watch->leave);
+    watch->failures = watch->is_left ? 0 : watch->failures + 1;
+    /* The tracker that failed first is tried again at the end, because it may only have lost the connection. */
+    const size_t count = watch->session.channel_count;
+    const bool goes_on =
+        watch->is_left || (session_is_away(result->error->status) && count > 1 && watch->failures <= count);
+    if (!watch->is_stopped && !goes_on) {
+        watch->is_stopped = true;
+        watch->code = result->error->status != QVT_OK ? report_error(result->error) : watch->code;
     }
-    stop_signals(watch);
     qvt_rpc_runtime_stop(watch->session.runtime);
 }
 
@@ -295,28 +354,45 @@ static void catch_signals(struct watch *watch)
     }
 }
 
-static enum exit_code watch_until_end(const struct invocation *invocation)
+/* Returns when the call has ended. */
+static void watch_current_tracker(struct watch *watch)
 {
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_message, .on_end = on_end};
-    struct watch watch = {.options = invocation->options};
+    qvt_rpc_channel *channel = watch->session.channels[watch->session.current];
+    watch->is_cut = watch->is_left = false;
+    qvt_rpc_channel_connect(channel);
+    qvt_status status = qvt_rpc_client_call_start(&watch->call, channel, METHOD(WATCH), NULL, &callbacks, watch);
+    if (status != QVT_OK) {
+        watch->code =
+            report(EXIT_REFUSED, "%s: the watch cannot start: %s", qvt_status_name(status), qvt_status_text(status));
+        watch->is_stopped = true;
+        return;
+    }
+    /* The request stream stays open. */
+    if (qvt_rpc_client_call_send(watch->call, session_encode(&watch->session, &watch->request->base)) != QVT_OK) {
+        qvt_rpc_client_call_cancel(watch->call);
+    }
+    leave_tracker_in(watch, FIRST_MESSAGE_MS);
+    qvt_rpc_runtime_run(watch->session.runtime);
+}
+
+static enum exit_code watch_until_end(const struct invocation *invocation)
+{
+    Quark__Version__V1__WatchRequest request = *(Quark__Version__V1__WatchRequest *)invocation->request;
+    struct watch watch = {.options = invocation->options, .request = &request};
     enum exit_code code = session_open(&watch.session, invocation->settings);
     if (code != EXIT_DONE) {
         return code;
     }
     catch_signals(&watch);
-    qvt_status status =
-        qvt_rpc_client_call_start(&watch.call, watch.session.channel, METHOD(WATCH), NULL, &callbacks, &watch);
-    if (status == QVT_OK) {
-        /* The request stream stays open. */
-        if (qvt_rpc_client_call_send(watch.call, session_encode(&watch.session, invocation->request)) != QVT_OK) {
-            qvt_rpc_client_call_cancel(watch.call);
-        }
-        qvt_rpc_runtime_run(watch.session.runtime);
-    } else {
-        watch.code =
-            report(EXIT_REFUSED, "%s: the watch cannot start: %s", qvt_status_name(status), qvt_status_text(status));
-        stop_signals(&watch);
+    (void)uv_timer_init(qvt_rpc_runtime_loop(watch.session.runtime), &watch.leave);
+    watch.leave.data = &watch;
+    while (!watch.is_stopped) {
+        watch_current_tracker(&watch);
+        watch.session.current = (watch.session.current + 1) % watch.session.channel_count;
     }
+    uv_close((uv_handle_t *)&watch.leave, NULL);
+    stop_signals(&watch);
     session_close(&watch.session);
     return watch.code;
 }
