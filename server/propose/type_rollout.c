@@ -144,6 +144,7 @@ struct release {
     bool is_late;                  /* the silo registered earlier */
     struct silo_view_version lead; /* a type with the version that most of its new types have */
     rollout_policy_message policy; /* without steps: it starts nothing */
+    struct buf starters;           /* a qvt_slice for each type whose version starts a rollout */
     bool replaces;
     uint64_t succeeded; /* the number of a rollout that it replaces, although it has all its targets; 0: none */
     uint64_t asked;     /* the number of the open rollout that is_foreign has checked last */
@@ -215,7 +216,7 @@ static bool may_replace(const struct release *release, uint64_t number)
 /* Finds the lead and the policy of the silo's release. The lead has the version that most of its new types have, by the
  * majority vote of Boyer and Moore. The steps are those of the first new type that has its own, or else the default's.
  * If an open rollout may not be replaced, the whole build waits. */
-static void read_release(struct release *release)
+static qvt_status read_release(struct release *release)
 {
     const struct batch *batch = release->draft->batch;
     bool has_own = false;
@@ -233,25 +234,25 @@ static void read_release(struct release *release)
             release->replaces = true;
             if (!may_replace(release, checked)) {
                 release->policy.n_steps = 0;
-                return;
+                return QVT_OK;
             }
         }
+        QVT_TRY(buf_append(&release->starters, &offer.actor_type, sizeof offer.actor_type));
         release->lead = votes == 0 ? offer : release->lead;
         votes = version_compare_texts(offer.text, release->lead.text) == 0 ? votes + 1 : votes - 1;
         release->policy = has_own ? release->policy : batch_rollout_policy(batch, offer.actor_type);
         has_own = has_own ||
                   rollout_policy_in_force(batch_image(batch, RECORD_KIND_POLICY, offer.actor_type), NULL).n_steps > 0;
     }
+    return QVT_OK;
 }
 
 /* Whether the silo has a version that starts a rollout for one of this rollout's types. */
-static bool is_fix_for(struct release *release, const struct image *rollout)
+static bool is_fix_for(const struct release *release, const struct image *rollout)
 {
-    qvt_slice versions = release->silo->versions;
-    struct silo_view_version offer;
-    while (rollout != NULL && silo_view_next_version(&versions, &offer)) {
-        if (starts_rollout(release, &offer) &&
-            rollout_has_owner(image_message(rollout), owner_type(offer.actor_type))) {
+    const qvt_slice *types = (const void *)release->starters.data;
+    for (size_t i = 0; i < release->starters.len / sizeof *types; i++) {
+        if (rollout_has_owner(image_message(rollout), owner_type(types[i]))) {
             return true;
         }
     }
@@ -260,16 +261,20 @@ static bool is_fix_for(struct release *release, const struct image *rollout)
 
 /* Whether a rollout of this silo would bring back a version that was rolled back. A fix may do that, for example for a
  * library type. A build is a fix if it has a new version of another type of the rolled-back rollout. */
-static bool undoes_rollback(struct release *release)
+static bool undoes_rollback(const struct release *release)
 {
+    const struct image *fixed = NULL; /* most types share their last rollout */
     qvt_slice versions = release->silo->versions;
     struct silo_view_version offer;
     while (silo_view_next_version(&versions, &offer)) {
         const type_state_message *state = draft_type_state(release->draft, offer.actor_type);
         if (type_state_has_rolled_back(state, offer.text) &&
-            version_order(offer.text, type_state_current(state)) != 0 &&
-            !is_fix_for(release, batch_last_rollout(release->draft->batch, owner_type(offer.actor_type)))) {
-            return true;
+            version_order(offer.text, type_state_current(state)) != 0) {
+            const struct image *last = batch_last_rollout(release->draft->batch, owner_type(offer.actor_type));
+            if (last == NULL || (last != fixed && !is_fix_for(release, last))) {
+                return true;
+            }
+            fixed = last;
         }
     }
     return false;
@@ -328,29 +333,30 @@ static bool succeeds_target(const struct release *release, const struct image *o
 }
 
 /* Starts or extends the rollout that the silo's build asks for. *event stays as it is if nothing follows. */
-static qvt_status follow_silo(struct draft *draft, const struct registry_silo *silo, bool is_late, uint32_t *event)
+static qvt_status follow_release(struct release *release, uint32_t *event)
 {
-    struct release release = {.draft = draft, .silo = silo, .is_late = is_late};
+    struct draft *draft = release->draft;
+    const struct registry_silo *silo = release->silo;
     struct image *open = find_rollout_of(draft, silo);
     size_t puts = draft->change.put_count;
     struct rollout_draft edit;
     qvt_status status = QVT_OK;
     if (silo_is_schedulable(silo)) {
-        read_release(&release);
+        QVT_TRY(read_release(release));
     }
-    if (release.policy.n_steps > 0 && succeeds_target(&release, open)) {
-        release.succeeded = ((const rollout_message *)image_message(open))->number;
-        release.replaces = true;
-        if (!may_replace(&release, release.succeeded)) {
+    if (release->policy.n_steps > 0 && succeeds_target(release, open)) {
+        release->succeeded = ((const rollout_message *)image_message(open))->number;
+        release->replaces = true;
+        if (!may_replace(release, release->succeeded)) {
             return QVT_OK;
         }
     }
     bool is_start =
-        release.policy.n_steps > 0 && (release.replaces || !takes_whole_build(open)) && !undoes_rollback(&release);
+        release->policy.n_steps > 0 && (release->replaces || !takes_whole_build(open)) && !undoes_rollback(release);
     rollout_draft_init(&edit, draft);
     edit.freezes_if_refused = true;
     if (is_start) {
-        status = start_release(&edit, &release);
+        status = start_release(&edit, release);
     } else if (open != NULL) {
         status = extend_rollout(&edit, open, silo);
     }
@@ -358,6 +364,14 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *s
     if (draft->change.put_count > puts) {
         *event = is_start ? CHANGE_EVENT_ROLLOUT_STARTED : CHANGE_EVENT_ROLLOUT_EXTENDED;
     }
+    return status;
+}
+
+static qvt_status follow_silo(struct draft *draft, const struct registry_silo *silo, bool is_late, uint32_t *event)
+{
+    struct release release = {.draft = draft, .silo = silo, .is_late = is_late, .starters = BUF_INIT};
+    qvt_status status = follow_release(&release, event);
+    buf_deinit(&release.starters);
     return status;
 }
 
