@@ -28,6 +28,7 @@ qvt_library(qvtctl_commands
         commands/policy.c
         commands/policy_diff.c
         commands/policy_file.c
+        commands/policy_sources.c
         commands/rollout.c
         commands/rollout_follow.c
         commands/rollout_show.c

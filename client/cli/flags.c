@@ -20,6 +20,7 @@
 #include "client/cli/help.h"
 #include "client/cli/output/show.h"
 #include "client/cli/request.h"
+#include "json/value.h"
 #include "rules/semver.h"
 
 /* ---- values ---- */
@@ -55,6 +56,10 @@ static bool read_duration(struct flag_parse *parse, const struct flag *flag, con
     uint64_t ms;
     if (!amount_read_duration(text, &ms)) {
         return flags_fail(parse, "%s: '%s' is not " AMOUNT_DURATION, flag->name, UTF8_SHORT_TEXT(text));
+    }
+    /* A duration without a unit is in seconds, but people think of latencies in milliseconds. */
+    if (strstr(flag->name, "latency") != NULL && ms > 0 && strspn(text, "0123456789.") == strlen(text)) {
+        return flags_fail(parse, "%s: '%s' needs a unit, as in 50ms", flag->name, UTF8_SHORT_TEXT(text));
     }
     if (ms == 0 && !flag->takes_no_time) {
         return flags_fail(parse, "%s must be longer than 0; leave the flag out for the default", flag->name);
@@ -260,8 +265,17 @@ static bool set(struct flag_parse *parse, const struct flag *flag, void *options
     if (flag->field != NULL) {
         field = request_field(parse->memory, parse->request, flag->field);
     }
-    return (field.is_repeated || note_given(parse, flag, text == NULL ? "" : text)) &&
-           value_read(parse, flag, field, text);
+    if (!(field.is_repeated || note_given(parse, flag, text == NULL ? "" : text)) ||
+        !value_read(parse, flag, field, text)) {
+        return false;
+    }
+    if (flag->field != NULL && flag->notes_zero && json_value_is_default(field.type, field.member)) {
+        char path[64];
+        snprintf(path, sizeof path, "%.*s.zero_keys.paths", (int)(strrchr(flag->field, '.') - flag->field),
+                 flag->field);
+        *(const char **)request_field(parse->memory, parse->request, path).member = strrchr(flag->field, '.') + 1;
+    }
+    return true;
 }
 
 static const struct flag *find(const struct flag_parse *parse, const char *name, size_t len, void **options)

@@ -26,6 +26,7 @@ struct flag {
     const char *short_name; /* "-o"; NULL: none */
     bool takes_types;       /* several actor types with commas between, as if the flag were repeated */
     bool takes_no_time;     /* a Duration may be 0; other flags refuse 0 */
+    bool notes_zero;        /* the value false or 0 adds the field to the `zero_keys` beside it */
 };
 
 #define OPTION(kind, options, member) .type = PROTOBUF_C_TYPE_##kind, .offset = offsetof(options, member)

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "google/protobuf/field_mask.pb-c.h"
 #include "json/value.h"
 
 /* ---- writing ---- */
@@ -355,10 +356,44 @@ static qvt_status expect_required(struct json_reader *reader, const struct json_
     return QVT_OK;
 }
 
+/* The message's `zero_keys`, if the field with this index is false or 0. Else NULL. */
+static const ProtobufCFieldDescriptor *zero_keys_for(const ProtobufCMessage *message, size_t index)
+{
+    const ProtobufCFieldDescriptor *field = &message->descriptor->fields[index];
+    const bool is_zero = (field->type == PROTOBUF_C_TYPE_BOOL || field->type == PROTOBUF_C_TYPE_DOUBLE) &&
+                         json_value_is_default(field->type, (const char *)message + field->offset);
+    return is_zero ? protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "zero_keys") : NULL;
+}
+
+qvt_status json_message_note_zero(struct json_reader *reader, ProtobufCMessage *message, size_t index)
+{
+    const ProtobufCFieldDescriptor *field = zero_keys_for(message, index);
+    if (field == NULL) {
+        return QVT_OK;
+    }
+    Google__Protobuf__FieldMask **member = (void *)((char *)message + field->offset);
+    const size_t count = *member != NULL ? (*member)->n_paths : 0;
+    Google__Protobuf__FieldMask *mask = json_reader_take(reader, sizeof *mask);
+    const char **paths = json_reader_alloc(reader, count + 1, sizeof *paths);
+    if (mask == NULL || paths == NULL) {
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    for (size_t i = 0; i < count; i++) {
+        paths[i] = (*member)->paths[i];
+    }
+    paths[count] = message->descriptor->fields[index].name;
+    protobuf_c_message_init(field->descriptor, mask);
+    mask->paths = (void *)paths;
+    mask->n_paths = count + 1;
+    *member = mask;
+    return QVT_OK;
+}
+
 qvt_status json_message_read(struct json_reader *reader, const struct json_message_type *type,
                              const struct json_value *value, ProtobufCMessage *message)
 {
     struct json_members members;
+    bool has_zero = false;
     protobuf_c_message_init(type->descriptor, message);
     if (type->read_own != NULL) {
         return type->read_own(reader, value, message);
@@ -366,8 +401,15 @@ qvt_status json_message_read(struct json_reader *reader, const struct json_messa
     QVT_TRY(json_members_begin(&members, reader, value, type));
     while (json_members_next(&members, reader)) {
         members.status = read_field(reader, type, members.index, members.value, message);
+        has_zero |= reader->lists_zeros && zero_keys_for(message, members.index) != NULL;
     }
     QVT_TRY(json_members_end(&members, reader));
+    for (const struct json_value *at = value->first; has_zero && at != NULL; at = at->next) {
+        const size_t index = json_type_find_field(type, at->name, strlen(at->name), 0);
+        if (at->kind != JSON_NULL && index < type->descriptor->n_fields) {
+            QVT_TRY(json_message_note_zero(reader, message, index));
+        }
+    }
     return type->has_required ? expect_required(reader, type, value) : QVT_OK;
 }
 

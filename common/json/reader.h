@@ -39,8 +39,9 @@ struct json_reader {
     qvt_error *error;            /* may be NULL */
     const json_type_list *types; /* for Any, ends with NULL; may be NULL */
     bool ignore_unknown;         /* skip fields that the message does not have; default: refuse them */
-    struct json_given *given;    /* the fields that json_message_set has set; NULL forgets them */
-    struct arena tree;           /* of json_reader_parse */
+    bool lists_zeros;         /* a message with `zero_keys` gets the name of each field that is given as false or 0 */
+    struct json_given *given; /* the fields that json_message_set has set; NULL forgets them */
+    struct arena tree;        /* of json_reader_parse */
     unsigned depth;
     size_t step_count;
     struct json_step steps[JSON_STEP_MAX];

@@ -35,7 +35,8 @@ qvt_library(qvt_rules
 
 # Only qvtd and qvtctl need these, so they stay out of libqvt.
 qvt_library(qvt_guard_rules SOURCES builds.c comparison.c crashes.c finding.c readiness.c rollout_plan.c shares.c verdict.c
-    LINK qvt_rules m)
+    rollout_settings.c
+    LINK qvt_rules qvt_messages m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.
 set_source_files_properties(address.c build_key.c capabilities.c error_field.c incarnation.c range_parse.c watch_names.c

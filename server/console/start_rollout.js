@@ -30,8 +30,8 @@ function writeRollout(form) {
   if (types.length === 0 || !targetVersion) throw new Error('Choose an actor type and name the new version.');
   /** @type {Sent<'Rollout'>} */
   const rollout = {
-    actorTypes: types.map(actorType => ({ actorType })), targetVersion, steps: steps.split(',').map(parseStep),
-    requireComparison: form.has('compare'), oneWay: form.has('oneWay'), wholeBuild: form.has('wholeBuild'),
+    actorTypes: types.map(actorType => ({ actorType })), targetVersion, steps: steps ? steps.split(',').map(parseStep) : [],
+    requireComparison: form.has('compare') || undefined, oneWay: form.has('oneWay'), wholeBuild: form.has('wholeBuild'),
     onBadVersion: form.has('back') ? 'BAD_VERSION_ACTION_ROLL_BACK' : undefined,
   };
   return { method: 'POST', path: ['rollouts'], body: { rollout, replace: form.has('replace') }, command: 'rollout start', operands: [...types, targetVersion],
@@ -73,6 +73,7 @@ function fields(form, steps, compares) {
     field('New version', h('input', { name: 'version', list: 'versions', autocomplete: 'off', defaultValue: candidates.length === 1 ? candidates[0] : '' })),
     h('datalist', { id: 'versions' }, options(candidates)), version && chosen.map(type => [readiness(type, version), strictness(type)]),
     field('Steps (5%:1h means 5% of the actors for an hour, 5%:approval until you approve, and 5% for 2 minutes)', h('input', { name: 'steps', value: steps })),
+    note('If you leave the steps or a box empty, the policy decides.'),
     h('div', {}, checkbox('wholeBuild', 'Whole build: take along each type that the new silos change'),
       checkbox('replace', 'Replace the open rollout of these types'),
       checkbox('compare', 'Let each step wait until the versions were compared', { checked: compares }),
@@ -88,5 +89,5 @@ const start = (label, steps, compares, effect) => (
 export const startActions = [
   start('Start canary', '5%:24h,25%:1h,100%', true,
     'A few actors try the new version, until you advance or roll back. If you do neither, the rollout goes on when the time of the step is over.'),
-  start('Start rollout', '1%,5%,25%,100%', false, 'Each step gives the new version to more actors. Steps wait until you have started enough silos with it.'),
+  start('Start rollout', '', false, 'Each step gives the new version to more actors. Steps wait until you have started enough silos with it.'),
 ];

@@ -1,10 +1,9 @@
-// The policy in force for an actor type, and where each of its fields comes from.
+// The policy in force for an actor type or a service, and where each of its fields comes from.
 import { askFor } from './answers.js';
-import { policyNamed } from './cluster.js';
+import { policyNamed, serviceNamed } from './cluster.js';
 import { h } from './dom.js';
 import { number, percent, stepsText, words } from './format.js';
 import { badge, card, command, table, whenAnswered } from './parts.js';
-import { ifWorse } from './view_rollouts.js';
 
 /** @typedef {Message<'Policy'>} Policy */
 
@@ -25,8 +24,6 @@ const FIELDS = [
   { field: 'selector', label: 'Selector', text: ({ selector }) => words(selector) },
   { field: 'noOlder', label: 'No older version', text: ({ noOlder }) => noOlder ? 'yes' : 'no' },
   { field: 'ramp', label: 'Ramp', text: ({ ramp }) => ramp && `${percent(ramp.basisPoints)} to ${ramp.targetVersion}` },
-  { field: 'rollout', label: 'Automatic rollout',
-    text: ({ rollout }) => rollout ? [stepsText(rollout.steps), h('div.muted', {}, `If a version does worse, ${ifWorse(rollout)}.`)] : 'none' },
   { field: 'minReady', label: 'Least ready silos', text: ({ minReady }) => number(minReady) },
   { field: 'otherContents', label: 'Other contents', text: ({ otherContents }) => words(otherContents) },
   { field: 'balance', label: 'Balance of homes', text: ({ balance }) => words(balance) },
@@ -35,18 +32,35 @@ const FIELDS = [
 /** A policy with a range and no mode sets the mode RANGE. @param {Policy | undefined} policy @param {keyof Policy} field */
 const sets = (policy, field) => policy?.[field] !== undefined || (field === 'mode' && policy?.range !== undefined);
 
-/** @param {string} type @param {keyof Policy} field */
-function sourceOf(type, field) {
-  if (sets(policyNamed(type), field)) return badge("the type's policy");
-  return sets(policyNamed(''), field) ? badge("the cluster's default") : h('span.muted', {}, 'built in');
+/** @type {{ key: string, label: string, text: (rollout: Message<'RolloutPolicy'>) => Content, builtIn: string, ofService?: string }[]} */
+const ROLLOUT_KEYS = [
+  { key: 'steps', label: 'Automatic rollout', text: ({ steps }) => stepsText(steps), builtIn: 'none', ofService: '5%, 25%, 50%, 100%, each for 2 min' },
+  { key: 'onBadVersion', label: 'On a bad version', text: ({ onBadVersion }) => words(onBadVersion), builtIn: 'freeze', ofService: 'roll back' },
+  { key: 'requireComparison', label: 'Require a comparison', text: ({ requireComparison }) => requireComparison && 'yes', builtIn: 'no' },
+  { key: 'keepCurrent', label: 'Keep current silos', text: ({ keepCurrent }) => keepCurrent && 'yes', builtIn: 'no' },
+  { key: 'maxLoad', label: 'Max load', text: ({ maxLoad }) => maxLoad?.toString(), builtIn: '2' },
+  { key: 'tolerate.failures', label: 'Tolerate failures', text: ({ tolerate }) => tolerate?.failures, builtIn: 'none' },
+  { key: 'tolerate.latency', label: 'Tolerate latency', text: ({ tolerate }) => tolerate?.latency, builtIn: 'none' },
+];
+
+/** @param {string} name @param {(policy: Policy | undefined) => unknown} isSetIn @param {boolean} [inherits] */
+function sourceOf(name, isSetIn, inherits = true) {
+  if (isSetIn(policyNamed(name))) return badge(serviceNamed(name) ? "the service's policy" : "the type's policy");
+  return inherits && isSetIn(policyNamed('')) ? badge("the cluster's default") : h('span.muted', {}, 'built in');
 }
+
+/** @param {string} name @param {Policy} policy the one in force */
+const rolloutRows = (name, { rollout, inherits }) => ROLLOUT_KEYS.map(({ key, label, text, builtIn, ofService }) => [
+  label, (rollout && text(rollout)) || (serviceNamed(name) && ofService) || builtIn,
+  sourceOf(name, one => one?.rollout && (text(one.rollout) || one.rollout.zeroKeys?.split(',').includes(key)),
+    inherits || key === 'steps' || !policyNamed(name)?.rollout)]);
 
 /** @param {string} type @returns {Answer<Message<'GetPolicyResponse'>>} */
 export const askPolicy = type => askFor('actor-types', type, 'policy');
 
-/** @param {string} type @param {boolean} isHomed */
+/** @param {string} type or a service @param {boolean} isHomed */
 export const policyCard = (type, isHomed) => card('Policy in force',
-  whenAnswered(askPolicy(type), ({ policy }) => policy && table('Policy in force', ['Field', 'Value', 'Comes from'], FIELDS
+  whenAnswered(askPolicy(type), ({ policy }) => policy && table('Policy in force', ['Field', 'Value', 'Comes from'], [...FIELDS
     .filter(({ field, text }) => text(policy) && (isHomed || field !== 'balance'))
-    .map(({ field, label, text }) => [label, text(policy), sourceOf(type, field)]))),
+    .map(({ field, label, text }) => [label, text(policy), sourceOf(type, one => sets(one, field))]), ...rolloutRows(type, policy)])),
   command('policy get', [type]));

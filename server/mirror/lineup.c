@@ -7,22 +7,12 @@
 
 /* ---- policies and rollouts ---- */
 
-static const rollout_policy_message *rollout_policy_of(const struct image *policy)
-{
-    return policy == NULL ? NULL : ((const Quark__Version__V1__Policy *)image_message(policy))->rollout;
-}
-
 rollout_policy_message rollout_policy_in_force(const struct image *own, const struct image *general)
 {
-    const rollout_policy_message *first = rollout_policy_of(own), *second = rollout_policy_of(general);
-    rollout_policy_message policy = first != NULL    ? *first
-                                    : second != NULL ? *second
-                                                     : (rollout_policy_message){.n_steps = 0};
-    if (policy.n_steps == 0 && second != NULL) {
-        policy.steps = second->steps;
-        policy.n_steps = second->n_steps;
-    }
-    return policy;
+    struct rollout_settings settings;
+    rollout_settings_resolve(&settings, NULL, policy_of(own), policy_of(general), NULL);
+    settings.values.tolerate = NULL;
+    return settings.values;
 }
 
 rollout_policy_message registry_rollout_policy(const struct registry *registry, qvt_slice name)

@@ -3,17 +3,20 @@
 #ifndef QVT_SERVER_MIRROR_LINEUP_H
 #define QVT_SERVER_MIRROR_LINEUP_H
 
-#include "quark/version/v1/policy.pb-c.h"
+#include "rules/rollout_settings.h"
 #include "rules/shares.h"
 #include "server/mirror/rollout.h"
 #include "server/mirror/service.h"
 #include "server/mirror/version_facts.h"
 #include "server/record/table.h"
 
-typedef Quark__Version__V1__RolloutPolicy rollout_policy_message;
+/* NULL if the image is NULL. */
+static inline const policy_message *policy_of(const struct image *image)
+{
+    return image == NULL ? NULL : image_message(image);
+}
 
-/* The `rollout` of the own policy, or else that of the cluster's default. If it has no steps, it gets the default's. Each image may be
- * NULL. */
+/* What the own policy and the cluster's default set, without built-in values and without `tolerate`. Each image may be NULL. */
 rollout_policy_message rollout_policy_in_force(const struct image *own, const struct image *general);
 
 /* The same for the service or actor type with this name. */

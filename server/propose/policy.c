@@ -13,12 +13,12 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/range.h"
+#include "rules/rollout_settings.h"
 #include "server/propose/audit.h"
 
 #define OTHER_CONTENTS(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
 #define BASIS_POINTS_MAX 10000u
 
-typedef Quark__Version__V1__Policy policy_message;
 typedef Quark__Version__V1__SetPolicyRequest set_request;
 typedef Quark__Version__V1__DeletePolicyRequest delete_request;
 
@@ -130,14 +130,34 @@ static Quark__Version__V1__Ramp *make_ramp(struct ramp_record *out, const Quark_
     return &out->ramp;
 }
 
+/* Leaves only what the policy sets itself, and `inherits` only where it has an effect. */
+static void drop_inherited(policy_message *policy, struct rollout_settings *room)
+{
+    const bool is_default = policy->actor_type[0] == '\0';
+    policy->inherited = is_default ? NULL : policy->inherited;
+    if (policy->rollout != NULL) {
+        policy->rollout = rollout_settings_own(room, policy);
+        if (rollout_settings_are_empty(policy->rollout) && (policy->inherits || policy->service[0] == '\0')) {
+            policy->rollout = NULL;
+        }
+    }
+    if (is_default || policy->rollout == NULL || !policy->inherits) {
+        policy->_inherits_case = QUARK__VERSION__V1__POLICY___INHERITS__NOT_SET;
+        policy->inherits = false;
+    }
+    policy->inherited = NULL;
+}
+
 qvt_status policy_put(struct draft *draft, const policy_message *asked, char *actor_type)
 {
     struct ramp_record ramp;
+    struct rollout_settings settings;
     policy_message policy = *asked;
     policy.ramp = make_ramp(&ramp, asked->ramp);
     policy.base.n_unknown_fields = 0;
     policy.base.unknown_fields = NULL;
     policy.actor_type = actor_type;
+    drop_inherited(&policy, &settings);
     return draft_put_message(draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text(actor_type), &policy.base);
 }
 

@@ -104,9 +104,6 @@ struct rollout_path {
 
 struct rollout_path rollout_path(const char *root, const char *list, size_t index, const char *field);
 
-/* Fills in the steps and options that `asked` leaves out. */
-void rollout_complete_by_policy(rollout_message *asked, const rollout_policy_message *policy);
-
 /* The crashes of the build's last rollout count in the one that starts. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_carry_crashes(struct rollout_draft *edit, const struct build *build);
 
@@ -115,8 +112,9 @@ QVT_MUST_CHECK qvt_status rollout_carry_crashes(struct rollout_draft *edit, cons
 QVT_MUST_CHECK qvt_status rollout_check_replacement(const struct draft *draft, const start_request *request,
                                                     const rollout_message *open, struct owner owner, bool is_current);
 
-/* Makes a rollout in its first step, with the steps and options of `asked`, but without types. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked);
+/* Makes a rollout in its first step, without types. What `asked` leaves out comes from the owner's policy. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked,
+                                              struct owner owner);
 
 /* Lets a type join, with the offered version as its target. from: as for rollout_draft_add_type. If a start would be refused,
  * this fails with that error. With edit->freezes_if_refused, the rollout is frozen at 0 % instead. */

@@ -60,6 +60,26 @@ static qvt_status check_types(const struct registry_limits *limits, const rollou
     return QVT_OK;
 }
 
+static qvt_status check_time(const Google__Protobuf__Duration *time, const char *field, qvt_error *error)
+{
+    if (time != NULL && (time->seconds < 0 || time->nanos < 0 || time->nanos > 999999999)) {
+        return qvt_error_field(error, field, "%" PRId64 " s %" PRId32 " ns: must not be negative", time->seconds,
+                               time->nanos);
+    }
+    if (time != NULL && time->seconds > STEP_SECONDS_MAX) {
+        return qvt_error_field(error, field, "%" PRId64 " s: at most %" PRId64 " s, which is 366 days", time->seconds,
+                               STEP_SECONDS_MAX);
+    }
+    return QVT_OK;
+}
+
+/* With `step_time`, a single empty step counts as no steps. */
+static size_t count_steps(const rollout_message *asked)
+{
+    const step_message *only = asked->step_time != NULL && asked->n_steps == 1 ? asked->steps[0] : NULL;
+    return only != NULL && only->basis_points == 0 && only->time == NULL && !only->approval ? 0 : asked->n_steps;
+}
+
 static qvt_status check_step(const char *root, const rollout_message *rollout, size_t i, qvt_error *error)
 {
     const step_message *step = rollout->steps[i];
@@ -76,17 +96,8 @@ static qvt_status check_step(const char *root, const rollout_message *rollout, s
         return qvt_error_field(error, path.text, "%s: the last step must have 100%%",
                                AMOUNT_PERCENT(step->basis_points));
     }
-    const Google__Protobuf__Duration *time = step->time;
     path = rollout_path(root, "steps", i, "time");
-    if (time != NULL && (time->seconds < 0 || time->nanos < 0 || time->nanos > 999999999)) {
-        return qvt_error_field(error, path.text, "%" PRId64 " s %" PRId32 " ns: must not be negative", time->seconds,
-                               time->nanos);
-    }
-    if (time != NULL && time->seconds > STEP_SECONDS_MAX) {
-        return qvt_error_field(error, path.text, "%" PRId64 " s: at most %" PRId64 " s, which is 366 days",
-                               time->seconds, STEP_SECONDS_MAX);
-    }
-    return QVT_OK;
+    return check_time(step->time, path.text, error);
 }
 
 /* root: the path of the message that has the steps. */
@@ -95,7 +106,7 @@ static qvt_status check_steps(const char *root, const rollout_message *rollout, 
     struct rollout_path path;
     snprintf(path.text, sizeof path.text, "%s.steps", root);
     QVT_TRY(validate_count(rollout->n_steps, STEPS_MAX, "steps", path.text, error));
-    for (size_t i = 0; i < rollout->n_steps; i++) {
+    for (size_t i = 0; i < count_steps(rollout); i++) {
         QVT_TRY(check_step(root, rollout, i, error));
     }
     int action = (int)rollout->on_bad_version;
@@ -114,8 +125,16 @@ qvt_status policy_check_steps(const Quark__Version__V1__Policy *whole, qvt_error
     if (policy->max_load != 0 && !(policy->max_load >= 2 && policy->max_load <= 100)) {
         return qvt_error_field(error, "policy.rollout.max_load", "%g: from 2 to 100", policy->max_load);
     }
-    if (policy->n_steps == 0 && whole->service[0] == '\0' && !policy->keep_current && policy->max_load == 0) {
-        return qvt_error_field(error, "policy.rollout.steps", "missing: give at least one step, or leave rollout out");
+    for (size_t i = 0; policy->zero_keys != NULL && i < policy->zero_keys->n_paths; i++) {
+        if (!rollout_settings_is_zero_key(policy->zero_keys->paths[i])) {
+            return qvt_error_field(error, "policy.rollout.zero_keys",
+                                   "\"%s\": require_comparison, keep_current or max_load",
+                                   UTF8_SHORT_TEXT(policy->zero_keys->paths[i]));
+        }
+    }
+    if (whole->service[0] == '\0' && whole->inherited == NULL && rollout_settings_are_empty(policy)) {
+        return qvt_error_field(error, "policy.rollout.steps",
+                               "missing: give steps or another key, or leave rollout out");
     }
     QVT_TRY(rollout_check_tolerance(policy->tolerate, "policy.rollout", error));
     return check_steps("policy.rollout", &rollout, error);
@@ -143,6 +162,7 @@ static qvt_status check_request(const struct registry *registry, const start_req
     }
     QVT_TRY(check_types(&registry->limits, rollout, error));
     QVT_TRY(rollout_check_tolerance(rollout->tolerate, "rollout", error));
+    QVT_TRY(check_time(rollout->step_time, "rollout.step_time", error));
     return check_steps("rollout", rollout, error);
 }
 
@@ -167,17 +187,20 @@ static step_message *make_step(struct rollout_draft *edit, const step_message *a
     return step;
 }
 
-static qvt_status set_steps(struct rollout_draft *edit, const rollout_message *asked)
+static qvt_status set_steps(struct rollout_draft *edit, const struct rollout_settings *settings,
+                            Google__Protobuf__Duration *step_time)
 {
-    static const step_message USUAL[] = {
-        {.basis_points = 100}, {.basis_points = 500}, {.basis_points = 2500}, {.basis_points = 10000}};
-    size_t count = asked->n_steps == 0 ? sizeof USUAL / sizeof USUAL[0] : asked->n_steps;
+    const size_t count = settings->values.n_steps;
     step_message **steps = rollout_draft_alloc(edit, count * sizeof *steps);
     if (steps == NULL) {
         return QVT_NO_MEMORY;
     }
     for (size_t i = 0; i < count; i++) {
-        steps[i] = make_step(edit, asked->n_steps == 0 ? &USUAL[i] : asked->steps[i]);
+        step_message asked = *settings->values.steps[i];
+        if (step_time != NULL && (asked.time == NULL || settings->sources[SETTING_STEPS] != SOURCE_REQUEST)) {
+            asked.time = step_time;
+        }
+        steps[i] = make_step(edit, &asked);
         if (steps[i] == NULL) {
             return QVT_NO_MEMORY;
         }
@@ -187,7 +210,29 @@ static qvt_status set_steps(struct rollout_draft *edit, const rollout_message *a
     return QVT_OK;
 }
 
-qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked)
+static qvt_status take_settings(struct rollout_draft *edit, rollout_message asked, struct owner owner)
+{
+    const struct batch *batch = edit->draft->batch;
+    const bool is_service = owner.kind == &OWNER_SERVICE;
+    rollout_message *rollout = edit->rollout;
+    struct rollout_settings *settings = rollout_draft_alloc(edit, sizeof *settings);
+    if (settings == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    asked.n_steps = count_steps(&asked);
+    rollout_settings_resolve(settings, &asked, policy_of(batch_image(batch, RECORD_KIND_POLICY, owner.name)),
+                             policy_of(batch_image(batch, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0))),
+                             is_service ? &ROLLOUT_BUILT_IN_SERVICE : &ROLLOUT_BUILT_IN_TYPE);
+    rollout->require_comparison = settings->values.require_comparison;
+    rollout->tolerate = settings->values.tolerate;
+    /* The record of a rollout of types leaves the built-in action out. */
+    if (is_service || settings->sources[SETTING_ON_BAD_VERSION] != SOURCE_BUILT_IN) {
+        rollout->on_bad_version = settings->values.on_bad_version;
+    }
+    return set_steps(edit, settings, asked.step_time);
+}
+
+qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked, struct owner owner)
 {
     rollout_message *rollout = rollout_draft_alloc(edit, sizeof *rollout);
     if (rollout == NULL) {
@@ -198,13 +243,10 @@ qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message
     rollout->number = rollout_draft_next_number(edit);
     rollout->target_version = asked->target_version;
     rollout->one_way = asked->one_way;
-    rollout->require_comparison = asked->require_comparison;
-    rollout->tolerate = asked->tolerate;
-    rollout->on_bad_version = asked->on_bad_version;
     rollout->whole_build = asked->whole_build;
     rollout->automatic = edit->freezes_if_refused;
     rollout->started_at = &edit->changed_at;
-    QVT_TRY(set_steps(edit, asked));
+    QVT_TRY(take_settings(edit, *asked, owner));
     rollout_draft_begin_step(edit, 0);
     return QVT_OK;
 }
@@ -383,19 +425,6 @@ qvt_status rollout_check_replacement(const struct draft *draft, const start_requ
                                         : "let it end, roll it back, or replace it (--replace)");
     qvt_error_fact(draft->error, "rollout", "%" PRIu64, open->number);
     return QVT_FAILED_PRECONDITION;
-}
-
-void rollout_complete_by_policy(rollout_message *asked, const rollout_policy_message *policy)
-{
-    if (asked->n_steps == 0) {
-        asked->steps = policy->steps;
-        asked->n_steps = policy->n_steps;
-        asked->require_comparison = asked->require_comparison || policy->require_comparison;
-    }
-    if ((int)asked->on_bad_version == BAD_VERSION_ACTION_UNSPECIFIED) {
-        asked->on_bad_version = policy->on_bad_version;
-    }
-    asked->tolerate = asked->tolerate != NULL ? asked->tolerate : policy->tolerate;
 }
 
 /* Makes an open rollout one-way. If it was frozen only because a rollback would strand actors, it goes on. */

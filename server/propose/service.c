@@ -201,21 +201,9 @@ build_message *rollout_name_build(struct rollout_draft *edit, const struct build
 static qvt_status begin_rollout(struct rollout_draft *edit, const struct lineup_edit *service,
                                 const struct build *target, rollout_message asked)
 {
-    static Quark__Version__V1__RolloutStep usual[] = {
-        {.basis_points = 500}, {.basis_points = 2500}, {.basis_points = 5000}, {.basis_points = 10000}};
-    static Quark__Version__V1__RolloutStep *usual_steps[] = {&usual[0], &usual[1], &usual[2], &usual[3]};
     const qvt_slice name = qvt_slice_text(service->service.name);
-    rollout_policy_message policy = batch_rollout_policy(edit->draft->batch, name);
-    if (policy.n_steps == 0) {
-        policy.steps = usual_steps;
-        policy.n_steps = sizeof usual / sizeof usual[0];
-    }
-    if ((int)policy.on_bad_version == BAD_VERSION_ACTION_UNSPECIFIED) {
-        policy.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
-    }
-    rollout_complete_by_policy(&asked, &policy);
     asked.whole_build = true;
-    QVT_TRY(rollout_start_empty(edit, &asked));
+    QVT_TRY(rollout_start_empty(edit, &asked, owner_service(name)));
     rollout_message *rollout = edit->rollout;
     rollout->service = draft_text(edit->draft, name);
     rollout->target_build = rollout_name_build(edit, target);

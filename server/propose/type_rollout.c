@@ -143,7 +143,7 @@ struct release {
     const struct registry_silo *silo;
     bool is_late;                  /* the silo registered earlier */
     struct silo_view_version lead; /* a type with the version that most of its new types have */
-    rollout_policy_message policy; /* without steps: it starts nothing */
+    qvt_slice policy;              /* the type whose policy applies; empty: the silo starts nothing */
     struct buf starters;           /* a qvt_slice for each type whose version starts a rollout */
     bool replaces;
     uint64_t succeeded; /* the number of a rollout that it replaces, although it has all its targets; 0: none */
@@ -233,14 +233,14 @@ static qvt_status read_release(struct release *release)
             checked = state->rollout;
             release->replaces = true;
             if (!may_replace(release, checked)) {
-                release->policy.n_steps = 0;
+                release->policy.len = 0;
                 return QVT_OK;
             }
         }
         QVT_TRY(buf_append(&release->starters, &offer.actor_type, sizeof offer.actor_type));
         release->lead = votes == 0 ? offer : release->lead;
         votes = version_compare_texts(offer.text, release->lead.text) == 0 ? votes + 1 : votes - 1;
-        release->policy = has_own ? release->policy : batch_rollout_policy(batch, offer.actor_type);
+        release->policy = has_own ? release->policy : offer.actor_type;
         has_own = has_own ||
                   rollout_policy_in_force(batch_image(batch, RECORD_KIND_POLICY, offer.actor_type), NULL).n_steps > 0;
     }
@@ -300,11 +300,10 @@ static qvt_status start_release(struct rollout_draft *edit, struct release *rele
 {
     char why[WHY_MAX];
     rollout_message asked = {.target_version = draft_text(edit->draft, release->lead.text), .whole_build = true};
-    rollout_complete_by_policy(&asked, &release->policy);
     if (asked.target_version == NULL) {
         return QVT_NO_MEMORY;
     }
-    QVT_TRY(rollout_start_empty(edit, &asked));
+    QVT_TRY(rollout_start_empty(edit, &asked, owner_type(release->policy)));
     QVT_TRY(carry_crashes(edit, &release->lead));
     if (release->succeeded != 0) {
         QVT_TRY(rollout_draft_will_replace(edit, release->succeeded));
@@ -344,7 +343,7 @@ static qvt_status follow_release(struct release *release, uint32_t *event)
     if (silo_is_schedulable(silo)) {
         QVT_TRY(read_release(release));
     }
-    if (release->policy.n_steps > 0 && succeeds_target(release, open)) {
+    if (release->policy.len > 0 && succeeds_target(release, open)) {
         release->succeeded = ((const rollout_message *)image_message(open))->number;
         release->replaces = true;
         if (!may_replace(release, release->succeeded)) {
@@ -352,7 +351,7 @@ static qvt_status follow_release(struct release *release, uint32_t *event)
         }
     }
     bool is_start =
-        release->policy.n_steps > 0 && (release->replaces || !takes_whole_build(open)) && !undoes_rollback(release);
+        release->policy.len > 0 && (release->replaces || !takes_whole_build(open)) && !undoes_rollback(release);
     rollout_draft_init(&edit, draft);
     edit.freezes_if_refused = true;
     if (is_start) {
@@ -487,7 +486,7 @@ bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo)
     if (draft->batch->is_recovering) {
         read_release(&release);
     }
-    return release.policy.n_steps > 0;
+    return release.policy.len > 0;
 }
 
 /* Undoes one rollout, or else lets all types follow a revert. */

@@ -211,20 +211,20 @@ static bool is_needed(const struct rollout_draft *edit)
 qvt_status type_start_asked(struct rollout_draft *edit, qvt_slice name, const start_request *request,
                             struct image **found)
 {
-    (void)name;
     const rollout_message *asked = request->rollout;
-    rollout_message completed = *asked;
-    rollout_policy_message policy = {.n_steps = 0};
+    qvt_slice policy = name;
     if (is_repeated(edit, asked, found)) {
         return QVT_OK;
     }
     *found = NULL;
     QVT_TRY(check_names(edit, asked));
-    for (size_t i = 0; i < asked->n_actor_types && policy.n_steps == 0; i++) {
-        policy = batch_rollout_policy(edit->draft->batch, qvt_slice_text(asked->actor_types[i]->actor_type));
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        policy = qvt_slice_text(asked->actor_types[i]->actor_type);
+        if (batch_rollout_policy(edit->draft->batch, policy).n_steps > 0) {
+            break;
+        }
     }
-    rollout_complete_by_policy(&completed, &policy);
-    QVT_TRY(rollout_start_empty(edit, &completed));
+    QVT_TRY(rollout_start_empty(edit, asked, owner_type(policy)));
     for (size_t i = 0; i < asked->n_actor_types; i++) {
         QVT_TRY(add_named(edit, request, i));
     }

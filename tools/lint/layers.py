@@ -21,6 +21,9 @@ BELOW_CLI = BELOW_CLIENT + ["common/json", "common/credentials"]
 MAY_INCLUDE = {
     "common/base": [],
     "common/rules": ["common/base"],
+    # The tracker and qvtctl both resolve these settings from the messages of policies.
+    "common/rules/rollout_settings.h": ["generated/protobuf-c"],
+    "common/rules/rollout_settings.c": CORE,
     "common/rpc/include": ["common/base/include"],
     "common/rpc/wire": ["common/base", "common/rpc/include"],
     "common/rpc/codec": ["common/base", "common/rpc/include", "common/rpc/wire"],
@@ -75,7 +78,7 @@ PURE_HEADERS = {
     **{layer: ["xxhash.h", "protobuf-c/protobuf-c.h"] for layer in REGISTRY},
 }
 # These layers have no clock, no log, no thread and no I/O, so they must not include the headers below.
-WITHOUT_EFFECTS = {"common/rules", *REGISTRY}
+WITHOUT_EFFECTS = {"common/rules", "common/rules/rollout_settings.c", *REGISTRY}
 EFFECT_HEADERS = {"time.h", "sys/time.h", "sys/timerfd.h", "uv.h", "pthread.h", "threads.h", "unistd.h", "fcntl.h"}
 EFFECT_HEADERS |= {"common/base/clock.h", "common/base/log.h", "common/base/environment.h", "common/base/secret_file.h"}
 

@@ -4,6 +4,7 @@
 #include "client/cli/ask.h"
 #include "client/cli/commands/policy_diff.h"
 #include "client/cli/commands/policy_file.h"
+#include "client/cli/commands/policy_sources.h"
 #include "client/cli/output/output.h"
 #include "client/cli/output/report.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
@@ -43,23 +44,48 @@ static void show_policy(struct arena *memory, const Quark__Version__V1__AppliedP
     }
 }
 
+/* The policy as the change leaves it. NULL: it is deleted. */
+static const policy_message *policy_after(const policy_list *before, const Quark__Version__V1__AppliedPolicy *policy)
+{
+    return (int)policy->outcome == APPLY_OUTCOME_UNCHANGED ? policy_find(before, policy->actor_type) : policy->after;
+}
+
 static enum exit_code send_file(struct session *session, const struct invocation *invocation)
 {
     const struct apply_options *options = invocation->options;
     const struct rpc *rpc = &invocation->command->rpc;
     const Quark__Version__V1__ApplyPoliciesRequest *request = (const void *)invocation->request;
+    for (size_t i = 0; i < request->n_policies; i++) {
+        if (request->policies[i]->_inherits_case == QUARK__VERSION__V1__POLICY___INHERITS__NOT_SET) {
+            policy_set_inherits(request->policies[i], true);
+        }
+    }
+    session->has_checked_cluster = true; /* the write may create it */
+    const policy_list *before = policy_ask_list(session);
+    if (session_is_away(session->error.status)) {
+        return ask_report(session);
+    }
     const Quark__Version__V1__ApplyPoliciesResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         return policy_file_report(&options->file, &session->error);
     }
-    if (invocation->settings->json) {
-        return ask_show(session, rpc, answer);
-    }
     const Quark__Version__V1__ApplyReport *applied = answer->report;
+    const policy_message *general = policy_find(before, "");
     for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
-        show_policy(invocation->memory, applied->policies[i], request->dry_run);
+        general = applied->policies[i]->actor_type[0] == '\0' ? policy_after(before, applied->policies[i]) : general;
     }
-    return EXIT_DONE;
+    /* The report begins with the policies of the request, in their order. */
+    for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
+        if (!invocation->settings->json) {
+            show_policy(invocation->memory, applied->policies[i], request->dry_run);
+        }
+        if (i < request->n_policies) {
+            /* An unchanged policy keeps its single line, because scripts look for other lines to find changes. */
+            policy_show_inherited(invocation->memory, invocation->settings->json || applied->policies[i]->after == NULL,
+                                  request->policies[i], policy_after(before, applied->policies[i]), general);
+        }
+    }
+    return invocation->settings->json ? ask_show(session, rpc, answer) : EXIT_DONE;
 }
 
 static enum exit_code apply(const struct invocation *invocation)
@@ -87,7 +113,7 @@ const struct command command_apply = {
     .argument = "",
     .summary = "Set all policies of a file in one change, or none",
     .details = "Each policy replaces the whole policy of its actor type or service. `qvtctl policy list -o yaml` "
-               "prints such\na file.\n"
+               "prints such\na file. Each key that a policy leaves out comes from the cluster's default.\n"
                "example: qvtctl apply -f qvt.yaml --prune\n"
                "  policies:\n"
                "    - mode: major        # no actorType: the cluster's default\n"

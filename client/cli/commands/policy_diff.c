@@ -9,6 +9,7 @@
 #include "client/cli/steps.h"
 #include "json/message.h"
 #include "qvt/quark/version/v1/policy.json.h"
+#include "rules/rollout_settings.h"
 
 struct diff {
     struct arena *memory;
@@ -57,6 +58,10 @@ static const char *show_value(struct diff *diff, const struct json_message_type 
         return show_enum(field->descriptor, *(const int *)member_of(message, field->offset),
                          command_alloc(diff->memory, 12));
     }
+    if (json == NULL && message != NULL && type == &quark_version_v1_rollout_policy_json_type &&
+        rollout_settings_has_zero(((const rollout_policy_message *)message)->zero_keys, field->name)) {
+        return field->type == PROTOBUF_C_TYPE_BOOL ? "false" : "0";
+    }
     return json;
 }
 
@@ -67,8 +72,14 @@ static const ProtobufCMessage *inner_message(const ProtobufCMessage *message, co
 
 static bool is_setting(const char *path)
 {
-    return strcmp(path, "actorType") != 0 && strcmp(path, "service") != 0 && strcmp(path, "modRevision") != 0 &&
-           strcmp(path, "etag") != 0;
+    static const char *const others[] = {"actorType", "service",   "modRevision",      "etag",
+                                         "inherits",  "inherited", "rollout.zeroKeys", "ramp.typedTargetVersion"};
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        if (strcmp(path, others[i]) == 0) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static void compare(struct diff *diff, const struct json_message_type *type, const char *prefix,
@@ -79,20 +90,21 @@ static void compare(struct diff *diff, const struct json_message_type *type, con
         const struct json_message_type *inner = type->fields[i].type;
         char path[128];
         (void)utf8_format(path, sizeof path, "%s%s%s", prefix, prefix[0] != '\0' ? "." : "", type->fields[i].name);
+        if (!is_setting(path)) {
+            continue;
+        }
         if (inner != NULL && inner->write_own == NULL && field->label != PROTOBUF_C_LABEL_REPEATED) {
             compare(diff, inner, path, inner_message(before, field), inner_message(after, field));
             continue;
         }
         const char *old = show_value(diff, type, before, i), *now = show_value(diff, type, after, i);
-        if (is_setting(path) && (old == NULL || now == NULL ? old != now : strcmp(old, now) != 0)) {
-            struct policy_difference *added =
-                request_append(diff->memory, &diff->differences, &diff->count, sizeof *added);
-            *added = (struct policy_difference){keep_text(diff, path, strlen(path)), old, now};
-        }
+        struct policy_difference *added = request_append(diff->memory, &diff->differences, &diff->count, sizeof *added);
+        *added = (struct policy_difference){keep_text(diff, path, strlen(path)), old, now,
+                                            field->type == PROTOBUF_C_TYPE_BOOL};
     }
 }
 
-size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *before,
+size_t policy_keys(struct arena *memory, const Quark__Version__V1__Policy *before,
                    const Quark__Version__V1__Policy *after, struct policy_difference **out)
 {
     struct diff diff = {.memory = memory};
@@ -100,4 +112,17 @@ size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *befor
             (const ProtobufCMessage *)after);
     *out = diff.differences;
     return diff.count;
+}
+
+size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *before,
+                   const Quark__Version__V1__Policy *after, struct policy_difference **out)
+{
+    size_t count = 0;
+    for (size_t i = 0, all = policy_keys(memory, before, after, out); i < all; i++) {
+        const struct policy_difference key = (*out)[i];
+        if (key.before == NULL || key.after == NULL ? key.before != key.after : strcmp(key.before, key.after) != 0) {
+            (*out)[count++] = key;
+        }
+    }
+    return count;
 }

@@ -18,6 +18,7 @@
 #include "client/cli/output/report.h"
 #include "client/cli/request.h"
 #include "client/cli/steps.h"
+#include "json/message.h"
 #include "json/value.h"
 #include "qvt/quark/version/v1/policy.json.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
@@ -128,12 +129,6 @@ static bool read_as_flag(struct reader *reader, const struct document_node *node
 {
     struct flag_parse parse = {.memory = reader->memory};
     const struct flag flag = {.name = key, .takes_no_time = true};
-    /* A duration without a unit is in seconds, but people think of latencies in milliseconds. */
-    if (strcmp(key, "latency") == 0 && strcmp(node->text, "0") != 0 &&
-        strspn(node->text, "0123456789.") == strlen(node->text)) {
-        return document_fail(&reader->error, node->line, "latency: '%s' needs a unit, as in 50ms",
-                             UTF8_SHORT_TEXT(node->text));
-    }
     return value_read(&parse, &flag, target, node->text) ||
            document_fail(&reader->error, node->line, "%s", parse.error);
 }
@@ -179,6 +174,13 @@ static bool read_value(struct reader *reader, const struct target *target, const
                        const char *path)
 {
     struct request_field value = request_field(reader->memory, target->message, target->field->name);
+    if (node->kind == DOCUMENT_TEXT && target->field->descriptor == &google__protobuf__field_mask__descriptor) {
+        const struct json_value text = json_value_of_text(node->text);
+        ProtobufCMessage *mask = request_new_message(reader->memory, target->field->descriptor);
+        *(ProtobufCMessage **)value.member = mask;
+        return json_message_read(&reader->json, target->type, &text, mask) == QVT_OK ||
+               document_fail(&reader->error, node->line, "%s %s", target->key, reader->refusal.message);
+    }
     if (node->kind == DOCUMENT_TEXT) {
         return read_text(reader, target->field, node, target->key, value);
     }
@@ -261,6 +263,11 @@ static bool read_message(struct reader *reader, const struct json_message_type *
                                       add_place(reader, inner, member->line)};
         if (!read_field(reader, &target, member)) {
             return false;
+        }
+    }
+    for (const struct document_node *member = map->first; member != NULL; member = member->next) {
+        if (!member->is_null && json_message_note_zero(&reader->json, message, field_of(type, member)) != QVT_OK) {
+            command_end_without_memory();
         }
     }
     return true;

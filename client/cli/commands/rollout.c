@@ -3,6 +3,7 @@
  * The tracker runs a rollout. Each of these commands sends one request, and shows the rollout of the answer. Steps that
  * cannot be parsed are wrong usage, and nothing is sent. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/cli/ask.h"
 #include "client/cli/commands/rollout_show.h"
@@ -81,12 +82,18 @@ static enum exit_code read_steps(const struct invocation *invocation)
 {
     const struct start_options *options = invocation->options;
     rollout_message *rollout = ((Quark__Version__V1__StartRolloutRequest *)invocation->request)->rollout;
-    const char *steps = options->steps != NULL ? options->steps : "1%,5%,25%,100%";
     qvt_error error;
     if (options->steps == NULL && options->step_time == NULL) {
         return EXIT_DONE;
     }
-    if (steps_read(invocation->memory, steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
+    if (options->steps == NULL) {
+        /* An old tracker would ignore step_time. The empty step makes it refuse the request. */
+        rollout->step_time = options->step_time;
+        *(ProtobufCMessage **)request_field(invocation->memory, &rollout->base, "steps").member =
+            request_new_message(invocation->memory, &quark__version__v1__rollout_step__descriptor);
+        return EXIT_DONE;
+    }
+    if (steps_read(invocation->memory, options->steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
         return report(EXIT_USAGE, "--steps: %s", error.message);
     }
     steps_fill_times(rollout->steps, rollout->n_steps, options->step_time);
@@ -104,12 +111,38 @@ static void request_type(const struct invocation *invocation, char *actor_type)
          .member = type;
 }
 
+/* An old tracker applies the policy's requireComparison exactly if the request has no steps. */
+static void check_comparison(struct session *session, const rollout_message *asked, const rollout_message *started)
+{
+    bool is_ignored = asked->zero_keys != NULL && started->require_comparison;
+    if (asked->zero_keys == NULL && asked->n_steps > 0 && asked->n_actor_types == 1 && !started->require_comparison) {
+        Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &command_policy_get.rpc);
+        request->actor_type = started->service[0] != '\0' ? started->service : asked->actor_types[0]->actor_type;
+        const Quark__Version__V1__GetPolicyResponse *answer =
+            ask_tracker(session, &command_policy_get.rpc, &request->base);
+        is_ignored = answer != NULL && answer->policy != NULL && answer->policy->rollout != NULL &&
+                     answer->policy->rollout->require_comparison;
+    }
+    if (is_ignored) {
+        (void)report(EXIT_DONE,
+                     "warning: this rollout has requireComparison %s; a tracker older than 0.4.0 takes it from the "
+                     "policy only without --steps, and ignores false",
+                     started->require_comparison ? "true" : "false");
+    }
+}
+
 static enum exit_code send_start(struct session *session, const struct invocation *invocation)
 {
     const struct rpc *rpc = &invocation->command->rpc;
+    const rollout_message *asked = ((Quark__Version__V1__StartRolloutRequest *)invocation->request)->rollout;
     const Quark__Version__V1__StartRolloutResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
-        return ask_report(session);
+        return asked->step_time != NULL && strcmp(session->error.field, "rollout.steps[0].basis_points") == 0
+                   ? report(EXIT_REFUSED, "--step-time needs --steps, because the tracker is older than 0.4.0")
+                   : ask_report(session);
+    }
+    if (answer->rollout != NULL && !answer->unchanged) {
+        check_comparison(session, asked, answer->rollout);
     }
     if (session->settings->json) {
         return ask_show(session, rpc, answer);
@@ -145,7 +178,7 @@ static enum exit_code start(const struct invocation *invocation)
 static const struct flag start_flags[] = {
     {"--steps", "SHARE[:TIME][:approval],...", "the shares of the actors that get the version in each step",
      OPTION(STRING, struct start_options, steps)},
-    {"--step-time", "DURATION", "how long each step takes at least (2m)",
+    {"--step-time", "DURATION", "how long each step takes at least (the policy's time, or 2m)",
      OPTION(MESSAGE, struct start_options, step_time), .takes_no_time = true},
     {"--whole-build", NULL, "take along each type that the same silos offer in a new version",
      .field = "rollout.whole_build"},
@@ -155,7 +188,7 @@ static const struct flag start_flags[] = {
     {"--one-way", NULL, "start even if a rollback could strand actors whose states the old version cannot read",
      .field = "rollout.one_way"},
     {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
-     .field = "rollout.require_comparison"},
+     .field = "rollout.require_comparison", .notes_zero = true},
     {"--on-bad-version", "freeze|roll_back",
      "what to do if the new version is bad (the policy's, or roll_back for a service, else freeze)",
      .field = "rollout.on_bad_version"},
@@ -174,8 +207,8 @@ const struct command command_rollout_start = {
                "A step with `approval` waits for `qvtctl rollout approve`. It has no time, unless you give it one.\n"
                "Without --steps, the steps are the policy's, or else 5%,25%,50%,100% for a service and 1%,5%,25%,100% "
                "for types.\n"
-               "--step-time without --steps always means 1%,5%,25%,100%, without the policy's approvals.\n"
-               "With either flag, the policy's requireComparison does not apply.\n"
+               "--step-time then replaces only their times, and keeps their approvals.\n"
+               "Each flag overrides only its own key of the policy. So does --require-comparison=false.\n"
                "If this rollout is open or has completed, nothing changes, and the exit code is 0.\n"
                "For a service, give its name as TYPE and its build as VERSION. A new build needs no start, but a "
                "rejected\none does.\n"

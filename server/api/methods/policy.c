@@ -1,7 +1,7 @@
 /* The methods about policies. GetPolicy answers with the rules in force, also those that a policy inherits. */
 #include "base/check.h"
-#include "base/wire.h"
 #include "quark/version/v1/policy.fields.h"
+#include "rules/rollout_settings.h"
 #include "server/api/handlers.h"
 #include "server/api/page.h"
 #include "server/api/write.h"
@@ -46,17 +46,20 @@ static int inherited_contents(const struct registry *registry)
                                                                                   : OTHER_CONTENTS_WARN;
 }
 
-/* The policy's field `rollout` with its tag; empty if it has none, or if the policy is NULL. */
-static qvt_slice rollout_field(const struct registry_policy *policy)
+/* Encodes a policy with the values that its `rollout` inherits. `general` may be NULL. */
+static qvt_status encode_policy(struct buf *out, policy_message policy, const struct registry_policy *general)
 {
-    qvt_slice rest = policy != NULL ? image_value(policy->image) : qvt_slice_make(NULL, 0);
-    struct wire_field field;
-    while (wire_next(&rest, &field)) {
-        if (field.number == POLICY_FIELD_ROLLOUT) {
-            return field.raw;
-        }
+    struct rollout_settings settings, inherited;
+    rollout_settings_resolve(&settings, NULL, &policy, general == NULL ? NULL : image_message(general->image), NULL);
+    policy.inherited = rollout_settings_inherited(&inherited, &settings);
+    if (policy.inherited != NULL) {
+        settings.values.zero_keys = policy.rollout != NULL ? policy.rollout->zero_keys : NULL;
+        policy_set_inherits(&policy, policy_inherits(&policy));
+        policy.rollout = &settings.values;
     }
-    return qvt_slice_make(NULL, 0);
+    QVT_TRY(buf_reserve(out, protobuf_c_message_get_packed_size(&policy.base)));
+    out->len += protobuf_c_message_pack(&policy.base, out->data + out->len);
+    return QVT_OK;
 }
 
 static qvt_status get_policy(struct read *read, const void *message, qvt_error *error)
@@ -72,7 +75,11 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
     const struct registry_policy *policy = registry_policy_for(read->registry, actor_type, &rules);
     size_t offset = encode_begin(encoder);
     if (policy != NULL) {
-        encode_note(encoder, buf_append_slice(encoder->out, image_value(policy->image)));
+        const struct registry_policy *general = registry_policy(read->registry, qvt_slice_text(""));
+        policy_message own = *(const policy_message *)image_message(policy->image);
+        /* A name without a policy inherits the whole `rollout`. */
+        own.rollout = policy == general && actor_type.len > 0 ? NULL : own.rollout;
+        encode_note(encoder, encode_policy(encoder->out, own, general));
     }
     encode_inherited(encoder, policy == NULL ? &nothing : &policy->rules, &rules);
     if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
@@ -80,10 +87,6 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
     }
     if (policy == NULL || policy->balance == BALANCE_UNSPECIFIED) {
         encode_uint(encoder, POLICY_FIELD_BALANCE, (uint64_t)registry_balance(read->registry, actor_type));
-    }
-    if (rollout_field(policy).len == 0) {
-        const struct registry_policy *general = registry_policy(read->registry, qvt_slice_text(""));
-        encode_note(encoder, buf_append_slice(encoder->out, rollout_field(general)));
     }
     encode_end(encoder, ANSWER_BODY, offset);
     return QVT_OK;

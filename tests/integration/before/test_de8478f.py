@@ -115,6 +115,33 @@ class Services(Case):
                 self.finish_release(reader, target)
 
 
+class Settings(Case):
+    def test_only_a_new_qvtctl_and_a_new_tracker_let_a_policy_inherit_each_key(self):
+        for number, (tool, tracker) in enumerate((*BOTH_WAYS, (TODAY, TODAY))):
+            with self.subTest(tool=tool, tracker=tracker):
+                store = f"sqlite:{self.folder}/{number}.db"
+                server = self.run_tracker(tracker, store)
+                qvtctl(tool, server, "policy", "set", "--keep-current")
+                qvtctl(tool, server, "policy", "set", "orders", "--steps=100%")
+                self.assertEqual(0, server.stop())
+                self.assertEqual(tool == tracker, "keepCurrent" in policy(self.run_tracker(TODAY, store))["rollout"])
+
+    def test_qvtctl_says_what_an_old_tracker_cannot_do(self):
+        server = self.run_tracker(BEFORE, "memory")
+        qvtctl(TODAY, server, "policy", "set", "--steps=5%:approval,100%", "--require-comparison")
+        for words, code, said in (
+            ("policy set orders --steps=100%", 0, "does not inherit rollout.requireComparison"),
+            ("apply -f -", 0, "does not inherit rollout.requireComparison"),
+            ("rollout start A 2 --from=1 --step-time=1s", 1, "--step-time needs --steps"),
+            ("rollout start A 2 --from=1 --steps=5%,100%", 0, "has requireComparison false"),
+            ("rollout start B 2 --from=1 --require-comparison=false", 0, "has requireComparison true"),
+        ):
+            done = subprocess.run([TODAY / "bin/qvtctl", *words.split(), "--endpoint", server.grpc], text=True,
+                                  input="policies: [{actorType: orders, rollout: {steps: 100%}}]", capture_output=True)
+            self.assertIn(said, done.stderr)
+            self.assertEqual(code, done.returncode)
+
+
 class WebServices(Case):
     def wrap(self, tool, server, build):
         service = self.enterContext(contextlib.closing(Service(build)))

@@ -79,6 +79,10 @@ scenes({
     await see(row(page, /^Mode range/), "the type's policy");
     await see(row(page, 'Least ready silos 3'), "the cluster's default");
     await seeNo(page, 'gets no silo');
+    tracker.run('qvtctl policy set --keep-current --tolerate-failures 3% && qvtctl policy set OrderActor --keep-current=false');
+    await see(row(page, 'Keep current silos no'), "the type's policy");
+    await see(row(page, 'Tolerate failures 3%'), "the cluster's default");
+    await see(row(page, 'Max load 2'), 'built in');
   },
 
   async 'a common type joins no services, a new type splits none, and a silo that crashed is named'({ start, open }) {

@@ -34,6 +34,9 @@ qvt_script_test(integration_qvtctl_problems
 qvt_script_test(integration_qvtctl_apply
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_apply.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_settings
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_settings.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_route
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_route.py"
     LABELS integration)

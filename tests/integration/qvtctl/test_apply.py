@@ -19,6 +19,8 @@ policies:
     minReady: 3
 """
 STEPS = [{"basisPoints": 100, "time": "600s"}, {"basisPoints": 2500, "approval": True}, {"basisPoints": 10000}]
+INHERITED = "".join(f"  {key} (inherited from the default policy)\n" for key in (
+    "mode: MAJOR", "rollout.steps: 1%:10m,25%:approval,100%", "rollout.onBadVersion: ROLL_BACK"))
 EXAMPLE_POLICIES = {
     "": {"mode": "COMPATIBILITY_MODE_MAJOR",
          "rollout": {"steps": STEPS, "onBadVersion": "BAD_VERSION_ACTION_ROLL_BACK"}},
@@ -61,7 +63,7 @@ class Changes(ApplyCase):
         self.assertEqual({}, self.policies())
         self.assertEqual(
             "(default): created\n  mode: MAJOR\n  rollout.steps: 1%:10m,25%:approval,100%\n"
-            "  rollout.onBadVersion: ROLL_BACK\nOrderActor: created\n  minReady: 3\n",
+            "  rollout.onBadVersion: ROLL_BACK\nOrderActor: created\n  minReady: 3\n" + INHERITED,
             self.apply(EXAMPLE, "--who", "ann"))
         self.assertEqual(EXAMPLE_POLICIES, self.policies())
         written = self.run_json("policy", "list")["policies"]
@@ -205,7 +207,7 @@ class PolicySet(ApplyCase):
         for words in (["list"], ["get"], ["get", "Order"]):
             self.assertRegex(self.run_ok("policy", *words),
                              "1%:90s,25%:1h:approval,100%:1h +ROLL_BACK,require-comparison\n")
-        self.assertIn("need --steps", self.fails(USAGE, "policy", "set", "--require-comparison"))
+        self.assertIn("needs --steps", self.fails(USAGE, "policy", "set", "--step-time", "1h"))
 
     def test_a_field_that_is_reset_gets_a_warning(self):
         self.run_ok("policy", "set", "--selector", "latest")

@@ -4,6 +4,7 @@
 #ifndef PB_QUARK_VERSION_V1_QUARK_VERSION_V1_POLICY_PB_H_INCLUDED
 #define PB_QUARK_VERSION_V1_QUARK_VERSION_V1_POLICY_PB_H_INCLUDED
 #include <pb.h>
+#include "google/protobuf/field_mask.pb.h"
 #include "quark/version/v1/upgrade.pb.h"
 
 #if PB_PROTO_HEADER_VERSION != 40
@@ -76,20 +77,24 @@ typedef struct _quark_version_v1_Ramp {
     pb_callback_t typed_target_version;
 } quark_version_v1_Ramp;
 
-/* How new versions go out. With it, the tracker starts a rollout by itself when a silo registers a new version. */
+/* How new versions go out. With steps, the tracker starts a rollout by itself when a silo registers a new version.
+ `Policy.inherits` says where a key comes from if it is left out. */
 typedef struct _quark_version_v1_RolloutPolicy {
-    /* Left out: a service takes 5 %, 25 %, 50 % and 100 %, each for 2 minutes, and actor types get no rollout by themselves. The policy
- must then have `service`, `keep_current` or `max_load`. */
+    /* Built in: a service takes 5 %, 25 %, 50 % and 100 %, each for 2 minutes, and actor types get no rollout by themselves. */
     pb_callback_t steps;
-    /* Left out: ROLL_BACK for a service, and FREEZE for actor types. */
+    /* Built in: ROLL_BACK for a service, and FREEZE for actor types. */
     quark_version_v1_BadVersionAction on_bad_version;
     /* Each step waits until both versions have enough calls for a comparison. */
     bool require_comparison;
     /* No silo of the target is ready until the rollout is complete, so a deployment keeps the silos of the current build. */
     bool keep_current;
-    /* No silo gets more than this many times its even share of the actors: 2 to 100. Left out: 2. */
+    /* No silo gets more than this many times its even share of the actors: 2 to 100. 0 means the built-in value, which is 2. */
     double max_load;
-    /* Left out: every difference that the tracker can prove stops a rollout. */
+    /* The keys that are set to false or 0, and so are not inherited: `require_comparison`, `keep_current` or `max_load`. Protobuf does not
+ send these values. In JSON, writing the value is enough. A listed key that has another value keeps that value. */
+    bool has_zero_keys;
+    google_protobuf_FieldMask zero_keys;
+    /* Built in: every difference that the tracker can prove stops a rollout. */
     bool has_tolerate;
     quark_version_v1_Tolerance tolerate;
 } quark_version_v1_RolloutPolicy;
@@ -154,10 +159,10 @@ extern "C" {
 
 /* Initializer values for message structs */
 #define quark_version_v1_Ramp_init_default       {{{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_RolloutPolicy_init_default {{{NULL}, NULL}, _quark_version_v1_BadVersionAction_MIN, 0, 0, 0, false, quark_version_v1_Tolerance_init_default}
+#define quark_version_v1_RolloutPolicy_init_default {{{NULL}, NULL}, _quark_version_v1_BadVersionAction_MIN, 0, 0, 0, false, google_protobuf_FieldMask_init_default, false, quark_version_v1_Tolerance_init_default}
 #define quark_version_v1_Policy_init_default     {{{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, false, quark_version_v1_Ramp_init_default, false, 0, _quark_version_v1_OtherContents_MIN, false, 0, _quark_version_v1_Balance_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_Ramp_init_zero          {{{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_RolloutPolicy_init_zero {{{NULL}, NULL}, _quark_version_v1_BadVersionAction_MIN, 0, 0, 0, false, quark_version_v1_Tolerance_init_zero}
+#define quark_version_v1_RolloutPolicy_init_zero {{{NULL}, NULL}, _quark_version_v1_BadVersionAction_MIN, 0, 0, 0, false, google_protobuf_FieldMask_init_zero, false, quark_version_v1_Tolerance_init_zero}
 #define quark_version_v1_Policy_init_zero        {{{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, false, quark_version_v1_Ramp_init_zero, false, 0, _quark_version_v1_OtherContents_MIN, false, 0, _quark_version_v1_Balance_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 
 /* Field tags (for use in manual encoding/decoding) */
@@ -169,6 +174,7 @@ extern "C" {
 #define quark_version_v1_RolloutPolicy_require_comparison_tag 3
 #define quark_version_v1_RolloutPolicy_keep_current_tag 4
 #define quark_version_v1_RolloutPolicy_max_load_tag 5
+#define quark_version_v1_RolloutPolicy_zero_keys_tag 6
 #define quark_version_v1_RolloutPolicy_tolerate_tag 30
 #define quark_version_v1_Policy_actor_type_tag   1
 #define quark_version_v1_Policy_mode_tag         2
@@ -197,10 +203,12 @@ X(a, STATIC,   SINGULAR, UENUM,    on_bad_version,    2) \
 X(a, STATIC,   SINGULAR, BOOL,     require_comparison,   3) \
 X(a, STATIC,   SINGULAR, BOOL,     keep_current,      4) \
 X(a, STATIC,   SINGULAR, DOUBLE,   max_load,          5) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  zero_keys,         6) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  tolerate,         30)
 #define quark_version_v1_RolloutPolicy_CALLBACK pb_default_field_callback
 #define quark_version_v1_RolloutPolicy_DEFAULT NULL
 #define quark_version_v1_RolloutPolicy_steps_MSGTYPE quark_version_v1_RolloutStep
+#define quark_version_v1_RolloutPolicy_zero_keys_MSGTYPE google_protobuf_FieldMask
 #define quark_version_v1_RolloutPolicy_tolerate_MSGTYPE quark_version_v1_Tolerance
 
 #define quark_version_v1_Policy_FIELDLIST(X, a) \

@@ -5,6 +5,7 @@
 #define PB_QUARK_VERSION_V1_QUARK_VERSION_V1_UPGRADE_PB_H_INCLUDED
 #include <pb.h>
 #include "google/protobuf/duration.pb.h"
+#include "google/protobuf/field_mask.pb.h"
 #include "google/protobuf/timestamp.pb.h"
 
 #if PB_PROTO_HEADER_VERSION != 40
@@ -411,6 +412,13 @@ typedef struct _quark_version_v1_Rollout {
     /* Output only: the same for the current version. */
     bool has_current_run_time;
     google_protobuf_Duration current_run_time;
+    /* Only in a request: the time of all steps that come from a policy or are built in, and of the request's steps that have none.
+ With it, a single empty step counts as no steps. Trackers up to 0.3.0 ignore this field, and refuse such a step. */
+    bool has_step_time;
+    google_protobuf_Duration step_time;
+    /* Only in a request: `require_comparison`, if its value false overrides the policy. In JSON, writing the value is enough. */
+    bool has_zero_keys;
+    google_protobuf_FieldMask zero_keys;
     /* Output only: the most silos of the target that were ready at a time. Their successors get these places, also in a pause. */
     uint32_t admitted;
     /* Output only: by an operator's order, the steps take no time and need no approval. */
@@ -535,7 +543,7 @@ extern "C" {
 #define quark_version_v1_Crash_init_default      {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -552,7 +560,7 @@ extern "C" {
 #define quark_version_v1_Crash_init_zero         {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
@@ -682,6 +690,8 @@ extern "C" {
 #define quark_version_v1_Rollout_tolerate_tag    30
 #define quark_version_v1_Rollout_target_run_time_tag 31
 #define quark_version_v1_Rollout_current_run_time_tag 32
+#define quark_version_v1_Rollout_step_time_tag   40
+#define quark_version_v1_Rollout_zero_keys_tag   41
 #define quark_version_v1_Rollout_admitted_tag    60
 #define quark_version_v1_Rollout_skipped_tag     61
 #define quark_version_v1_Rollout_service_deleted_tag 62
@@ -920,6 +930,8 @@ X(a, STATIC,   SINGULAR, BOOL,     absolute,         29) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  tolerate,         30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  target_run_time,  31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  current_run_time,  32) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  step_time,        40) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  zero_keys,        41) \
 X(a, STATIC,   SINGULAR, UINT32,   admitted,         60) \
 X(a, STATIC,   SINGULAR, BOOL,     skipped,          61) \
 X(a, STATIC,   SINGULAR, BOOL,     service_deleted,  62) \
@@ -940,6 +952,8 @@ X(a, STATIC,   SINGULAR, UINT32,   actor_types_left_out,  70)
 #define quark_version_v1_Rollout_tolerate_MSGTYPE quark_version_v1_Tolerance
 #define quark_version_v1_Rollout_target_run_time_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_Rollout_current_run_time_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_Rollout_step_time_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_Rollout_zero_keys_MSGTYPE google_protobuf_FieldMask
 
 #define quark_version_v1_Drain_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           1) \

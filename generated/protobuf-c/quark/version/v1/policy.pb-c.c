@@ -206,7 +206,7 @@ const ProtobufCMessageDescriptor quark__version__v1__ramp__descriptor =
   (ProtobufCMessageInit) quark__version__v1__ramp__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_policy__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_policy__field_descriptors[7] =
 {
   {
     "steps",
@@ -269,6 +269,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_policy__field_
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "zero_keys",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutPolicy, zero_keys),
+    &google__protobuf__field_mask__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "tolerate",
     30,
     PROTOBUF_C_LABEL_NONE,
@@ -287,13 +299,14 @@ static const unsigned quark__version__v1__rollout_policy__field_indices_by_name[
   1,   /* field[1] = on_bad_version */
   2,   /* field[2] = require_comparison */
   0,   /* field[0] = steps */
-  5,   /* field[5] = tolerate */
+  6,   /* field[6] = tolerate */
+  5,   /* field[5] = zero_keys */
 };
 static const ProtobufCIntRange quark__version__v1__rollout_policy__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 30, 5 },
-  { 0, 6 }
+  { 30, 6 },
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_policy__descriptor =
 {
@@ -303,14 +316,14 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_policy__descriptor 
   "Quark__Version__V1__RolloutPolicy",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutPolicy),
-  6,
+  7,
   quark__version__v1__rollout_policy__field_descriptors,
   quark__version__v1__rollout_policy__field_indices_by_name,
   2,  quark__version__v1__rollout_policy__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__rollout_policy__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descriptors[13] =
+static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descriptors[15] =
 {
   {
     "actor_type",
@@ -445,6 +458,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descript
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "inherits",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    offsetof(Quark__Version__V1__Policy, _inherits_case),
+    offsetof(Quark__Version__V1__Policy, inherits),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "inherited",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Policy, inherited),
+    &quark__version__v1__rollout_policy__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -472,9 +509,11 @@ static const ProtobufCFieldDescriptor quark__version__v1__policy__field_descript
 static const unsigned quark__version__v1__policy__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
   9,   /* field[9] = balance */
-  12,   /* field[12] = etag */
+  14,   /* field[14] = etag */
+  12,   /* field[12] = inherited */
+  11,   /* field[11] = inherits */
   5,   /* field[5] = min_ready */
-  11,   /* field[11] = mod_revision */
+  13,   /* field[13] = mod_revision */
   1,   /* field[1] = mode */
   7,   /* field[7] = no_older */
   6,   /* field[6] = other_contents */
@@ -487,8 +526,8 @@ static const unsigned quark__version__v1__policy__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__policy__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 11 },
-  { 0, 13 }
+  { 19, 13 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__policy__descriptor =
 {
@@ -498,7 +537,7 @@ const ProtobufCMessageDescriptor quark__version__v1__policy__descriptor =
   "Quark__Version__V1__Policy",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Policy),
-  13,
+  15,
   quark__version__v1__policy__field_descriptors,
   quark__version__v1__policy__field_indices_by_name,
   2,  quark__version__v1__policy__number_ranges,

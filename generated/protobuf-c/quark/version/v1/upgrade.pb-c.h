@@ -15,6 +15,7 @@ PROTOBUF_C__BEGIN_DECLS
 #endif
 
 #include "google/protobuf/duration.pb-c.h"
+#include "google/protobuf/field_mask.pb-c.h"
 #include "google/protobuf/timestamp.pb-c.h"
 
 typedef struct Quark__Version__V1__Build Quark__Version__V1__Build;
@@ -802,6 +803,15 @@ struct  Quark__Version__V1__Rollout
    */
   Google__Protobuf__Duration *current_run_time;
   /*
+   * Only in a request: the time of all steps that come from a policy or are built in, and of the request's steps that have none.
+   * With it, a single empty step counts as no steps. Trackers up to 0.3.0 ignore this field, and refuse such a step.
+   */
+  Google__Protobuf__Duration *step_time;
+  /*
+   * Only in a request: `require_comparison`, if its value false overrides the policy. In JSON, writing the value is enough.
+   */
+  Google__Protobuf__FieldMask *zero_keys;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -813,7 +823,7 @@ struct  Quark__Version__V1__Rollout
 };
 #define QUARK__VERSION__V1__ROLLOUT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string }
 
 
 /*

@@ -18,6 +18,7 @@ static const struct json_field quark_version_v1_rollout_policy_fields[] = {
     {"requireComparison", ",\"requireComparison\":", NULL, NULL},
     {"keepCurrent", ",\"keepCurrent\":", NULL, NULL},
     {"maxLoad", ",\"maxLoad\":", NULL, NULL},
+    {"zeroKeys", ",\"zeroKeys\":", &google_protobuf_field_mask_json_type, NULL},
     {"tolerate", ",\"tolerate\":", &quark_version_v1_tolerance_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_policy_json_type = {
@@ -35,6 +36,8 @@ static const struct json_field quark_version_v1_policy_fields[] = {
     {"rollout", ",\"rollout\":", &quark_version_v1_rollout_policy_json_type, NULL},
     {"balance", ",\"balance\":", NULL, NULL},
     {"service", ",\"service\":", NULL, NULL},
+    {"inherits", ",\"inherits\":", NULL, NULL},
+    {"inherited", ",\"inherited\":", &quark_version_v1_rollout_policy_json_type, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };

@@ -3,6 +3,7 @@
 #define QUARK_VERSION_V1_POLICY_JSON_H
 
 #include "json/message.h"
+#include "google/protobuf/field_mask.pb-c.h"
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "quark/version/v1/policy.pb-c.h"
 

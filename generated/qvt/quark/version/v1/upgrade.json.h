@@ -4,6 +4,7 @@
 
 #include "json/message.h"
 #include "google/protobuf/timestamp.pb-c.h"
+#include "google/protobuf/field_mask.pb-c.h"
 #include "google/protobuf/duration.pb-c.h"
 #include "quark/version/v1/upgrade.pb-c.h"
 

@@ -5,12 +5,12 @@
 #include "json/message.h"
 #include "google/protobuf/timestamp.pb-c.h"
 #include "quark/version/v1/homes.pb-c.h"
+#include "google/protobuf/field_mask.pb-c.h"
 #include "google/protobuf/duration.pb-c.h"
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "quark/version/v1/policy.pb-c.h"
 #include "quark/version/v1/silo.pb-c.h"
 #include "quark/version/v1/change.pb-c.h"
-#include "google/protobuf/field_mask.pb-c.h"
 #include "quark/version/v1/version_tracker.pb-c.h"
 
 #ifdef __cplusplus
