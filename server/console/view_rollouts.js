@@ -75,11 +75,11 @@ buttons(rolloutActions(rollout)));
 function policySteps() {
   /** @type {Message<'Policy'>[]} */
   const policies = askList('policies').value ?? [];
-  const rows = policies.flatMap(({ actorType, service, rollout }) => rollout
-    ? [[service ?? actorType ?? "the cluster's default", stepsText(rollout.steps), ifWorse(rollout)]] : []);
+  const rows = policies.flatMap(({ actorType, service, rollout }) => rollout?.steps.length
+    ? [[service ?? actorType ?? "the cluster's default", stepsText(rollout.steps)]] : []);
   return rows.length > 0 && card('Steps in policies',
     note('When a silo registers a new build of such a service or a new version of such a type, the tracker starts the rollout by itself.'),
-    table('Steps in policies', ['Policy', 'Steps', 'If a version does worse'], rows));
+    table('Steps in policies', ['Policy', 'Steps'], rows));
 }
 
 /** @param {Rollout[]} ended */

@@ -11,6 +11,7 @@ import { tryBuild } from './rollout_actions.js';
 import { parameter, to } from './route.js';
 import { shareMeter } from './shares.js';
 import { tiles } from './tiles.js';
+import { policyCard } from './type_policy.js';
 import { endedRollouts, openRollout } from './view_rollouts.js';
 import { loadText, runningBuilds, runsSince, typeLinks } from './view_services.js';
 
@@ -60,6 +61,7 @@ export function serviceView() {
     open.map(openRollout),
     buildsCard(service, open.length > 0),
     silosCard(service),
+    record && policyCard(name, false),
     card('Past releases', ended.length > 0 ? endedRollouts(ended) : note('The tracker remembers none.')),
     record && command('services', [name]),
   ];
