@@ -151,6 +151,14 @@ typedef enum _quark_version_v1_ProblemKind {
     quark_version_v1_ProblemKind_PROBLEM_KIND_SILO_CORDONED = 33,
     /* A zone: all its silos are DEAD. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ZONE_LOST = 34,
+    /* A service or actor type: its current build fails most calls. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_CURRENT_BUILD_FAILS = 35,
+    /* The cluster: the store takes no writes. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_STORE_REFUSES_WRITES = 36,
+    /* A silo: it has been JOINING for a minute. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_SILO_STAYS_JOINING = 37,
+    /* A silo: a silo of another build has the same address. `silo_ids` has both. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_BUILDS_SHARE_ADDRESS = 38,
     /* A service: an operator has let a build skip its steps. The order waits for the build, or its rollout is open. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED = 39
 } quark_version_v1_ProblemKind;
@@ -210,7 +218,9 @@ typedef enum _quark_version_v1_RolloutWait {
     /* The rollout is paused. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_RESUME = 13,
     /* The rollout is frozen. */
-    quark_version_v1_RolloutWait_ROLLOUT_WAIT_OPERATOR = 14
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_OPERATOR = 14,
+    /* A silo of the target has the same address as a silo of another build. */
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_ADDRESS = 15
 } quark_version_v1_RolloutWait;
 
 typedef enum _quark_version_v1_TrafficPeriod {
@@ -935,7 +945,7 @@ typedef struct _quark_version_v1_GetClusterStatusResponse {
     pb_callback_t warnings;
     /* At most 100 silo ids for which this tracker has seen two living processes in the last 10 minutes. */
     pb_callback_t contested_silo_ids;
-    /* The most severe first, and then in the order of the kinds. At most 100 of each kind and severity. */
+    /* The most severe first. Within a severity, causes come before what follows from them. At most 100 of each kind and severity. */
     pb_callback_t problems;
     /* In the same order. These numbers include the problems that the list leaves out. */
     pb_callback_t problem_counts;
@@ -1532,7 +1542,7 @@ typedef struct _quark_version_v1_StopCheckRow {
     /* At most 100, those who ask most first. */
     pb_callback_t callers;
     uint32_t silos_before;
-    /* Silos that missed heartbeats are counted here, but not as ready. */
+    /* Silos that missed heartbeats are counted here, but not as eligible. */
     uint32_t silos_left;
     /* Nobody was seen to ask this. The tracker assumes it, because it has not counted finds for 10 minutes yet, because
  nobody called the type, or because it had no room for all questions about the type. Only the last reason can block. */
@@ -2120,8 +2130,8 @@ extern "C" {
 #define _quark_version_v1_RestoreOutcome_ARRAYSIZE ((quark_version_v1_RestoreOutcome)(quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED+1))
 
 #define _quark_version_v1_RolloutWait_MIN quark_version_v1_RolloutWait_ROLLOUT_WAIT_UNSPECIFIED
-#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_OPERATOR
-#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_OPERATOR+1))
+#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_ADDRESS
+#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_ADDRESS+1))
 
 #define _quark_version_v1_TrafficPeriod_MIN quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_UNSPECIFIED
 #define _quark_version_v1_TrafficPeriod_MAX quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP

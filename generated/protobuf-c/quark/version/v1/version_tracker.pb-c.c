@@ -19467,7 +19467,7 @@ const ProtobufCEnumDescriptor quark__version__v1__expiry_pause__descriptor =
   quark__version__v1__expiry_pause__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[36] =
+static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[40] =
 {
   { "PROBLEM_KIND_UNSPECIFIED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNSPECIFIED", 0 },
   { "PROBLEM_KIND_UNPROVEN_BUILD_SERVES", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNPROVEN_BUILD_SERVES", 1 },
@@ -19504,18 +19504,24 @@ static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by
   { "PROBLEM_KIND_SILO_DRAINED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SILO_DRAINED", 32 },
   { "PROBLEM_KIND_SILO_CORDONED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SILO_CORDONED", 33 },
   { "PROBLEM_KIND_ZONE_LOST", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ZONE_LOST", 34 },
+  { "PROBLEM_KIND_CURRENT_BUILD_FAILS", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_CURRENT_BUILD_FAILS", 35 },
+  { "PROBLEM_KIND_STORE_REFUSES_WRITES", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_STORE_REFUSES_WRITES", 36 },
+  { "PROBLEM_KIND_SILO_STAYS_JOINING", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SILO_STAYS_JOINING", 37 },
+  { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
   { "PROBLEM_KIND_SKIP_ORDERED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED", 39 },
 };
 static const ProtobufCIntRange quark__version__v1__problem_kind__value_ranges[] = {
-{0, 0},{39, 35},{0, 36}
+{0, 0},{0, 40}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[36] =
+static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[40] =
 {
+  { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
   { "PROBLEM_KIND_BUILD_HELD", 14 },
   { "PROBLEM_KIND_BUILD_LACKS_SILOS", 13 },
   { "PROBLEM_KIND_BUILD_LEFT_OVER", 15 },
   { "PROBLEM_KIND_CALLERS_UNSERVED", 20 },
   { "PROBLEM_KIND_CONTRACT_CONFLICT", 22 },
+  { "PROBLEM_KIND_CURRENT_BUILD_FAILS", 35 },
   { "PROBLEM_KIND_DRAIN_STUCK", 31 },
   { "PROBLEM_KIND_EXPIRY_PAUSED", 3 },
   { "PROBLEM_KIND_LINK_BLOCKED", 25 },
@@ -19536,9 +19542,11 @@ static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_valu
   { "PROBLEM_KIND_SILO_CRASHED", 26 },
   { "PROBLEM_KIND_SILO_DISPLACED", 29 },
   { "PROBLEM_KIND_SILO_DRAINED", 32 },
+  { "PROBLEM_KIND_SILO_STAYS_JOINING", 37 },
   { "PROBLEM_KIND_SILO_SUSPECT", 27 },
   { "PROBLEM_KIND_SILO_UNHEALTHY", 30 },
-  { "PROBLEM_KIND_SKIP_ORDERED", 35 },
+  { "PROBLEM_KIND_SKIP_ORDERED", 39 },
+  { "PROBLEM_KIND_STORE_REFUSES_WRITES", 36 },
   { "PROBLEM_KIND_STORE_SILENT", 2 },
   { "PROBLEM_KIND_TOO_MANY_BUILDS", 16 },
   { "PROBLEM_KIND_TOO_MANY_QUESTIONS", 21 },
@@ -19555,11 +19563,11 @@ const ProtobufCEnumDescriptor quark__version__v1__problem_kind__descriptor =
   "ProblemKind",
   "Quark__Version__V1__ProblemKind",
   "quark.version.v1",
-  36,
+  40,
   quark__version__v1__problem_kind__enum_values_by_number,
-  36,
+  40,
   quark__version__v1__problem_kind__enum_values_by_name,
-  2,
+  1,
   quark__version__v1__problem_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
@@ -19631,7 +19639,7 @@ const ProtobufCEnumDescriptor quark__version__v1__restore_outcome__descriptor =
   quark__version__v1__restore_outcome__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[15] =
+static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[16] =
 {
   { "ROLLOUT_WAIT_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED", 0 },
   { "ROLLOUT_WAIT_NOTHING", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_NOTHING", 1 },
@@ -19648,12 +19656,14 @@ static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by
   { "ROLLOUT_WAIT_APPROVAL", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_APPROVAL", 12 },
   { "ROLLOUT_WAIT_RESUME", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_RESUME", 13 },
   { "ROLLOUT_WAIT_OPERATOR", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_OPERATOR", 14 },
+  { "ROLLOUT_WAIT_ADDRESS", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ADDRESS", 15 },
 };
 static const ProtobufCIntRange quark__version__v1__rollout_wait__value_ranges[] = {
-{0, 0},{0, 15}
+{0, 0},{0, 16}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[15] =
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[16] =
 {
+  { "ROLLOUT_WAIT_ADDRESS", 15 },
   { "ROLLOUT_WAIT_ANSWERS", 9 },
   { "ROLLOUT_WAIT_APPROVAL", 12 },
   { "ROLLOUT_WAIT_CALLERS", 10 },
@@ -19677,9 +19687,9 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_wait__descriptor =
   "RolloutWait",
   "Quark__Version__V1__RolloutWait",
   "quark.version.v1",
-  15,
+  16,
   quark__version__v1__rollout_wait__enum_values_by_number,
-  15,
+  16,
   quark__version__v1__rollout_wait__enum_values_by_name,
   1,
   quark__version__v1__rollout_wait__value_ranges,

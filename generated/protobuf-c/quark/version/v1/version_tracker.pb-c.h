@@ -403,6 +403,22 @@ typedef enum _Quark__Version__V1__ProblemKind {
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ZONE_LOST = 34,
   /*
+   * A service or actor type: its current build fails most calls.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_CURRENT_BUILD_FAILS = 35,
+  /*
+   * The cluster: the store takes no writes.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_STORE_REFUSES_WRITES = 36,
+  /*
+   * A silo: it has been JOINING for a minute.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SILO_STAYS_JOINING = 37,
+  /*
+   * A silo: a silo of another build has the same address. `silo_ids` has both.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILDS_SHARE_ADDRESS = 38,
+  /*
    * A service: an operator has let a build skip its steps. The order waits for the build, or its rollout is open.
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED = 39
@@ -511,7 +527,11 @@ typedef enum _Quark__Version__V1__RolloutWait {
   /*
    * The rollout is frozen.
    */
-  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_OPERATOR = 14
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_OPERATOR = 14,
+  /*
+   * A silo of the target has the same address as a silo of another build.
+   */
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ADDRESS = 15
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_WAIT)
 } Quark__Version__V1__RolloutWait;
 typedef enum _Quark__Version__V1__TrafficPeriod {
@@ -1750,7 +1770,7 @@ struct  Quark__Version__V1__GetClusterStatusResponse
   size_t n_contested_silo_ids;
   char **contested_silo_ids;
   /*
-   * The most severe first, and then in the order of the kinds. At most 100 of each kind and severity.
+   * The most severe first. Within a severity, causes come before what follows from them. At most 100 of each kind and severity.
    */
   size_t n_problems;
   Quark__Version__V1__Problem **problems;
@@ -2824,7 +2844,7 @@ struct  Quark__Version__V1__StopCheckRow
   Quark__Version__V1__Caller **callers;
   uint32_t silos_before;
   /*
-   * Silos that missed heartbeats are counted here, but not as ready.
+   * Silos that missed heartbeats are counted here, but not as eligible.
    */
   uint32_t silos_left;
   /*
