@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "client/cli/ask.h"
+#include "client/cli/commands/rollout_show.h"
 #include "client/cli/commands/silo.h"
 #include "client/cli/output/columns.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rules/build_key.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;
 
@@ -186,19 +188,62 @@ static void add_versions(struct table *table, const void *row)
     free(text);
 }
 
-static const struct column silo_columns[] = {
-    {"SILO", .field = "silo_id"},
-    {"STATUS", .cell = add_short_status},
-    {"SCHEDULING", .cell = add_scheduling},
-    {"ADDRESS", .cell = add_address},
-    {"AGE", .field = "registered_at", .cell = columns_add_age, .views = IN_TERMINAL | IN_WIDE},
-    {"HEARTBEAT", .field = "last_heartbeat", .cell = columns_add_age, .views = IN_TERMINAL | IN_WIDE},
-    {"ZONE", .field = "zone_id", .views = IN_WIDE},
-    {"BUILD", .field = "build_id", .views = IN_WIDE},
-    {"INCARNATION", .field = "incarnation", .views = IN_PLAIN | IN_WIDE},
-    {"VERSIONS", .cell = add_versions},
-    {.header = NULL},
-};
+/* The standings of builds come from a second request, which uses this session. */
+static struct session list_session;
+static const Quark__Version__V1__ListServicesResponse *services; /* NULL: not known */
+
+static void add_standing(struct table *table, const void *row)
+{
+    const silo_info *silo = row;
+    struct build_key key = build_key_begin(qvt_slice_text(silo->service), qvt_slice_text(silo->build_id));
+    for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
+        const Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *entry = silo->actor_type_versions[i];
+        build_key_add(&key, qvt_slice_text(entry->key),
+                      qvt_slice_text(entry->value != NULL ? entry->value->version : ""));
+    }
+    for (size_t i = 0; services != NULL && i < services->n_services; i++) {
+        for (size_t j = 0; j < services->services[i]->n_builds; j++) {
+            if (services->services[i]->builds[j]->key == key.value) {
+                build_add_standing(table, services->services[i]->builds[j]->standing);
+                return;
+            }
+        }
+    }
+    table_add(table, services == NULL ? "?" : "");
+}
+
+/* A terminal has little room, so it shows builds only if some silo has a service. */
+static enum exit_code show_rows(const silo_info **rows, size_t count)
+{
+    enum { NOWHERE = IN_WIDE << 1 };
+    bool has_services = false;
+    for (size_t i = 0; i < count; i++) {
+        has_services = has_services || rows[i]->service[0] != '\0';
+    }
+    const struct column columns[] = {
+        {"SILO", .field = "silo_id"},
+        {"STATUS", .cell = add_short_status},
+        {"SCHEDULING", .cell = add_scheduling},
+        {"ADDRESS", .cell = add_address},
+        {"AGE", .field = "registered_at", .cell = columns_add_age, .views = IN_TERMINAL | IN_WIDE},
+        {"HEARTBEAT", .field = "last_heartbeat", .cell = columns_add_age, .views = IN_TERMINAL | IN_WIDE},
+        {"ZONE", .field = "zone_id", .views = IN_WIDE},
+        {"BUILD", .field = "build_id", .views = has_services ? IN_TERMINAL | IN_WIDE : IN_WIDE},
+        {"STANDING", .cell = add_standing, .views = has_services ? IN_TERMINAL : NOWHERE},
+        {"INCARNATION", .field = "incarnation", .views = IN_PLAIN | IN_WIDE},
+        {"VERSIONS", .cell = add_versions},
+        {"STANDING", .cell = add_standing, .views = has_services ? IN_WIDE : NOWHERE},
+        {.header = NULL},
+    };
+    if (has_services && table_columns() != TABLE_PLAIN) {
+        if (list_session.settings->watch) {
+            arena_reset(&list_session.memory); /* a watch keeps the silos in a session of its own */
+        }
+        services =
+            ask_tracker(&list_session, &command_services.rpc, ask_new_request(&list_session, &command_services.rpc));
+    }
+    return columns_show(columns, rows, count);
+}
 
 /* People see the dead silos last. Programs may count on the order of the ids. */
 static enum exit_code show_silos(const void *message)
@@ -218,7 +263,7 @@ static enum exit_code show_silos(const void *message)
             }
         }
     }
-    enum exit_code code = columns_show(silo_columns, rows, count);
+    enum exit_code code = show_rows(rows, count);
     free(rows);
     return code;
 }
@@ -235,7 +280,13 @@ static enum exit_code run_list(const struct invocation *invocation)
                          "warning: --label takes one KEY or KEY=VALUE, and no selector; repeat it for several");
         }
     }
-    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
+    enum exit_code code = session_open(&list_session, invocation->settings);
+    if (code == EXIT_DONE) {
+        code = invocation->settings->watch ? ask(invocation->settings, &invocation->command->rpc, invocation->request)
+                                           : ask_on(&list_session, &invocation->command->rpc, invocation->request);
+        session_close(&list_session);
+    }
+    return code;
 }
 
 const struct command command_silo_list = {
@@ -243,7 +294,8 @@ const struct command command_silo_list = {
     .argument = "",
     .summary = "List the silos of a cluster",
     .details = "Lists the silos that match every flag, in the order of their ids. Without --status, dead silos are "
-               "listed too.\nA terminal shows them last.\n",
+               "listed too.\nA terminal shows them last. It also shows the build and its standing for the silos of a "
+               "service.\n",
     .flags = list_flags,
     .rpc = {RPC(LIST_SILOS, list_silos), "silos", show_silos},
     .run = run_list,

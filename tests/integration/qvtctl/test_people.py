@@ -85,6 +85,15 @@ class Lists(QvtctlTestCase):
         self.assertEqual(["s10", "s9", "s8"], [row[0] for row in rows[1:]])
         self.assertRegex(rows[1][4] + rows[1][5], r"^\d+s\d+s$")
 
+    def test_a_terminal_shows_the_build_and_its_standing(self):
+        for silo, version in (("web-1", "v1.0"), ("web-2", "1.1.0-rc.1+abc")):
+            self.run_ok("silo", "register", silo, "--address", f"{silo}:1", "--service", "shop", "--build", "a1",
+                        "--type", f"Shop={version}", "--type", "Basket=1.0.0")
+        qvtctl("rollout", "rollback", "shop", "--endpoint", self.server.grpc)
+        for shown in (self.on_terminal(200, "silo", "list"), self.on_terminal(200, "silo", "list", "--watch", until="web-2:1")):
+            self.assertRegex(shown, r"web-1 .* a1 +PROVEN .*\nweb-2 .* a1 +REJECTED ")
+        self.assertNotIn("REJECTED", self.run_ok("silo", "list"))
+
     def test_lines_fit_the_terminal_and_show_what_was_cut(self):
         self.run_ok("silo", "register", "long", "--address", "10.0.0.1:7", "--type", f"{'Long' * 40}=1.0.0", "--type", "漢字=1.0.0")
         for columns in (80, 100, 120):
