@@ -100,7 +100,7 @@ export const legend = () => row(h('span.key.older0', {}, 'older'), h('span.key.c
 
 /** A stacked bar, with a link for each part below it. @param {{ colour: string, size: number, text: string, href: string }[]} parts */
 export const bar = parts => h('div', {},
-  h('div.bar', {}, parts.map(part => h(`span.${part.colour}`, { '--size': part.size }))),
+  h('div.bar', {}, parts.filter(part => part.size > 0).map(part => h(`span.${part.colour}`, { '--size': part.size }))),
   row(parts.map(({ colour, href, text }) => h(`a.key.${colour}`, { href }, text))));
 
 /** @param {string} label @param {string[]} columns @param {Content[][]} rows @param {string} [ifEmpty] @param {number} atFirst so many rows */

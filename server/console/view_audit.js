@@ -19,7 +19,7 @@ function describe({ silo, rollout, drain, policy, actorType, service } = {}) {
   if (actorType) return `${actorType.currentVersion ?? ''} with state floor ${actorType.stateFloor ?? 0}`;
   if (!policy) return words(drain?.phase).replace('announced', 'draining');
   const { mode, range, selector, minReady, noOlder, otherContents, ramp, rollout: plan } = policy;
-  return Object.entries({ mode: words(mode), range, selector: words(selector), 'min ready': minReady, 'no older': noOlder,
+  return Object.entries({ mode: words(mode), range, selector: words(selector), 'least eligible silos': minReady, 'no older': noOlder,
     'other contents': words(otherContents), ramp: ramp?.targetVersion, steps: plan && stepsText(plan.steps),
     'on bad version': words(plan?.onBadVersion), 'require comparison': plan?.requireComparison })
     .filter(([, value]) => value).map(pair => pair.join(': ')).join(', ');

@@ -30,7 +30,7 @@ export function waitText(rollout) {
 /** @param {Rollout} rollout an open one */
 export function silosText(rollout) {
   const { targetSilos, targetSilosNeeded } = progressOf(rollout) ?? {};
-  return `${number(targetSilos)} ready, and ${stepStateOf(rollout)?.passed ? 'the next' : 'this'} step needs ${number(targetSilosNeeded)}`;
+  return `${number(targetSilos)} eligible, and ${stepStateOf(rollout)?.passed ? 'the next' : 'this'} step needs ${number(targetSilosNeeded)}`;
 }
 
 /** Suspicions, and versions that lack silos. @param {Rollout} rollout an open one */

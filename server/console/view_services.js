@@ -32,10 +32,10 @@ export const runsSince = build => new Date(Math.min(...build.silos.map(silo => D
 /** @param {Service} service */
 export const runningBuilds = service => service.builds.filter(build => build.silos.length > 0);
 
-/** @param {string} service @param {Build} build */
+/** The tracker knows no shares for a guessed service, so its silos count instead. @param {string} service @param {Build} build */
 function buildPart(service, build) {
   const { name, silos, colour, standing, basisPoints, query } = build;
-  return { colour, size: silos.length, href: to('silos', { service, q: query }),
+  return { colour, size: basisPoints ?? silos.length, href: to('silos', { service, q: query }),
     text: [`${name} on ${count(silos.length, 'silo')}${standing === 'rejected' ? ', rejected' : ''}`,
       basisPoints !== undefined && `${percent(basisPoints)} of the actors`, `up ${age(runsSince(build))}`].filter(Boolean).join(' · ') };
 }
@@ -47,12 +47,12 @@ export const typeLinks = ({ types }) => row(types.slice(0, FEW).map(typeLink),
 /** @param {Service} service */
 const livingOf = service => service.builds.flatMap(build => build.silos);
 
-/** @param {Service} service @param {number} mostSilos of any service: so many fill the width */
-function serviceItem(service, mostSilos) {
+/** @param {Service} service */
+function serviceItem(service) {
   const [living, builds] = [livingOf(service), runningBuilds(service)];
   const special = [...groupBy(living.flatMap(statesOf).filter(state => state !== 'active'), state => state)].map(([state, { length }]) => (
     h(`a.badge.${toneOf(state)}`, { href: to('silos', { service: service.name, state }) }, `${number(length)} ${state}`)));
-  return h('li', { key: service.key, '--share': living.length / mostSilos },
+  return h('li', { key: service.key },
     h('div', {}, row(h('h3', {}, serviceLink(service.name)), special), note(loadText(living))),
     h('div', {}, builds.length > 0 ? bar(builds.slice(0, FEW).map(build => buildPart(service.name, build))) : note('No silo runs.'),
       builds.length > FEW && note(`And ${count(builds.length - FEW, 'more build')}`), typeLinks(service)));
@@ -60,9 +60,8 @@ function serviceItem(service, mostSilos) {
 
 /** @param {Service[]} some @param {Content} more what to show if they are too many */
 function servicesCard(some, more) {
-  const mostSilos = Math.max(1, ...some.map(service => livingOf(service).length));
   return h('section.card', {}, h('div.row.heading', {}, h('h2', {}, 'Services and their builds'), legend()),
-    h('ul.bars.services', {}, some.slice(0, SERVICES_SHOWN).map(service => serviceItem(service, mostSilos))), some.length > SERVICES_SHOWN && more);
+    h('ul.bars.services', {}, some.slice(0, SERVICES_SHOWN).map(serviceItem)), some.length > SERVICES_SHOWN && more);
 }
 
 /** For the overview: the services that have living silos. */

@@ -323,7 +323,7 @@ void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, co
     (void)ask_groups(silos, &question, &under, 0, silos->stopping + silos->staying + silos->added);
 }
 
-/* Asks for an actor of the rollout's target, and for one of the current version. The answer with fewer ready silos
+/* Asks for an actor of the rollout's target, and for one of the current version. The answer with fewer eligible silos
  * counts. */
 static struct type_served ask_for_actors(const struct type_silos *silos, const struct demand_question *question,
                                          const struct placement_rules *rules, uint32_t basis_points)

@@ -33,6 +33,8 @@ scenes({
     await see(first, /^80% of the actors of "orders".*e4f5a6b.*start 4 more/);
     await see(page, `${NEW} on 9 silos, rejected · 80% of the actors`);
     assert.deepEqual(await card(page, 'Silos by zone').locator('.key').allTextContents(), ['1 active', '9 rejected']);
+    const [proven, rejected] = await page.locator('.services .bar span').evaluateAll(parts => parts.map(part => part.offsetWidth));
+    assert.equal(Math.round(rejected / proven), 4);
     await inspect(page, 'rejected-overview');
 
     await follow(first, /^orders$/);

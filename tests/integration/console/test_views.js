@@ -51,7 +51,7 @@ scenes({
     await see(page, 'Rollout 1 of "OrderActor" to version 2.1.0 is stalled');
     await follow(page, 'Rollouts');
     await see(page, '33.33% of actors now, the step has passed');
-    await see(page, '2 ready, and the next step needs 3');
+    await see(page, '2 eligible, and the next step needs 3');
     await act(page, 'Advance OrderActor 2.1.0');
     await see(page.getByRole('status'), 'has 2 of the 3 silos that 50% of the actors need');
     await press(page, 'Dismiss');
