@@ -154,6 +154,10 @@ class Recipes(harness.TestCase):
         self.deploy(FAILING)
         self.assertEqual(21, self.await_end(job, {GOOD: 1, FAILING: 300}))
         self.await_message(rf"orders {FAILING} in default was rolled back \(types: 20\)")
+        for build in ("old", "new"):
+            self.succeeds(f"qvtctl silo register shop-{build} --address shop-{build}:1 --service shop --build {build}")
+        self.succeeds("qvtctl rollout rollback shop")
+        self.await_message(r"shop new in default was rolled back \(types: 1\)")
 
         job = self.spawn(f"./release.sh {WRONG}")
         self.deploy(WRONG)
