@@ -71,6 +71,18 @@ struct comparison_sides comparison_since(const struct comparison_sides *sum, con
                                      comparison_calls_since(&sum->current, &before->current)};
 }
 
+struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target)
+{
+    struct comparison_calls out = *calls;
+    uint64_t surplus = calls->failed == 0 ? 0 : gain(comparison_count_timed(calls), calls->ok);
+    for (size_t i = 0; surplus > 0 && i < COMPARISON_BUCKETS; i++) {
+        const size_t bucket = is_target ? COMPARISON_BUCKETS - 1 - i : i;
+        out.buckets[bucket] = gain(calls->buckets[bucket], surplus);
+        surplus = gain(surplus, calls->buckets[bucket]);
+    }
+    return out;
+}
+
 /* A sum above the number of calls shows that they are counted in all later buckets too. */
 static bool is_cumulative(uint64_t calls, const uint64_t *buckets, size_t bucket_count)
 {
@@ -372,11 +384,23 @@ bool comparison_is_harmed(const struct comparison_calls *calls, const struct com
            is_larger(now, before, RATIO_TO_PAST_MIN, test->needed);
 }
 
+bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other, double needed)
+{
+    const struct measure failures = {.kind = COMPARISON_FAILS_MORE};
+    return is_larger(share_of(calls, failures), share_of(other, failures), RATIO_MIN, needed);
+}
+
+double comparison_share_failed(const struct comparison_calls *calls)
+{
+    return rate_of(share_of(calls, (struct measure){.kind = COMPARISON_FAILS_MORE}));
+}
+
 static bool is_outage(const struct comparison_calls *part, const struct comparison_calls *sum)
 {
     static const struct comparison_test FAILS = {.kind = COMPARISON_FAILS_MORE, .needed = COMPARISON_EVIDENCE};
     static const struct comparison_test SLOW = {.kind = COMPARISON_SLOWER, .needed = COMPARISON_EVIDENCE};
-    const struct comparison_past rest = {.baseline = comparison_calls_since(sum, part)};
+    const struct comparison_calls others = comparison_calls_since(sum, part);
+    const struct comparison_past rest = {.baseline = comparison_drop_failed_latencies(&others, false)};
     return comparison_is_troubled(part, &rest, &FAILS) || comparison_is_troubled(part, &rest, &SLOW);
 }
 

@@ -95,6 +95,17 @@ bool comparison_is_troubled(const struct comparison_calls *current, const struct
 bool comparison_is_harmed(const struct comparison_calls *calls, const struct comparison_calls *usual,
                           const struct comparison_test *test);
 
+/* Whether the odds of a failure are clearly larger than in the other calls. needed: as in comparison_test. */
+bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other, double needed);
+
+/* From 0 to 1; 0 without calls. */
+double comparison_share_failed(const struct comparison_calls *calls);
+
+/* Returns the calls with at most as many latencies as calls have succeeded. Reports do not say which latencies belong to
+ * failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never make
+ * the target look slower. */
+struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target);
+
 /* One term of a log-likelihood ratio: for something that was seen so often, and expected so often. */
 double comparison_surprise(double seen, double expected);
 

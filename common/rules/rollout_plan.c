@@ -80,6 +80,9 @@ static bool find_objection(const struct rollout_plan_question *question, struct 
 static enum rollout_wait find_wait(const struct rollout_plan_question *question, bool lacks_silos,
                                    struct rollout_plan *plan)
 {
+    if (question->shares_address) {
+        return ROLLOUT_WAITS_FOR_ADDRESS;
+    }
     if (question->lacks_reports) {
         return ROLLOUT_WAITS_FOR_REPORTS;
     }
@@ -161,7 +164,7 @@ struct rollout_plan rollout_plan_make(const struct rollout_plan_question *questi
     } else {
         plan.waits_for = find_wait(question, lacks_silos, &plan);
         plan.time_runs = !lacks_silos && !question->lacks_reports && !question->has_passed &&
-                         plan.waits_for != ROLLOUT_WAITS_FOR_EXPIRY;
+                         plan.waits_for != ROLLOUT_WAITS_FOR_EXPIRY && !question->shares_address;
         if (plan.waits_for == ROLLOUT_WAITS_FOR_NOTHING) {
             pass_step(question, &plan);
         }

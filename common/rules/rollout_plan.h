@@ -48,6 +48,7 @@ struct rollout_plan_question {
     bool lacks_reports;         /* the tracker has just begun to count, and has not heard all silos of the target yet */
     bool lacks_approval;        /* the step needs an approval, and nobody has given it */
     bool lacks_type;            /* the target lacks an actor type that callers still use */
+    bool shares_address;        /* calls for the target may reach another build */
     bool one_way;
     bool require_comparison;
     bool rolls_back; /* after a finding; else the rollout freezes */
@@ -69,6 +70,7 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_SILOS,
     ROLLOUT_WAITS_FOR_REPORTS,
     ROLLOUT_WAITS_FOR_EXPIRY,
+    ROLLOUT_WAITS_FOR_ADDRESS,
     ROLLOUT_WAITS_FOR_HOLDER,
     ROLLOUT_WAITS_FOR_FRESH_CALLS, /* there is a suspicion */
     ROLLOUT_WAITS_FOR_RECOVERY,    /* both versions are harmed */

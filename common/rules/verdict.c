@@ -49,8 +49,9 @@ void verdict_count(struct verdict_counts *counts, const struct verdict_report *r
                    int64_t suspected_us)
 {
     const struct comparison_calls untimed = {.ok = report->calls.ok, .failed = report->calls.failed};
+    const struct comparison_calls timed = comparison_drop_failed_latencies(&report->calls, report->is_target);
     int64_t cold_since_us = report->first_calls_us > cold.since_us ? report->first_calls_us : cold.since_us;
-    const struct comparison_calls *calls = report->began_us < cold_since_us + cold.time_us ? &untimed : &report->calls;
+    const struct comparison_calls *calls = report->began_us < cold_since_us + cold.time_us ? &untimed : &timed;
     add_calls(&counts->step, report->is_target, calls);
     if (suspected_us != INT64_MAX) {
         add_calls(&counts->doubted, report->is_target, calls);
@@ -331,16 +332,11 @@ static bool is_harmed(const struct verdict_question *question, const struct comp
                                 &test);
 }
 
-static double share_failed(const struct comparison_calls *calls)
-{
-    return (double)calls->failed / (double)comparison_count(calls);
-}
-
 /* The share of the calls that fail in both versions; 0 unless both are harmed. If only the target is, a suspicion deals with it. */
 static double find_harm(const struct verdict_question *question, const struct comparison_sides *window)
 {
     return is_harmed(question, &window->target) && is_harmed(question, &window->current)
-               ? fmin(share_failed(&window->target), share_failed(&window->current))
+               ? fmin(comparison_share_failed(&window->target), comparison_share_failed(&window->current))
                : 0;
 }
 
@@ -429,4 +425,10 @@ struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_
                               .is_harmed = memory->harm > 0 && (question->accepted & 1u << COMPARISON_FAILS_MORE) == 0};
     verdict.move = judge(memory, question, &verdict.reason);
     return verdict;
+}
+
+void verdict_spare_target(struct verdict *verdict, bool is_suspected, bool has_lasted)
+{
+    verdict->move = verdict->move == VERDICT_CLEARS || (is_suspected && has_lasted) ? VERDICT_CLEARS : VERDICT_STAYS;
+    verdict->is_harmed = verdict->is_harmed && !has_lasted;
 }

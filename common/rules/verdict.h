@@ -111,4 +111,8 @@ struct verdict {
 
 struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_question *question);
 
+/* Changes the verdict for a rollout whose fallback fails clearly more (rules/fallback.h). No suspicion begins, and none
+ * is confirmed. If that `has_lasted` for some reports, suspicion and harm no longer hold the step. */
+void verdict_spare_target(struct verdict *verdict, bool is_suspected, bool has_lasted);
+
 #endif

@@ -118,6 +118,13 @@ groups:
             {{ $value | humanizePercentage }} of the actors of {{ or $labels.service $labels.actor_type }}
             in {{ $labels.cluster }} stay on an untried or rejected build
           description: The proven builds have too few silos. qvtctl status says how many to start.
+      - alert: QvtCurrentBuildFails
+        expr: max by (cluster) (qvt_problems{kind="CURRENT_BUILD_FAILS"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} current builds in {{ $labels.cluster }} fail most of their calls"
+          description: qvtctl status --cluster {{ $labels.cluster }} names them.
       - alert: QvtDrainTimedOut
         expr: max by (cluster) (qvt_problems{kind="DRAIN_STUCK"}) > 0
         labels: {severity: warning}
@@ -181,7 +188,7 @@ groups:
           max by (cluster, kind, severity) (qvt_problems{severity!="notice",
           kind!~"STORE_SILENT|EXPIRY_PAUSED|SILO_SUSPECT|DRAIN_STUCK|TYPE_LOST|CALLERS_UNSERVED|TOO_MANY_QUESTIONS",
           kind!~"ROLLOUT_(FROZEN|ROLLED_BACK|STALLED|NEEDS_APPROVAL|LACKS_SILOS)|UNPROVEN_BUILD_SERVES",
-          kind!~"MOVES_STUCK|LINK_BLOCKED|SAVES_FAIL"}) > 0
+          kind!~"MOVES_STUCK|LINK_BLOCKED|SAVES_FAIL|CURRENT_BUILD_FAILS"}) > 0
         for: 5m
         annotations:
           summary: "{{ $labels.cluster }} has {{ $value }} problems of the kind {{ $labels.kind }}"

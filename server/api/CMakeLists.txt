@@ -38,6 +38,7 @@ qvt_library(qvt_api
         methods/stop_check.c
         methods/traffic.c
         problems/builds.c
+        problems/calls.c
         problems/problems.c
         problems/rollouts.c
         problems/silos.c

@@ -11,6 +11,7 @@ qvt_library(qvt_control
         demand_room.c
         drain.c
         exchange.c
+        fallback.c
         loads.c
         past_moves.c
         proxies.c

@@ -12,8 +12,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/control/cut_off.h"
+#include "server/control/fallback.h"
 
 /* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */
 #define MEASURE_EVERY_US INT64_C(1000000)
@@ -56,6 +58,7 @@ struct measure {
     int64_t reports_since_us; /* the same: silos must report after it; INT64_MAX: they have */
     int64_t counted_us;       /* a clock that runs while the tracker counts */
     int64_t waits_since_us;   /* by that clock; INT64_MAX: the rollout waits for neither silos nor evidence */
+    int64_t spared_since_us;  /* by that clock: since when evidence.is_fallback_worse is true */
     struct measured_type types[];
 };
 
@@ -370,6 +373,30 @@ static void judge_type(struct measure *measure, size_t index)
         (struct rollout_type_evidence){counts.step, verdict_make(&type->memory, &question)};
 }
 
+/* Spares the target if a stop or a control would send its actors to a build that fails clearly more. Silos report at
+ * different moments, so an outage of both builds may look like this for up to two reports. */
+static void judge_fallback(struct measure *measure)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    struct rollout_evidence *evidence = &measure->evidence;
+    struct fallback_sum sum = {.types = rollout->n_actor_types, .has_failed_more = evidence->is_fallback_worse};
+    int64_t interval_us = 0;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct verdict_counts counts = calls_sum(&measure->types[i].calls);
+        const struct fallback_type type =
+            fallback_read_type(&measure->calls->traffic, rollout, rollout->actor_types[i], &counts);
+        fallback_add(&sum, &type);
+        interval_us = later_of(interval_us, counts.interval_us);
+    }
+    measure->spared_since_us = sum.has_failed_more ? measure->spared_since_us : measure->counted_us;
+    evidence->is_fallback_worse = fallback_fails_more(&sum);
+    const bool has_lasted =
+        interval_us > 0 && measure->counted_us - measure->spared_since_us >= 2 * interval_us + EXCHANGE_EVERY_US;
+    for (size_t i = 0; evidence->is_fallback_worse && i < rollout->n_actor_types; i++) {
+        verdict_spare_target(&evidence->types[i].verdict, rollout->actor_types[i]->suspicion != NULL, has_lasted);
+    }
+}
+
 /* Whether the calls of a step that waits for approval should be written into the record, where the approver reads them.
  * An approval may take days, so the notes get rarer, down to one a minute. */
 static bool is_note_due(const struct measure *measure)
@@ -397,6 +424,7 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         judge_type(measure, i);
     }
+    judge_fallback(measure);
     return &measure->evidence;
 }
 

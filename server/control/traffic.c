@@ -11,6 +11,7 @@
  * not counted. A rollout from it then has no baseline, and `lost_us` tells the charts. */
 #include "server/control/traffic.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -305,6 +306,40 @@ void traffic_note(struct traffic *traffic, const struct traffic_names *names, ui
     add_to_minute(entry, report, actors);
     add_to_points(entry, &report->calls, report->began_us, report->ended_us, report->ended_us);
     note_delay(traffic, own->span_us, report->ended_us);
+}
+
+/* ---- the newest calls ---- */
+
+struct traffic_period traffic_last_called(const struct traffic_entry *entry)
+{
+    enum { POINTS_MIN = 3, POINTS_MAX = 12 };
+    struct traffic_period period = {0, 0};
+    double calls = 0;
+    int points = 0;
+    for (int i = SERIES_POINTS - 1; entry != NULL && i >= 0; i--) {
+        if (entry->recent.points[i].calls > 0) {
+            period.start_us = entry->recent.start_us + i * SERIES_INTERVAL_US;
+            period.end_us = points == 0 ? period.start_us + SERIES_INTERVAL_US : period.end_us;
+            calls += (double)entry->recent.points[i].calls;
+        }
+        if (calls > 0 && ++points >= (calls < COMPARISON_CALLS_MIN ? POINTS_MAX : POINTS_MIN)) {
+            break;
+        }
+    }
+    return period;
+}
+
+struct comparison_calls traffic_sum(const struct traffic_entry *entry, struct traffic_period period)
+{
+    double calls = 0, failed = 0;
+    for (int i = 0; entry != NULL && i < SERIES_POINTS; i++) {
+        const int64_t began_us = entry->recent.start_us + i * SERIES_INTERVAL_US;
+        if (began_us >= period.start_us && began_us < period.end_us) {
+            calls += (double)entry->recent.points[i].calls;
+            failed += (double)entry->recent.points[i].failed;
+        }
+    }
+    return (struct comparison_calls){.ok = (uint64_t)llround(calls - failed), .failed = (uint64_t)llround(failed)};
 }
 
 /* ---- baselines ---- */

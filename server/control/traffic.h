@@ -120,13 +120,19 @@ int64_t traffic_to_wall_us(const struct traffic *traffic);
 /* When the point with this time begins. It is never before counting began. */
 int64_t traffic_align_us(const struct traffic *traffic, int64_t time_us);
 
-/* A part of the time. Both ends are aligned. */
+/* A part of the time. */
 struct traffic_period {
     int64_t start_us;
     int64_t end_us;
 };
 
-/* The last 10 minutes, without the newest points, whose reports are still on their way. */
+/* The last 10 minutes, without the newest points, whose reports are still on their way. Both ends are aligned. */
 struct traffic_period traffic_recent(const struct traffic *traffic);
+
+/* The time of the entry's newest calls: 15 s, or up to a minute if these have too few for a comparison. NULL is fine. */
+struct traffic_period traffic_last_called(const struct traffic_entry *entry);
+
+/* The calls of all trackers in the points that begin in the period, without latencies. NULL has no calls. */
+struct comparison_calls traffic_sum(const struct traffic_entry *entry, struct traffic_period period);
 
 #endif

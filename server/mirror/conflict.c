@@ -11,6 +11,7 @@
  *
  * Nothing here allocates memory or fails. */
 #include "rules/address.h"
+#include "server/mirror/service.h"
 #include "server/mirror/state.h"
 #include "server/record/silo_view.h"
 
@@ -160,6 +161,20 @@ qvt_slice registry_shares_address(const struct registry_silo *silo)
 {
     const struct registry_silo *other = find_neighbour(silo_entry(silo));
     return other == NULL ? qvt_slice_make(NULL, 0) : other->id;
+}
+
+const struct registry_silo *registry_other_build_at_address(const struct registry *registry,
+                                                            const struct registry_silo *silo)
+{
+    const struct silo *own = silo_entry(silo), *next = next_at_address(own);
+    const struct placement_build *build = next == own || silo->suspect ? NULL : set_build(registry, own->set);
+    for (; build != NULL && next != own; next = next_at_address(next)) {
+        const struct placement_build *other = next->view.suspect ? NULL : set_build(registry, next->set);
+        if (other != NULL && build_service(other) == build_service(build)) {
+            return other == build ? NULL : &next->view;
+        }
+    }
+    return NULL;
 }
 
 bool registry_conflict(const struct registry_silo *silo, struct registry_conflict *out)

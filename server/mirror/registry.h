@@ -169,6 +169,11 @@ bool registry_other_contents(const struct registry_silo *silo, struct registry_o
 /* The id of another silo that lives at the silo's address and port; empty: none. Displaced silos do not count. */
 qvt_slice registry_shares_address(const struct registry_silo *silo);
 
+/* The silos of a service at one address form a ring. Returns the next one in that ring if it has another build, or else
+ * NULL. Displaced and suspect silos do not count, because their processes may have ended. */
+const struct registry_silo *registry_other_build_at_address(const struct registry *registry,
+                                                            const struct registry_silo *silo);
+
 /* ---- finding ---- */
 
 /* A version as answers show it. */

@@ -171,7 +171,8 @@ bool rollout_has_accepted_crashes(const rollout_message *rollout)
 
 /* ---- calls and crashes ---- */
 
-static struct comparison_calls read_sum(const call_sum_message *sum)
+/* Baselines have the latencies of failed calls too, and so do the steps that an older tracker has noted. */
+static struct comparison_calls read_sum(const call_sum_message *sum, bool is_target)
 {
     struct comparison_calls calls = {.ok = 0};
     if (sum != NULL) {
@@ -180,17 +181,17 @@ static struct comparison_calls read_sum(const call_sum_message *sum)
             calls.buckets[i] = sum->latency_buckets[i];
         }
     }
-    return calls;
+    return comparison_drop_failed_latencies(&calls, is_target);
 }
 
 struct comparison_sides rollout_read_step(const Quark__Version__V1__StepCalls *step)
 {
-    return (struct comparison_sides){read_sum(step->target), read_sum(step->current)};
+    return (struct comparison_sides){read_sum(step->target, true), read_sum(step->current, false)};
 }
 
 struct rollout_past rollout_read_past(const rollout_type_message *type, uint32_t step)
 {
-    struct rollout_past out = {.past.baseline = read_sum(type->baseline == NULL ? NULL : type->baseline->calls)};
+    struct rollout_past out = {.past.baseline = read_sum(type->baseline == NULL ? NULL : type->baseline->calls, false)};
     for (size_t i = 0; i < type->n_steps; i++) {
         const struct comparison_sides calls = rollout_read_step(type->steps[i]);
         if (type->steps[i]->step < step) {
@@ -324,7 +325,8 @@ static bool crashes_too_often(const rollout_message *rollout, const struct rollo
     struct crashes current = rollout_read_crashes(rollout->current_crashes);
     target.run_us = evidence != NULL ? evidence->target_run_us : duration_us(rollout->target_run_time);
     current.run_us = evidence != NULL ? evidence->current_run_us : duration_us(rollout->current_run_time);
-    return crashes_are_too_many(&target, &current) && !rollout_has_accepted_crashes(rollout);
+    return crashes_are_too_many(&target, &current) && !rollout_has_accepted_crashes(rollout) &&
+           (evidence == NULL || !evidence->is_fallback_worse);
 }
 
 static struct rollout_plan_question make_question(const rollout_message *rollout,
@@ -404,6 +406,8 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
         view->hold = rollout_find_note(registry, rollout, SILO_NOTE_HOLD);
         view->question.is_held = view->hold.silo_id.len > 0;
     }
+    view->at_shared_address = rollout_find_shared_address(registry, rollout);
+    view->question.shares_address = view->at_shared_address.other != NULL;
     view->plan = rollout_plan_make(&view->question);
     if (evidence != NULL) {
         view->control_basis_points = stays_suspected(rollout, evidence) ? rollout_control_share(&view->question) : 0;

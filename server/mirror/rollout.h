@@ -148,6 +148,7 @@ struct rollout_evidence {
     bool is_note_due;       /* the step lacks an approval, and the record has not changed for some seconds */
     qvt_slice lacked_type;  /* the target of a service lacks it, and callers still use it; empty: there is none */
     bool lacks_reports;
+    bool is_fallback_worse;              /* rules/fallback.h */
     bool holds_steps;                    /* the tracker takes no steps, because the store may have lost a decision */
     bool may_lack_silos;                 /* the store has lost data, and may lack silos that are ready */
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
@@ -166,12 +167,19 @@ struct rollout_witness {
     const struct table *clocks; /* of builds (lineup.h); may be NULL */
 };
 
+/* A silo of the target, and a silo of another build at its address. Both are NULL if there are none. */
+struct rollout_neighbours {
+    const struct registry_silo *target;
+    const struct registry_silo *other;
+};
+
 struct rollout_view {
     struct rollout_plan_question question;
     struct rollout_plan plan;
     struct rollout_plan_type *types; /* those of the question */
     const struct rollout_evidence *evidence;
     struct silo_note hold;
+    struct rollout_neighbours at_shared_address;
     uint32_t control_basis_points; /* what the record should have as the share of the control */
     bool needs_update;             /* the evidence has something that the record should keep */
 };

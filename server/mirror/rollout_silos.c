@@ -228,6 +228,22 @@ void rollout_read_types(const struct registry *registry, const rollout_message *
     read_sizes(registry, rollout, out);
 }
 
+struct rollout_neighbours rollout_find_shared_address(const struct registry *registry, const rollout_message *rollout)
+{
+    const struct version_set *first = rollout_has_service(rollout)
+                                          ? version_family_first(&registry->index, qvt_slice_text(rollout->service), 0)
+                                          : NULL;
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        for (uint32_t i = 0; set->build_key == rollout->target_build->key && i < set->member_count; i++) {
+            const struct registry_silo *other = registry_other_build_at_address(registry, &set->members[i]->view);
+            if (other != NULL) {
+                return (struct rollout_neighbours){&set->members[i]->view, other};
+            }
+        }
+    }
+    return (struct rollout_neighbours){NULL, NULL};
+}
+
 /* Whether the target, or a silo outside the rollout's service, offers the type. */
 static bool stays_offered(const struct registry *registry, const rollout_message *rollout, qvt_slice actor_type)
 {

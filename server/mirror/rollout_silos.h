@@ -45,6 +45,9 @@ bool rollout_is_unreadable(const struct registry *registry, const rollout_messag
 bool rollout_lacks_states(const struct registry *registry, const rollout_message *rollout,
                           const rollout_type_message *type);
 
+/* Finds a silo of a service's target that shares its address with another build. Borrowed until the next apply. */
+struct rollout_neighbours rollout_find_shared_address(const struct registry *registry, const rollout_message *rollout);
+
 struct silo_view_version;
 
 /* Goes through the types that the rollout's service would lose: its current build has them, and neither the target nor silos outside the

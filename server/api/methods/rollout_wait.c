@@ -7,6 +7,7 @@
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/finding.h"
 #include "server/api/advice.h"
+#include "server/mirror/registry.h"
 
 /* Returns the first type that has the flag, or NULL. */
 static const rollout_type_message *find_flagged(const rollout_message *rollout, const struct rollout_view *view,
@@ -75,12 +76,19 @@ static void describe_silos(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
     const struct rollout_words words = rollout_words(rollout, rollout->actor_types[plan->type]);
     without_min_ready.min_ready = 0;
     bool is_for_min_ready = rollout_silos_needed(&without_min_ready, basis_points) < plan->needed;
-    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
-                "silos: \"%s\" has %" PRIu32 " eligible %s at %s %s, and %s needs %" PRIu32 "; start %" PRIu32
-                " more%s",
+    const uint32_t joining = view->types[plan->type].target.living - view->types[plan->type].target.offered;
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "silos: \"%s\" has %" PRIu32 " eligible %s at %s %s, and %s needs %" PRIu32,
                 UTF8_SHORT_TEXT(words.owner), plan->silos, plan->silos == 1 ? "silo" : "silos", words.noun,
-                words.target, has_passed ? "the next step" : "this step", plan->needed, plan->needed - plan->silos,
-                is_for_min_ready ? ", or lower min_ready in the policy" : "");
+                words.target, has_passed ? "the next step" : "this step", plan->needed);
+    if (joining > 0) {
+        (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, "; %" PRIu32 " %s still JOINING", joining,
+                          joining == 1 ? "is" : "are");
+    }
+    if (plan->silos + joining < plan->needed) {
+        (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, "; start %" PRIu32 " more%s",
+                          plan->needed - plan->silos - joining,
+                          is_for_min_ready ? ", or lower min_ready in the policy" : "");
+    }
 }
 
 static void describe_suspicion(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
@@ -114,6 +122,13 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
             "reports: the tracker has just started or reached its store again, and waits for two heartbeats of each "
             "silo at %s",
             target);
+        break;
+    case ROLLOUT_WAITS_FOR_ADDRESS:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                    "an address: silo \"%s\" has the same address as \"%s\" of another build, so its calls may not "
+                    "reach %s. Give each silo an address of its own",
+                    UTF8_SHORT(view->at_shared_address.target->id), UTF8_SHORT(view->at_shared_address.other->id),
+                    target);
         break;
     case ROLLOUT_WAITS_FOR_HOLDER:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "a silo: \"%s\" holds the step: %s", UTF8_SHORT(view->hold.silo_id),
@@ -190,6 +205,7 @@ static enum proto_rollout_wait find_kind(enum rollout_wait wait)
     case ROLLOUT_WAITS_FOR_SILOS: return ROLLOUT_WAIT_SILOS;
     case ROLLOUT_WAITS_FOR_REPORTS: return ROLLOUT_WAIT_REPORTS;
     case ROLLOUT_WAITS_FOR_EXPIRY: return ROLLOUT_WAIT_HEARTBEATS;
+    case ROLLOUT_WAITS_FOR_ADDRESS: return ROLLOUT_WAIT_ADDRESS;
     case ROLLOUT_WAITS_FOR_HOLDER: return ROLLOUT_WAIT_HOLDER;
     case ROLLOUT_WAITS_FOR_FRESH_CALLS: return ROLLOUT_WAIT_FRESH_CALLS;
     case ROLLOUT_WAITS_FOR_RECOVERY: return ROLLOUT_WAIT_RECOVERY;

@@ -364,6 +364,7 @@ static void search_lineup(struct problems *problems, const struct image *record,
         }
     }
     if (subject.kind == &OWNER_SERVICE) {
+        problems_of_service_calls(problems, subject.name, lineup_current(&subject.lineup));
         find_damping(&subject);
         find_skips(&subject);
         find_left_over(&subject);

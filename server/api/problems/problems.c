@@ -1,6 +1,7 @@
 /* Collects the problems that the other files of this folder find, and encodes or counts them. */
 #include "server/api/problems/problems.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -11,6 +12,7 @@
 #define LISTED_MAX 100u
 #define LISTED_BYTES_MAX 65536u
 
+#define SHARED_REFUSAL_US INT64_C(10000000)
 #define TEXT_MAX 2048u
 #define RECENT_US INT64_C(3600000000)
 
@@ -31,6 +33,13 @@ static const enum warning WARNINGS[PROBLEM_KINDS] = {
     [PROBLEM_KIND_TOO_MANY_QUESTIONS] = WARNING_WITH_DETAILS,
     [PROBLEM_KIND_SILO_CONTESTED] = WARNING_WITH_COMMAND,
     [PROBLEM_KIND_DRAIN_STUCK] = WARNING_WITH_COMMAND,
+};
+
+/* These kinds come first in their severity, because other problems often follow from them. */
+static const bool IS_CAUSE[PROBLEM_KINDS] = {
+    [PROBLEM_KIND_STORE_SILENT] = true,         [PROBLEM_KIND_CURRENT_BUILD_FAILS] = true,
+    [PROBLEM_KIND_STORE_REFUSES_WRITES] = true, [PROBLEM_KIND_SILO_STAYS_JOINING] = true,
+    [PROBLEM_KIND_BUILDS_SHARE_ADDRESS] = true,
 };
 
 /* ---- one problem ---- */
@@ -139,15 +148,35 @@ static void find_silent_store(struct problems *problems)
         problems_add(
             problems, &problem, "%s",
             is_silent
-                ? "the store is out of reach, so finds go on and no silo expires, but nothing can be changed: read "
-                  "the log of qvtd, and repair the store or the way to it"
+                ? "the store is out of reach or takes no writes, so finds go on and no silo expires, but nothing can "
+                  "be changed: read the log of qvtd, and repair the store or the way to it"
                 : "the store has lost data, so finds use the last known silos until these have registered again");
+    }
+}
+
+/* Only a write shows that a disk works again. A shared store is checked all the time, so find_silent_store names a refusal
+ * that lasts. The error of a shared store may have its address, which readers must not learn. */
+static void find_refused_writes(struct problems *problems)
+{
+    const struct store *store = problems->cluster->api->options.store;
+    const struct store_metrics *metrics = store_metrics(store);
+    const int64_t age_us = store_monotonic_us(store) - metrics->failed_us;
+    if (metrics->failure.status != QVT_OK && (!store_is_shared(store) || age_us < SHARED_REFUSAL_US)) {
+        const struct problem problem = {.kind = PROBLEM_KIND_STORE_REFUSES_WRITES,
+                                        .severity = SEVERITY_CRITICAL,
+                                        .subject = qvt_slice_text(problems->cluster->name)};
+        problems_add(problems, &problem,
+                     "the store takes no writes, so nobody can roll back or register a silo. The last write failed "
+                     "%" PRId64 " s ago (%s): make room or repair the store, and the next write ends this problem",
+                     age_us / 1000000, store_is_shared(store) ? "the log of qvtd says why" : metrics->failure.message);
     }
 }
 
 static void find_all(struct problems *problems)
 {
     find_silent_store(problems);
+    find_refused_writes(problems);
+    problems_of_version_calls(problems);
     problems_of_builds(problems);
     problems_of_rollouts(problems);
     problems_of_silos(problems);
@@ -163,6 +192,19 @@ static void encode_count(struct encoder *encoder, unsigned severity, unsigned ki
     encode_end(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_PROBLEM_COUNTS, offset);
 }
 
+/* Appends and frees the lists of one severity: those of the causes, or the others. */
+static void encode_lists(struct problems *problems, unsigned severity, bool of_causes)
+{
+    struct encoder *encoder = problems->encoder;
+    for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
+        if (problems->counts[severity][kind] > 0 && IS_CAUSE[kind] == of_causes) {
+            encode_note(encoder, buf_append_slice(encoder->out, buf_slice(&problems->lists[severity][kind])));
+            encode_count(encoder, severity, kind, problems->counts[severity][kind]);
+            buf_deinit(&problems->lists[severity][kind]);
+        }
+    }
+}
+
 void problems_encode_status(struct encoder *encoder, const struct cluster *cluster)
 {
     struct buf lists[PROBLEM_SEVERITIES][PROBLEM_KINDS] = {{BUF_INIT}};
@@ -170,13 +212,8 @@ void problems_encode_status(struct encoder *encoder, const struct cluster *clust
     problems.lists = lists;
     find_all(&problems);
     for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {
-        for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
-            if (problems.counts[severity][kind] > 0) {
-                encode_note(encoder, buf_append_slice(encoder->out, buf_slice(&lists[severity][kind])));
-                encode_count(encoder, severity, kind, problems.counts[severity][kind]);
-                buf_deinit(&lists[severity][kind]);
-            }
-        }
+        encode_lists(&problems, severity, true);
+        encode_lists(&problems, severity, false);
     }
 }
 

@@ -71,6 +71,14 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
 /* Finds services that have no effect, because the format of the store allows none. */
 void problems_of_format(struct problems *problems);
 
+/* ---- calls.c ---- */
+
+/* Finds out whether the service's current build fails most calls. current: NULL is fine. */
+void problems_of_service_calls(struct problems *problems, qvt_slice service, const struct build *current);
+
+/* The same for the current versions of all silos without a service. */
+void problems_of_version_calls(struct problems *problems);
+
 /* ---- rollouts.c, types.c and silos.c ---- */
 
 void problems_of_rollouts(struct problems *problems);

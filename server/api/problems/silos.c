@@ -6,6 +6,8 @@
 #include "server/mirror/drain.h"
 #include "server/api/problems/problems.h"
 
+#define JOINING_MAX_US INT64_C(60000000)
+
 /* ---- one silo ---- */
 
 struct silo_problem {
@@ -23,6 +25,10 @@ static const struct silo_problem SUSPECT = {
     PROBLEM_KIND_SILO_SUSPECT, SEVERITY_CRITICAL, "silo unregister", "silo",
     "misses heartbeats, so callers go elsewhere if they can: check its process and its network, and unregister it if "
     "it is gone"};
+static const struct silo_problem JOINING = {
+    PROBLEM_KIND_SILO_STAYS_JOINING, SEVERITY_CRITICAL, NULL, "silo",
+    "has been JOINING for over a minute, so it gets no calls: read its log, and check that its program listens at "
+    "the silo's address"};
 static const struct silo_problem CONTESTED = {PROBLEM_KIND_SILO_CONTESTED, SEVERITY_CRITICAL, NULL,
                                               "two processes use the silo id",
                                               "and end each other: give each an id of its own"};
@@ -62,9 +68,31 @@ static void find_drain(struct problems *problems, const struct registry_silo *si
     }
 }
 
+/* Two silos find each other, so only the one with the more trusted build adds the problem. */
+static void find_shared_address(struct problems *problems, const struct registry_silo *silo)
+{
+    const struct registry_silo *other = registry_other_build_at_address(problems->registry, silo);
+    if (other != NULL &&
+        registry_silo_build(problems->registry, silo) < registry_silo_build(problems->registry, other)) {
+        const struct problem problem = {.kind = PROBLEM_KIND_BUILDS_SHARE_ADDRESS,
+                                        .severity = SEVERITY_CRITICAL,
+                                        .subject = other->id,
+                                        .silos = {2, {other->id, silo->id}},
+                                        .details = {"silo get", .arguments = {other->id}}};
+        problems_add(problems, &problem,
+                     "the silos \"%s\" and \"%s\" have different builds but the same address, %s:%" PRIu32 ", so calls "
+                     "may reach the wrong build: give each silo an address of its own",
+                     UTF8_SHORT(other->id), UTF8_SHORT(silo->id), UTF8_SHORT(silo->address), silo->port);
+    }
+}
+
 /* While expiry is paused, one problem stands for all suspect silos. They are added to `silent`. */
 static void search_living(struct problems *problems, const struct registry_silo *silo, struct problem_silos *silent)
 {
+    if (silo->status == SILO_STATUS_JOINING && problems->wall_us - silo->registered_at_us >= JOINING_MAX_US) {
+        add_for_silo(problems, &JOINING, silo);
+    }
+    find_shared_address(problems, silo);
     if (silo->displaced_by.len > 0) {
         add_for_silo(problems, &DISPLACED, silo);
     } else if (silo->suspect && registry_counts(problems->registry)->expiry_paused) {

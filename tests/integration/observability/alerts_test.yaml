@@ -401,6 +401,19 @@ tests:
           - {labels: 'ALERTS{alertname="QvtProblem", alertstate="firing", cluster="default", kind="SILO_CRASHED", severity="warning"}', value: 1}
           - {labels: 'ALERTS{alertname="QvtProblem", alertstate="firing", cluster="blue", kind="TYPE_CLOSED", severity="critical"}', value: 1}
 
+  - name: a current build fails most calls
+    interval: 10s
+    input_series:
+      - series: up{job="qvt", instance="a"}
+        values: 1x60
+      - series: qvt_problems{instance="a", cluster="default", kind="CURRENT_BUILD_FAILS", severity="critical"}
+        values: 1x60
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="QvtCurrentBuildFails", alertstate="firing", cluster="default", severity="critical"}', value: 1}
+
   - name: three replicas of a cluster apply the same changes, two each second
     interval: 10s
     input_series:

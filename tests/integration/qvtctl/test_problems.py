@@ -6,6 +6,7 @@ import base64
 import json
 import os
 import re
+import resource
 import subprocess
 from pathlib import Path
 from urllib.parse import quote
@@ -73,6 +74,63 @@ class ProblemsCase(harness.TestCase):
         code, out, err = qvtctl("status", "--cluster", self.cluster, "--endpoint", self.server.grpc, *words)
         self.assertEqual(DONE, code, err)
         return out
+
+
+class Incidents(ProblemsCase):
+    def report(self, silo_id, ok, failed):
+        self.ok("POST", f"silos/{silo_id}/heartbeat", {"calls": [{"actorType": "Order", "version": "1.0.0", "ok": ok, "failed": failed}]})
+
+    def test_a_current_build_that_fails_most_calls(self):
+        for subject, fields in (("Order", {}), ("orders", {"service": "orders", "buildId": "a1"})):
+            self.cluster = subject.lower()
+            self.silo("a", **fields)
+            self.report("a", 100, 900)
+            found = self.problem("CURRENT_BUILD_FAILS", "critical")
+            self.assertEqual(subject, found["subject"])
+            self.assertIn("fails 90%", found["text"])
+            self.report("a", 10000, 0)
+            self.assertEqual([], self.kinds())
+
+    def test_crashes_stop_a_fix_only_after_the_current_build_has_recovered(self):
+        self.silo("old", service="orders", buildId="a1")
+        self.report("old", 0, 1000)
+        for process in range(5):
+            self.silo("new", service="orders", buildId="b2", instanceId=base64.b64encode(bytes([process + 1] * 16)).decode())
+            self.report("new", 100, 0)
+        self.assertEqual("ROLLOUT_WAIT_TIME", self.ok("GET", "rollouts/1")["progress"]["wait"])
+        self.report("old", 1000, 0)
+        self.assertIn("crash", self.problem("ROLLOUT_ROLLED_BACK", "warning")["text"])
+
+    def test_two_living_builds_at_one_address_hold_the_step_and_come_first(self):
+        self.silo("old", service="orders", buildId="a1", address="web")
+        self.silo("new", service="orders", buildId="b2", address="web")
+        self.assertEqual("ROLLOUT_WAIT_TIME", self.ok("GET", "rollouts/1")["progress"]["wait"])
+        self.ok("POST", "silos/old/heartbeat", {})
+        self.assertEqual(["new", "old"], self.problem("BUILDS_SHARE_ADDRESS", "critical")["siloIds"])
+        self.assertRegex(self.ok("GET", "rollouts/1")["progress"]["waitsFor"], '^an address: .*"new".*"old"')
+        self.silo("cart-1", types=["Cart"])
+        self.start("2.0.0", types=["Cart"])
+        self.control("FREEZE", "Cart", why="a test")
+        self.assertEqual(["BUILDS_SHARE_ADDRESS", "ROLLOUT_FROZEN"], self.kinds()[:2])
+        self.ok("DELETE", "silos/old")
+        self.assertNotIn("BUILDS_SHARE_ADDRESS", self.kinds())
+        self.assertEqual("ROLLOUT_WAIT_TIME", self.ok("GET", "rollouts/1")["progress"]["wait"])
+
+    def test_a_rollout_does_not_ask_for_silos_that_are_joining(self):
+        self.silo("old", service="orders", buildId="a1")
+        self.silo("new", service="orders", buildId="b2", status="SILO_STATUS_JOINING")
+        self.assertRegex(self.problem("ROLLOUT_LACKS_SILOS", "warning")["text"], "needs 1; 1 is still JOINING$")
+
+    def test_a_full_disk(self):
+        self.server = self.serve(harness.LONG_LEASES, store=f"sqlite:{self.folder}/full.db")
+        self.silo("a")
+        limits = resource.prlimit(self.server.process.pid, resource.RLIMIT_FSIZE)
+        resource.prlimit(self.server.process.pid, resource.RLIMIT_FSIZE, (1, limits[1]))
+        self.assertNotEqual(200, self.server.curl("DELETE", "/v1/clusters/blue/silos/a").status)
+        self.problem("STORE_REFUSES_WRITES", "critical")
+        resource.prlimit(self.server.process.pid, resource.RLIMIT_FSIZE, limits)
+        self.silo("b")
+        self.assertEqual([], self.kinds())
 
 
 class Rollouts(ProblemsCase):

@@ -1,6 +1,6 @@
 qvt_library(rules_scene SOURCES lineups.c scene.c LINK qvt_guard_rules dep::cunit)
 
-foreach(module IN ITEMS address build_key builds comparison crashes drain etag health home_load home_pace home_plan incarnation limits semver range placement placement_builds placement_combine placement_match placement_rollout placement_rules placement_sort placement_walk position readiness rollout_plan rollout routes shares watch_names)
+foreach(module IN ITEMS address build_key builds comparison crashes drain etag fallback health home_load home_pace home_plan incarnation limits semver range placement placement_builds placement_combine placement_match placement_rollout placement_rules placement_sort placement_walk position readiness rollout_plan rollout routes shares watch_names)
     qvt_test(rules_${module}_test SOURCES ${module}_test.c LINK rules_scene test_support qvt_guard_rules)
 endforeach()
 

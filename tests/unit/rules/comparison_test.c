@@ -168,6 +168,19 @@ static void a_baseline_leaves_out_an_outage_only_if_it_is_over(void)
     CU_ASSERT_EQUAL(comparison_sum_usual(slow_for_a_while, 7).buckets[7], 0);
 }
 
+static enum comparison_verdict judge_successes(struct comparison_calls target, struct comparison_calls current)
+{
+    return judge(comparison_drop_failed_latencies(&target, true), comparison_drop_failed_latencies(&current, false));
+}
+
+static void the_speed_of_failed_calls_does_not_count(void)
+{
+    CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 0, 1000), calls_of(1000, 1000, 0)), COMPARISON_NOT_WORSE);
+    CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 0, 1000), calls_of(1000, 600, 400)), COMPARISON_NOT_WORSE);
+    CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 300, 300), calls_of(1000, 300, 0)), COMPARISON_NOT_WORSE);
+    CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 300, 700), calls_of(1000, 300, 0)), COMPARISON_SLOWER);
+}
+
 SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_comparison_200_calls),
            SUITE_CASE(actors_that_failed_before_they_moved_are_not_the_targets_fault),
            SUITE_CASE(without_calls_of_the_current_version_the_baseline_is_the_control),
@@ -175,7 +188,7 @@ SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_c
            SUITE_CASE(a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it),
            SUITE_CASE(a_version_is_slower_if_more_calls_lie_above_the_others_99th_percentile),
            SUITE_CASE(a_version_is_slower_if_more_calls_take_twice_the_median_or_the_90th_percentile),
-           SUITE_CASE(what_is_tolerated_stops_nothing),
+           SUITE_CASE(the_speed_of_failed_calls_does_not_count), SUITE_CASE(what_is_tolerated_stops_nothing),
            SUITE_CASE(calls_without_latency_are_compared_by_their_failures),
            SUITE_CASE(reports_may_count_a_call_in_its_bucket_or_in_all_later_ones_too),
            SUITE_CASE(an_outage_in_the_baseline_does_not_excuse_the_target_in_the_first_step),

@@ -527,6 +527,44 @@ static void last_step_stops_if_its_control_is_well_and_a_resume_ends_the_control
     fixture_close(&fixture);
 }
 
+/* The fix is slower than the baseline and than the calls that still succeed. It may also fail more than the baseline. */
+static void fix_completes_without_a_control_while_the_current_version_fails_more(void)
+{
+    const struct served outages[] = {{.failed = 10000}, {.ok = 7000, .failed = 3000}};
+    const struct served fixes[] = {SLOW, {.ok = 90, .failed = 10}};
+    for (int i = 0; i < 4; i++) {
+        begin_rollout(60);
+        for (int at_s = 0; at_s < 500; at_s += 5) {
+            serve(5, last_rollout()->step < 3 ? outages[i / 2] : IDLE, fixes[i % 2]);
+            CU_ASSERT_EQUAL(rollout_control_basis_points(last_rollout()), 0);
+        }
+        CU_ASSERT_TRUE(is(ROLLOUT_STATE_COMPLETED, 3));
+        fixture_close(&fixture);
+    }
+}
+
+static void slow_target_stops_when_the_current_version_has_recovered(void)
+{
+    begin_rollout(60);
+    serve(60, FAILING, SLOW);
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
+    serve(40, BUSY, SLOW);
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
+    fixture_close(&fixture);
+}
+
+static void control_that_fails_more_than_the_target_ends_for_good(void)
+{
+    reach_last_step();
+    serve(5, IDLE, SLOW);
+    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 5000);
+    serve(20, FAILING, SLOW);
+    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 10000);
+    serve(40, IDLE, SLOW);
+    CU_ASSERT_TRUE(is(ROLLOUT_STATE_COMPLETED, 3));
+    fixture_close(&fixture);
+}
+
 /* After an outage of the tracker, a silo repeats its last report, and sends the next one at once. */
 static void control_gets_its_time_although_the_interval_of_reports_is_not_known_yet(void)
 {
@@ -719,6 +757,9 @@ SUITE_MAIN("server/api/rollouts", SUITE_CASE(each_step_begins_when_the_one_befor
            SUITE_CASE(only_a_later_good_version_takes_the_overflow),
            SUITE_CASE(each_approval_ends_one_step_and_waiting_for_it_is_no_stall),
            SUITE_CASE(harm_to_both_versions_holds_the_step_and_stalls_it),
+           SUITE_CASE(fix_completes_without_a_control_while_the_current_version_fails_more),
+           SUITE_CASE(slow_target_stops_when_the_current_version_has_recovered),
+           SUITE_CASE(control_that_fails_more_than_the_target_ends_for_good),
            SUITE_CASE(last_step_waits_while_its_control_fails_too),
            SUITE_CASE(last_step_stops_if_its_control_is_well_and_a_resume_ends_the_control),
            SUITE_CASE(control_gets_its_time_although_the_interval_of_reports_is_not_known_yet),
