@@ -310,13 +310,20 @@ void traffic_note(struct traffic *traffic, const struct traffic_names *names, ui
 
 /* ---- the newest calls ---- */
 
+/* How many of the entry's points begin before this time. NULL has none. */
+static int count_points_before(const struct traffic_entry *entry, int64_t time_us)
+{
+    const int64_t span_us = entry == NULL || time_us <= entry->recent.start_us ? 0 : time_us - entry->recent.start_us;
+    return (int)shorter_of((span_us + SERIES_INTERVAL_US - 1) / SERIES_INTERVAL_US, SERIES_POINTS);
+}
+
 struct traffic_period traffic_last_called(const struct traffic_entry *entry)
 {
     enum { POINTS_MIN = 3, POINTS_MAX = 12 };
     struct traffic_period period = {0, 0};
     double calls = 0;
     int points = 0;
-    for (int i = SERIES_POINTS - 1; entry != NULL && i >= 0; i--) {
+    for (int i = entry == NULL ? -1 : count_points_before(entry, entry->called_us) - 1; i >= 0; i--) {
         if (entry->recent.points[i].calls > 0) {
             period.start_us = entry->recent.start_us + i * SERIES_INTERVAL_US;
             period.end_us = points == 0 ? period.start_us + SERIES_INTERVAL_US : period.end_us;
@@ -332,12 +339,10 @@ struct traffic_period traffic_last_called(const struct traffic_entry *entry)
 struct comparison_calls traffic_sum(const struct traffic_entry *entry, struct traffic_period period)
 {
     double calls = 0, failed = 0;
-    for (int i = 0; entry != NULL && i < SERIES_POINTS; i++) {
-        const int64_t began_us = entry->recent.start_us + i * SERIES_INTERVAL_US;
-        if (began_us >= period.start_us && began_us < period.end_us) {
-            calls += (double)entry->recent.points[i].calls;
-            failed += (double)entry->recent.points[i].failed;
-        }
+    const int end = count_points_before(entry, period.end_us);
+    for (int i = count_points_before(entry, period.start_us); entry != NULL && i < end; i++) {
+        calls += (double)entry->recent.points[i].calls;
+        failed += (double)entry->recent.points[i].failed;
     }
     return (struct comparison_calls){.ok = (uint64_t)llround(calls - failed), .failed = (uint64_t)llround(failed)};
 }
