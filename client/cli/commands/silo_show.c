@@ -212,7 +212,7 @@ static void add_standing(struct table *table, const void *row)
     table_add(table, services == NULL ? "?" : "");
 }
 
-/* A terminal has little room, so it shows builds only if some silo has a service. */
+/* A terminal has little room, so build and standing replace the heartbeat there if some silo has a service. */
 static enum exit_code show_rows(const silo_info **rows, size_t count)
 {
     enum { NOWHERE = IN_WIDE << 1 };
@@ -226,7 +226,8 @@ static enum exit_code show_rows(const silo_info **rows, size_t count)
         {"SCHEDULING", .cell = add_scheduling},
         {"ADDRESS", .cell = add_address},
         {"AGE", .field = "registered_at", .cell = columns_add_age, .views = IN_TERMINAL | IN_WIDE},
-        {"HEARTBEAT", .field = "last_heartbeat", .cell = columns_add_age, .views = IN_TERMINAL | IN_WIDE},
+        {"HEARTBEAT", .field = "last_heartbeat", .cell = columns_add_age,
+         .views = has_services ? IN_WIDE : IN_TERMINAL | IN_WIDE},
         {"ZONE", .field = "zone_id", .views = IN_WIDE},
         {"BUILD", .field = "build_id", .views = has_services ? IN_TERMINAL | IN_WIDE : IN_WIDE},
         {"STANDING", .cell = add_standing, .views = has_services ? IN_TERMINAL : NOWHERE},
