@@ -78,7 +78,8 @@ class ProblemsCase(harness.TestCase):
 
 class Incidents(ProblemsCase):
     def report(self, silo_id, ok, failed):
-        self.ok("POST", f"silos/{silo_id}/heartbeat", {"calls": [{"actorType": "Order", "version": "1.0.0", "ok": ok, "failed": failed}]})
+        calls = {"actorType": "Order", "version": "1.0.0", "ok": ok, "failed": failed}
+        self.ok("POST", f"silos/{silo_id}/heartbeat", {"calls": [calls]})
 
     def test_a_current_build_that_fails_most_calls(self):
         for subject, fields in (("Order", {}), ("orders", {"service": "orders", "buildId": "a1"})):
