@@ -24,7 +24,7 @@ const FIELDS = [
   { field: 'selector', label: 'Selector', text: ({ selector }) => words(selector) },
   { field: 'noOlder', label: 'No older version', text: ({ noOlder }) => noOlder ? 'yes' : 'no' },
   { field: 'ramp', label: 'Ramp', text: ({ ramp }) => ramp && `${percent(ramp.basisPoints)} to ${ramp.targetVersion}` },
-  { field: 'minReady', label: 'Least ready silos', text: ({ minReady }) => number(minReady) },
+  { field: 'minReady', label: 'Least eligible silos', text: ({ minReady }) => number(minReady) },
   { field: 'otherContents', label: 'Other contents', text: ({ otherContents }) => words(otherContents) },
   { field: 'balance', label: 'Balance of homes', text: ({ balance }) => words(balance) },
 ];

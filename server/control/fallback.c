@@ -11,7 +11,7 @@ static struct traffic_key find_fallback_key(const struct traffic *traffic, const
     rollout_message from_fallback = *rollout;
     for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
         build_message *build = service->message->builds[i];
-        if (build->silos > 0 && build->key != rollout->target_build->key) {
+        if (build->silos > 0 && !build->lacks_states && build->key != rollout->target_build->key) {
             from_fallback.from_build = build;
             break;
         }

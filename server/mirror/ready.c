@@ -44,8 +44,8 @@ static const char *find_hold(const rollout_message *rollout, const struct rollou
     if (view->evidence != NULL && view->question.has_passed && view->evidence->holds_steps) {
         return "waits a moment before its share may grow, because the store may have lost a decision";
     }
-    bool is_share_held =
-        wait == ROLLOUT_WAITS_FOR_REPORTS || wait == ROLLOUT_WAITS_FOR_ANSWERS || wait == ROLLOUT_WAITS_FOR_RECOVERY;
+    bool is_share_held = wait == ROLLOUT_WAITS_FOR_REPORTS || wait == ROLLOUT_WAITS_FOR_ANSWERS ||
+                         wait == ROLLOUT_WAITS_FOR_RECOVERY || wait == ROLLOUT_WAITS_FOR_ADDRESS;
     return view->evidence != NULL && view->question.has_passed && is_share_held
                ? "waits for calls of the target before its share may grow"
                : NULL;

@@ -70,14 +70,14 @@ scenes({
     await see(row(page, 'checkout'), 'gets a silo');
     assert.match(await page.locator('.side.newer0 li').first().textContent(), /^orders-8crashed 1 time/);
     await see(row(page, /^Mode minor/), "the cluster's default");
-    await see(row(page, 'Least ready silos 0'), "the type's policy");
+    await see(row(page, 'Least eligible silos 0'), "the type's policy");
     await see(row(page, 'Selector all'), 'built in');
     await until(() => report().then(() => page.getByRole('img', { name: /^Calls per second, at most: 2.0.0 [\d.]+, 2.1.0 / }).isVisible()));
     await inspect(page, 'type');
     await inspectOnPhone(page, 'type');
     tracker.run('qvtctl policy set OrderActor --range ">=1"');
     await see(row(page, /^Mode range/), "the type's policy");
-    await see(row(page, 'Least ready silos 3'), "the cluster's default");
+    await see(row(page, 'Least eligible silos 3'), "the cluster's default");
     await seeNo(page, 'gets no silo');
     tracker.run('qvtctl policy set --keep-current --tolerate-failures 3% && qvtctl policy set OrderActor --keep-current=false');
     await see(row(page, 'Keep current silos no'), "the type's policy");
