@@ -158,6 +158,8 @@ static const struct bind_row silo_rows[] = {
     {SILO_INFO_FIELD_CRASHED_AT, SKIPPED},
     {SILO_INFO_FIELD_SERVICE, INFO_AND_OPTION(TEXT, service)},
     {SILO_INFO_FIELD_STARTED_AT, SKIPPED},
+    {SILO_INFO_FIELD_CLAIM, SKIPPED},
+    {SILO_INFO_FIELD_KEEPS_CLAIM, SKIPPED},
 };
 const struct bind_table silo_fields = {TABLE(qvt_silo_info, silo_rows)};
 

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/entropy.h"
 #include "base/list.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "client/core/client.h"
 
 #define RETRY_MIN_MS 100
@@ -280,7 +281,8 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     struct hooks *homes = client_of(lease)->homes;
     struct silo_pulse_answer answer;
     qvt_error error;
-    if (!lease->is_asking) {
+    const bool is_only_claim = registration_keep_claim(registration, wire, HEARTBEAT_RESPONSE_FIELD_CLAIM);
+    if (is_only_claim || !lease->is_asking) {
         return;
     }
     if (silo_decode_heartbeat(wire, &answer) != QVT_OK) {
@@ -353,6 +355,9 @@ void lease_begin(struct lease *lease, int64_t sent_us)
     lease->sent_us = sent_us;
     hold(lease, sent_us, ttl_ms(lease));
     rest(lease);
+    if (lease->registration->claim.len > 0) {
+        lease_hurry(lease); /* opens the stream on which the tracker sends new claims */
+    }
 }
 
 void lease_lose(struct lease *lease)

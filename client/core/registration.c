@@ -14,6 +14,8 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/wire.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "client/core/client.h"
 #include "client/core/tracker_error.h"
 
@@ -84,6 +86,9 @@ static qvt_status encode_write(struct registration *registration, const struct w
     *method = METHOD(REGISTER_SILO);
     if (homes != NULL) {
         QVT_TRY(homes->add_to_registration(homes, &name.homes, out));
+    }
+    if (silo->options.service != NULL && silo->options.service[0] != '\0') {
+        QVT_TRY(wire_put_bytes(out, REGISTER_SILO_REQUEST_FIELD_CLAIM, buf_slice(&registration->claim)));
     }
     return silo_encode_register(out, &name, silo, registration->instance_id, &registration->held);
 }
@@ -170,6 +175,20 @@ static void send_current(struct registration *registration);
 void registration_publish(struct registration *registration)
 {
     facts_publish(&registration->client->facts, &registration->shown, registration->silo);
+}
+
+bool registration_keep_claim(struct registration *registration, qvt_slice message, uint32_t field_number)
+{
+    struct wire_field field;
+    for (qvt_slice rest = message; wire_next(&rest, &field);) {
+        if (field.number == field_number && field.type == WIRE_BYTES) {
+            /* If memory is out, the silo has no claim until the next heartbeat. */
+            buf_clear(&registration->claim);
+            (void)!buf_append_slice(&registration->claim, field.bytes);
+            return field.raw.len == message.len;
+        }
+    }
+    return false;
 }
 
 static void enter(struct registration *registration, qvt_silo_state state, const qvt_error *why)
@@ -273,6 +292,7 @@ static void on_versions_set(struct registration *registration, struct write *wri
 static void on_unregistered(struct registration *registration)
 {
     lease_end(&registration->lease);
+    buf_clear(&registration->claim);
     adopt_silo(registration, NULL);
     enter(registration, QVT_SILO_UNREGISTERED, NULL);
 }
@@ -334,6 +354,7 @@ static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_err
         return QVT_OK;
     }
     QVT_TRY(silo_decode_register(answer, &registration->granted, error));
+    (void)registration_keep_claim(registration, answer, REGISTER_SILO_RESPONSE_FIELD_CLAIM);
     if (homes == NULL) {
         return QVT_OK;
     }
@@ -517,5 +538,6 @@ void registration_close(struct registration *registration)
 void registration_deinit(struct registration *registration)
 {
     silo_copy_free(registration->silo);
+    buf_deinit(&registration->claim);
     call_report_deinit(&registration->report);
 }

@@ -38,6 +38,7 @@ struct registration {
     uint8_t instance_id[INSTANCE_ID_BYTES]; /* random; the tracker recognises a repeated registration by it */
     struct silo_copy *silo;
     struct silo_grant held;
+    struct buf claim; /* the last BuildClaim from a tracker, encoded */
     qvt_registration shown;
     struct lease lease;
     struct call_report report;
@@ -71,6 +72,9 @@ void registration_not_connected(struct registration *registration);
 
 /* For the lease: tells application threads what changed. */
 void registration_publish(struct registration *registration);
+
+/* Keeps the claim in this field of a tracker's message, if there is one. Returns whether the message has nothing else. */
+bool registration_keep_claim(struct registration *registration, qvt_slice message, uint32_t field_number);
 
 /* For the lease: an attempt to register a lost silo is due. */
 void registration_retry(struct registration *registration);

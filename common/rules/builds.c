@@ -230,23 +230,65 @@ void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us)
     }
 }
 
+/* Moves a proven build before those that were current earlier than it. */
+static void sort_in_proven(struct lineup *lineup, const struct build *build, bool is_current)
+{
+    uint32_t to = 0;
+    while (&lineup->builds[to] != build && lineup->builds[to].standing == STANDING_PROVEN &&
+           (is_current ? lineup->builds[to].left_us > build->left_us : lineup->builds[to].left_us >= build->left_us)) {
+        to++;
+    }
+    move_build(lineup, (uint32_t)(build - lineup->builds), to);
+}
+
+void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed claimed, int64_t decided_us)
+{
+    struct build told = *build;
+    told.standing = claimed >= CLAIMED_REJECTED ? STANDING_REJECTED
+                    : claimed >= CLAIMED_DUE    ? STANDING_UNTRIED
+                                                : STANDING_PROVEN;
+    told.left_us = decided_us > 0 ? decided_us : 1;
+    told.is_absolute = claimed == CLAIMED_ABSOLUTE;
+    told.is_due = claimed == CLAIMED_DUE;
+    if (told.left_us == build->left_us ? trust_of(lineup, &told) < trust_of(lineup, build)
+                                       : told.left_us < build->left_us) {
+        return;
+    }
+    *build = told;
+    if (build->standing == STANDING_PROVEN) {
+        sort_in_proven(lineup, build, claimed == CLAIMED_CURRENT);
+    }
+    lineup_sort(lineup);
+}
+
+/* A claim may be from a clock that was ahead. Its time must not stay, because it would win over later decisions. */
 void lineup_settle(struct lineup *lineup, int64_t now_us)
 {
-    const struct build *most = lineup->builds;
+    const struct build *chosen = lineup->builds;
+    if (lineup->count == 0 || chosen->standing == STANDING_REJECTED) {
+        return;
+    }
+    const bool is_claimed = chosen->standing == STANDING_PROVEN && chosen->left_us != 0;
+    for (const struct build *build = chosen; !is_claimed && build < lineup->builds + lineup->count; build++) {
+        if (build->standing == chosen->standing && build->silos.living > chosen->silos.living && !build->is_newcomer) {
+            chosen = build;
+        }
+    }
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        most = build->silos.living > most->silos.living && !build->is_newcomer ? build : most;
-        set_standing(build, STANDING_UNTRIED, 0);
+        const bool was_deployed_again = build->standing == STANDING_UNTRIED && build->started_us > build->left_us;
+        if (build->left_us == 0 || build->is_due || was_deployed_again) {
+            set_standing(build, STANDING_UNTRIED, 0);
+        }
+        build->left_us = build->left_us < now_us ? build->left_us : now_us;
     }
     lineup->is_settling = false;
-    if (lineup->count > 0) {
-        lineup_complete(lineup, most->key, now_us);
-    }
+    lineup_complete(lineup, chosen->key, now_us);
 }
 
 void lineup_reject(struct lineup *lineup, uint64_t key, bool is_absolute, int64_t now_us)
 {
     const struct build *fallback = lineup_fallback(lineup);
-    if (fallback != NULL && lineup->builds[0].key == key) {
+    if (fallback != NULL && lineup->builds[0].key == key && !lineup->is_settling) {
         move_build(lineup, (uint32_t)(fallback - lineup->builds), 0);
         set_standing(lineup->builds, STANDING_PROVEN, now_us);
     }

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "quark/version/v1/silo.fields.h"
 #include "quark/version/v1/upgrade.fields.h"
 #include "qvt/slice.h"
 
@@ -60,6 +61,7 @@ struct build {
     uint32_t standby_silos; /* as Build.standby_silos */
     struct build_clock clock;
     uint32_t basis_points; /* its share of the actors */
+    bool is_due;           /* the service is settling, and the newest claim gives this build a rollout */
     const void *record;    /* this member and the next one are for the owner of the lineup */
     const void *sample;
 };
@@ -151,8 +153,13 @@ bool lineup_is_stuck(const struct lineup *lineup);
 /* The build becomes current. Each untried build then needs a new silo for its next rollout, and those without silos are forgotten. */
 void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us);
 
-/* Makes the build with the most living silos the first current one, and of several the first. A newcomer is passed over.
- * The others wait for their first rollout. */
+/* Gives a build of a settling lineup the standing that a silo claims, unless a later decision is known. A rejection wins a tie. While
+ * a lineup settles, left_us is the time of that decision, or 0 for a build without a claim. */
+void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed claimed, int64_t decided_us);
+
+/* Ends the settling. Builds keep their claimed standing. If no claim names a current build, the one with the most living silos becomes
+ * current, and of several the first. A newcomer is passed over. The other builds without a claim wait for their first rollout.
+ * If all builds are rejected, the lineup goes on settling. */
 void lineup_settle(struct lineup *lineup, int64_t now_us);
 
 /* Rejects the build. If it is the current one, lineup_fallback becomes current. */

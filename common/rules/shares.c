@@ -116,7 +116,9 @@ struct giving {
 
 static unsigned part_of(const struct lineup *lineup, const struct build *build)
 {
-    if (build->lacks_states) {
+    /* While a lineup settles, the current build is short only because its silos have not come back yet. */
+    if (build->lacks_states ||
+        (lineup->is_settling && build->standing == STANDING_REJECTED && lineup_current(lineup) != NULL)) {
         return 0;
     }
     if (lineup_is_target(lineup, build)) {

@@ -58,6 +58,8 @@ struct cluster {
     struct contested_id *contested; /* silo_conflicts.c */
     size_t contested_count;
 
+    struct list claim_streams; /* the heartbeat streams that get new claims at once */
+
     struct list watchers; /* struct watcher.in_cluster */
     int64_t left_us;      /* when a watcher that answers finds last left, monotonic; INT64_MIN: never */
     bool has_changed;     /* there are changes that the watchers were not offered yet */
@@ -231,5 +233,10 @@ uint32_t api_list_age_ms(const struct api *api);
 
 /* Asks the driver for a turn. */
 void api_wake(struct api *api);
+
+/* ---- methods/heartbeat.c ---- */
+
+/* If the change decides something about a service, sends its silos their new claims. The mirror has the change. */
+void heartbeat_send_claims(struct cluster *cluster, const struct change *change);
 
 #endif

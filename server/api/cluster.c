@@ -96,6 +96,7 @@ static void on_change(void *data, struct change *change)
     controller_note(cluster->controller, change);
     drain_log_note(cluster, change);
     rollout_log_note(cluster, change);
+    heartbeat_send_claims(cluster, change);
     cluster->known_empty = false;
     memcpy(cluster->store_id, change->position.store_id, sizeof(cluster->store_id));
     note_changes(cluster, change);
@@ -169,6 +170,7 @@ static void on_replica_closed(void *data)
     struct api *api = cluster->api;
     list_remove(&cluster->touched);
     change_log_flush(&cluster->changes, api->options.log, cluster->name);
+    list_remove(&cluster->claim_streams); /* the streams may outlive the cluster */
     rollout_log_forget(cluster);
     controller_free(cluster->controller);
     free(cluster->contested);
@@ -199,6 +201,7 @@ static struct cluster *add_cluster(struct api *api, const char *name, bool liste
     cluster->known_empty = !listed || api->listed;
     snprintf(cluster->name, sizeof(cluster->name), "%s", name);
     list_init(&cluster->watchers);
+    list_init(&cluster->claim_streams);
     list_init(&cluster->waiting);
     list_init(&cluster->touched);
     list_init(&cluster->in_turn);

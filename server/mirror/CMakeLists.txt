@@ -2,6 +2,7 @@ qvt_library(qvt_mirror
     SOURCES
         apply.c
         audit.c
+        claim.c
         cluster.c
         conflict.c
         contracts.c

@@ -27,6 +27,7 @@ qvt_library(qvt_propose
         service.c
         service_control.c
         service_record.c
+        settling.c
         silo.c
         snapshot.c
         type_rollout.c

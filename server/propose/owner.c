@@ -32,8 +32,9 @@ qvt_status owner_follow_gone_builds(struct lineup_edit *edit, uint32_t *event)
 {
     struct draft *draft = edit->draft;
     if (draft->change.put_count == 0 && lineup_is_undone(&edit->lineup)) {
+        static char why[] = "the deployment was undone: the silos of the target are gone";
         *event = CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
-        return rollout_undo(draft, edit->open->number);
+        return rollout_undo(draft, edit->open->number, why);
     }
     if (draft->batch->format >= RECORD_FORMAT_SERVICES &&
         edit->owner.kind->is_guarded(draft->batch->registry, edit->owner.name, &edit->lineup) &&

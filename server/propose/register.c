@@ -13,6 +13,7 @@
 #include "rules/address.h"
 #include "server/mirror/homes.h"
 #include "server/propose/audit.h"
+#include "server/propose/settling.h"
 
 typedef Quark__Version__V1__RegisterSiloRequest request_message;
 
@@ -78,6 +79,32 @@ qvt_status draft_fill_in_versions(struct draft *draft, struct map *versions)
     return QVT_OK;
 }
 
+static qvt_status read_claim(struct silo_claim *out, const Quark__Version__V1__BuildClaim *claim, qvt_error *error)
+{
+    QVT_TRY(validate_count(claim->n_builds, CLAIM_BUILDS_MAX, "builds", "claim.builds", error));
+    out->service_created_us = timestamp_us(claim->service_created_at);
+    out->was_ready = claim->was_ready;
+    for (out->count = 0; out->count < claim->n_builds; out->count++) {
+        const Quark__Version__V1__ClaimedBuild *given = claim->builds[out->count];
+        const struct claimed_build build = {given->key,
+                                            (enum proto_claimed)given->standing,
+                                            timestamp_us(given->decided_at),
+                                            qvt_slice_text(given->build_id),
+                                            qvt_slice_text(given->version),
+                                            given->unnamed};
+        if (build.key == 0 || build.standing < CLAIMED_CURRENT || build.standing > CLAIMED_ABSOLUTE) {
+            return qvt_error_field(error, "claim.builds",
+                                   "build %" PRIu32
+                                   " has no key or no known standing: send the claim back as the tracker gave it",
+                                   out->count);
+        }
+        QVT_TRY(validate_build_id(build.build_id, "claim.builds.build_id", error));
+        QVT_TRY(validate_build_id(build.version, "claim.builds.version", error));
+        out->builds[out->count] = build;
+    }
+    return QVT_OK;
+}
+
 static qvt_status validate_asked(struct registration *registration, struct draft *draft)
 {
     const Quark__Version__V1__SiloInfo *asked = registration->silo.asked;
@@ -99,6 +126,10 @@ static qvt_status validate_asked(struct registration *registration, struct draft
         QVT_TRY(validate_service(qvt_slice_text(asked->service), "silo.service", error));
         QVT_TRY(validate_build_id(qvt_slice_text(asked->build_id), "silo.build_id", error));
         QVT_TRY(draft_fill_in_versions(draft, &registration->silo.versions));
+    }
+    registration->silo.keeps_claim = asked->service[0] != '\0' && registration->request->claim != NULL;
+    if (registration->silo.keeps_claim) {
+        QVT_TRY(read_claim(&registration->silo.claim, registration->request->claim, error));
     }
     QVT_TRY(validate_versions(&registration->silo.versions, limits, "silo.actor_type_versions", error));
     QVT_TRY(validate_homes(registration, draft));
@@ -177,7 +208,9 @@ static qvt_status check_room_of_team(const struct draft *draft, const char *team
 static qvt_status check_room(const struct draft *draft, const struct registry_silo *silo, const char *team)
 {
     const struct registry_limits *limits = &draft->batch->registry->limits;
-    size_t bytes = image_value(draft->change.puts[0]).len;
+    struct silo_claim
+        claim; /* It does not count, because a silo that fitted before a loss of data must fit after it. */
+    size_t bytes = image_value(draft->change.puts[0]).len - silo_claim_read(&claim, image_silo(draft->change.puts[0]));
     QVT_TRY(validate_registration_size(bytes, limits->registration_bytes, draft->error));
     bool lives = silo_lives(silo);
     if (!lives && draft->batch->living_silos >= limits->silos) {
@@ -297,7 +330,12 @@ static qvt_status propose_registration(struct draft *draft, struct registration 
         registration->silo.lease_ttl_ms = homed_lease_ms(draft, &registration->silo, silo);
         predecessors_follow(draft, request, silo, &registration->silo);
     }
-    registration->silo.was_ready = silo != NULL && stays_ready(silo, &registration->silo);
+    struct silo_claim *claim = &registration->silo.claim;
+    if (claim->count > 0 && !service_takes_claim(draft, &registration->silo)) {
+        claim->count = 0;
+    }
+    registration->silo.was_ready =
+        silo != NULL ? stays_ready(silo, &registration->silo) : claim->count > 0 && claim->was_ready;
     registration->silo.started_at_us = find_start_us(registration, silo);
     registration->silo.crashed_at_us = silo == NULL ? 0 : silo->crashed_at_us;
     registration->silo.mod_revision = draft->change.position.revision;

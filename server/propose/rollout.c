@@ -356,9 +356,8 @@ static qvt_status stop_by_finding(struct rollout_draft *edit, const struct rollo
 }
 
 /* If the rollout was frozen, its finding stays its decision, and its target is rejected. */
-qvt_status rollout_undo(struct draft *draft, uint64_t number)
+qvt_status rollout_undo(struct draft *draft, uint64_t number, char *why)
 {
-    static char why[] = "the deployment was undone: the silos of the target are gone";
     struct rollout_draft edit;
     rollout_draft_init(&edit, draft);
     qvt_status status = rollout_draft_open(&edit, batch_rollout(draft->batch, number));

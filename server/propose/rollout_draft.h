@@ -92,8 +92,8 @@ QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct 
 
 /* ---- rollout.c ---- */
 
-/* Ends the open rollout with this number, because its target is gone. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_undo(struct draft *draft, uint64_t number);
+/* Ends the open rollout with this number. Its target stays untried, unless it was frozen. `why` is static. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_undo(struct draft *draft, uint64_t number, char *why);
 
 /* ---- rollout_start.c ---- */
 

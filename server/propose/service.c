@@ -11,138 +11,14 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/propose/audit.h"
 #include "server/propose/owner.h"
+#include "server/propose/settling.h"
 
 enum { WHY_MAX = 1024 };
-
-/* Records stay when their silos are gone, so silos must not be able to make ever more of them. */
-#define SERVICES_MAX 10000u
 
 static bool may_follow(const struct batch *batch)
 {
     return batch->format >= RECORD_FORMAT_SERVICES && !batch->is_recovering && !batch->awaits_silos;
-}
-
-static qvt_status put_with_entry(struct lineup_edit *edit, uint32_t event, const char *why)
-{
-    struct draft *draft = edit->draft;
-    QVT_TRY(lineup_edit_put(edit, LINEUP_PUT_ALWAYS));
-    return audit_put_by_tracker(draft, event, draft->change.puts[draft->change.put_count - 1], why);
-}
-
-/* ---- the first record ---- */
-
-/* Sets *has_room if there may be one more service. At the limit, it deletes a service that has no silos and no open
- * rollout. */
-static qvt_status make_room(struct draft *draft, bool *has_room)
-{
-    const struct registry *registry = draft->batch->registry;
-    const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
-    *has_room = registry->services < SERVICES_MAX;
-    for (; !*has_room && service != NULL; service = registry_service_after(registry, service->name)) {
-        if (service->message->rollout == 0 && draft->change.delete_count == 0 &&
-            !batch_has_overlay(draft->batch, RECORD_KIND_SERVICE, service->name) &&
-            registry_family_silo(registry, service->name, 0, NULL) == NULL) {
-            *has_room = true;
-            return draft_delete(draft, RECORD_KIND_SERVICE, service->name);
-        }
-    }
-    return QVT_OK;
-}
-
-/* Whether silos without a service become the current build of the new service. They do if they have the same types and
- * the same team. Fills in that build. */
-static bool adopts_unnamed(const struct registry *registry, const struct registry_silo *silo, build_message *unnamed)
-{
-    quark__version__v1__build__init(unnamed);
-    unnamed->key = silo_view_unnamed_key(silo);
-    unnamed->unnamed = true;
-    unnamed->standing = QUARK__VERSION__V1__STANDING__STANDING_PROVEN;
-    const struct registry_silo *other = registry_family_silo(registry, qvt_slice_make(NULL, 0), unnamed->key, NULL);
-    return other != NULL && registry_adopter(registry, unnamed->key) == NULL &&
-           qvt_slice_equal(silo_view_team_name(other), silo_view_team_name(silo));
-}
-
-/* Whether the silo's process has just registered again. If its service has no record, the store has lost that record. */
-static bool has_just_returned(const struct draft *draft, const struct registry_silo *silo)
-{
-    return silo->started_at_us < silo->registered_at_us &&
-           draft->now_us - silo->registered_at_us < (int64_t)silo->lease_ttl_ms * 1000;
-}
-
-static qvt_status create_service(struct draft *draft, const struct registry_silo *silo)
-{
-    const struct registry *registry = draft->batch->registry;
-    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
-    build_message unnamed, *builds[] = {&unnamed};
-    service_message service;
-    struct lineup_edit edit;
-    bool has_room = false;
-    if (!registry_holds_service_back(registry, silo)) {
-        QVT_TRY(make_room(draft, &has_room));
-    }
-    if (!has_room) {
-        return QVT_OK;
-    }
-    quark__version__v1__service__init(&service);
-    service.name = draft_text(draft, silo_view_build(silo).service);
-    service.team = draft_text(draft, silo_view_team_name(silo));
-    service.created_at = &now;
-    service.builds = builds;
-    service.n_builds = adopts_unnamed(registry, silo, &unnamed) ? 1 : 0;
-    service.settling = service.n_builds == 0 && has_just_returned(draft, silo);
-    if (service.name == NULL || service.team == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    lineup_edit_service(&edit, draft, &service);
-    const char *why = "silos without a service have the same types, so they are its current build";
-    if (service.settling) {
-        why = "the store has lost the service, so all its builds serve for one lease time";
-    } else if (service.n_builds == 0) {
-        why = "the first build of a service is current at once";
-        lineup_settle(&edit.lineup, draft->now_us);
-    }
-    return put_with_entry(&edit, CHANGE_EVENT_CURRENT_VERSIONS_NOTED, why);
-}
-
-/* ---- silos from another history ---- */
-
-/* The longest lease among the silos of the service. */
-static int64_t find_lease_us(const struct lineup *lineup)
-{
-    int64_t lease_us = 0;
-    for (uint32_t i = 0; i < lineup->count; i++) {
-        const struct registry_silo *silo = lineup->builds[i].sample;
-        int64_t own_us = silo == NULL ? 0 : (int64_t)silo->lease_ttl_ms * 1000;
-        lease_us = own_us > lease_us ? own_us : lease_us;
-    }
-    return lease_us;
-}
-
-/* Handles a service whose record was lost. If a process registers that is older than the record, the first build that
- * came back need not be the one that was current. So all builds count as proven for one lease, and then the one with
- * the most silos is current. *is_put says whether the record was put. */
-static qvt_status follow_history(struct lineup_edit *edit, const struct registry_silo *silo, bool *is_put)
-{
-    struct lineup *lineup = &edit->lineup;
-    const struct draft *draft = edit->draft;
-    const int64_t created_us = timestamp_us(edit->service.created_at);
-    const bool is_young = draft->now_us - created_us < find_lease_us(lineup);
-    if (lineup->is_settling && !is_young) {
-        *is_put = true;
-        lineup_settle(lineup, draft->now_us);
-        return put_with_entry(edit, CHANGE_EVENT_CURRENT_VERSION_CHANGED,
-                              "this build has the most silos after a loss of data");
-    }
-    *is_put = !lineup->is_settling && is_young && silo != NULL && silo->started_at_us < created_us &&
-              silo->registered_at_us >= created_us && batch_silo(draft->batch, silo->id) == NULL &&
-              batch_last_rollout(draft->batch, owner_service(qvt_slice_text(edit->service.name))) == NULL;
-    for (uint32_t i = 0; *is_put && i < lineup->count; i++) {
-        lineup->builds[i].standing = STANDING_PROVEN;
-    }
-    lineup->is_settling = lineup->is_settling || *is_put;
-    return *is_put ? lineup_edit_put(edit, LINEUP_PUT_ALWAYS) : QVT_OK;
 }
 
 /* ---- rollouts start ---- */
@@ -317,10 +193,10 @@ qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const
 static qvt_status follow_service(struct draft *draft, qvt_slice name, const struct registry_silo *silo, uint32_t *event)
 {
     struct lineup_edit edit;
-    bool is_put;
+    bool is_done;
     lineup_edit_service(&edit, draft, draft_service(draft, name));
-    QVT_TRY(follow_history(&edit, silo, &is_put));
-    if (is_put) {
+    QVT_TRY(service_settle(&edit, silo, &is_done));
+    if (is_done) {
         return QVT_OK;
     }
     const bool may_decide = silo != NULL ? !draft_has_rollout(draft) : draft->change.put_count == 0;
@@ -386,7 +262,7 @@ qvt_status draft_follow_services(struct draft *draft)
             continue;
         }
         if (move->arrives && draft_service(draft, move->service) == NULL) {
-            QVT_TRY(create_service(draft, move->silo));
+            QVT_TRY(service_create(draft, move->silo));
         }
         if (draft_service(draft, move->service) != NULL) {
             QVT_TRY(follow_service(draft, move->service, move->silo, &event));
@@ -406,9 +282,9 @@ qvt_status services_catch_up(struct draft *draft, uint32_t *event)
     }
     *event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
     while ((silo = registry_next_unrecorded(registry, &cursor)) != NULL) {
-        QVT_TRY(create_service(draft, silo));
+        QVT_TRY(service_create(draft, silo));
         if (draft->change.put_count > 0) {
-            return QVT_OK;
+            return follow_service(draft, silo_view_build(silo).service, NULL, event);
         }
     }
     *event = CHANGE_EVENT_SHARES_CHANGED;

@@ -6,6 +6,7 @@ qvt_library(qvt_record
         history.c
         image.c
         images.c
+        silo_claim.c
         silo_encode.c
         silo_view.c
         table.c

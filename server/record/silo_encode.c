@@ -211,7 +211,13 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
     }
     QVT_TRY(put_crashed_at(out, silo->crashed_at_us));
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_SERVICE, qvt_slice_text(silo->asked->service)));
-    return silo->started_at_us == 0 ? QVT_OK : wire_put_time_us(out, SILO_INFO_FIELD_STARTED_AT, silo->started_at_us);
+    struct encoder encoder = {.out = out};
+    if (silo->started_at_us != 0) {
+        encode_time_us(&encoder, SILO_INFO_FIELD_STARTED_AT, silo->started_at_us);
+    }
+    silo_claim_encode(&encoder, SILO_INFO_FIELD_CLAIM, &silo->claim);
+    encode_uint(&encoder, SILO_INFO_FIELD_KEEPS_CLAIM, silo->keeps_claim);
+    return encoder.status;
 }
 
 /* ---- a patch ---- */

@@ -6,7 +6,7 @@
 #include "quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/slice.h"
 #include "qvt/status.h"
-#include "server/record/silo_view.h"
+#include "server/record/silo_claim.h"
 
 /* A label with its text, or an actor type with its version. Borrowed from the request. */
 struct map_entry {
@@ -47,6 +47,8 @@ struct new_silo {
     size_t predecessor_count;
     int64_t crashed_at_us; /* wall clock; 0: none */
     int64_t started_at_us; /* wall clock; 0: with this incarnation */
+    struct silo_claim claim;
+    bool keeps_claim;
 };
 
 /* Appends the encoded SiloInfo. Equal silos give equal bytes. The versions must be valid. NO_MEMORY. */

@@ -21,6 +21,7 @@ static void read_varint(struct registry_silo *out, const struct wire_field *fiel
     case SILO_INFO_FIELD_UNHEALTHY: out->unhealthy = field->value != 0; break;
     case SILO_INFO_FIELD_MOD_REVISION: out->mod_revision = field->value; break;
     case SILO_INFO_FIELD_WAS_READY: out->was_ready = field->value != 0; break;
+    case SILO_INFO_FIELD_KEEPS_CLAIM: out->keeps_claim = field->value != 0; break;
     case SILO_INFO_FIELD_PEER_PORT: out->peer_port = (uint32_t)field->value; break;
     case SILO_INFO_FIELD_LEASE_OVER: out->is_lease_over = field->value != 0; break;
     case SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN: out->operator_scheduling = (enum proto_scheduling)field->value; break;
@@ -53,6 +54,7 @@ static void read_bytes(struct registry_silo *out, const struct wire_field *field
     case SILO_INFO_FIELD_REGISTERED_AT: out->registered_at_us = wire_read_time_us(field->bytes); break;
     case SILO_INFO_FIELD_STARTED_AT: out->started_at_us = wire_read_time_us(field->bytes); break;
     case SILO_INFO_FIELD_SERVICE: out->has_service = field->bytes.len > 0; break;
+    case SILO_INFO_FIELD_CLAIM: out->has_claim = true; break;
     case SILO_INFO_FIELD_ETAG: out->etag = field->bytes; break;
     case SILO_INFO_FIELD_DISPLACED_BY: out->displaced_by = field->bytes; break;
     case SILO_INFO_FIELD_TEAM: out->team = silo_view_team(field->bytes); break;

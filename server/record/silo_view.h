@@ -47,6 +47,8 @@ struct registry_silo {
     bool suspect;
     bool unhealthy;
     bool has_service;
+    bool has_claim;      /* silo_claim.h reads it */
+    bool keeps_claim;    /* it gets each new claim at once */
     bool was_ready;      /* a readiness check succeeded for this id with this build */
     bool is_lease_over;  /* it is DEAD, and other silos may get its slots at once */
     uint32_t type_count; /* actor types */

@@ -233,6 +233,8 @@ static bool is_the_trackers(uint32_t number)
     case SILO_INFO_FIELD_LEASE_REMAINING_MS:
     case SILO_INFO_FIELD_SHARES_ADDRESS_WITH:
     case SILO_INFO_FIELD_STARTED_AT:
+    case SILO_INFO_FIELD_CLAIM:
+    case SILO_INFO_FIELD_KEEPS_CLAIM:
     case SILO_INFO_FIELD_CRASHED_AT: return true;
     default: return false;
     }

@@ -3,9 +3,11 @@
  * A heartbeat is checked and handed to the replica, which renews the lease. When the replica answers, the calls that
  * the silo reported are counted, and its load is kept. A silo that drains is also told the phase of its drain.
  * A stream hands one request at a time to the replica, and is not read while too many answers wait to be sent.
+ * A silo of a service gets its claim with each answer. On a stream, it also gets it right after each decision.
  *
  * A heartbeat fails if it is malformed, if its cluster is unknown or not loaded, or if the replica refuses it. On a
  * stream, the first failure ends the call. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -13,6 +15,7 @@
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/api/answer.h"
 #include "server/api/handlers.h"
+#include "server/mirror/claim.h"
 
 typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
 
@@ -76,11 +79,17 @@ static struct encoder encode(const struct beat *beat, const struct replica_heart
         loads_note(controller_loads(beat->cluster->controller), heartbeat->silo, beat->request);
         cluster_touch(beat->cluster);
     }
-    struct encoder encoder = answer_begin(api, &heartbeat->position, replica_mirror_age_ms(beat->cluster->replica));
+    const uint32_t age_ms = replica_mirror_age_ms(beat->cluster->replica);
+    struct encoder encoder = answer_begin(api, &heartbeat->position, age_ms);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_INCARNATION, heartbeat->incarnation);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_LEASE_REMAINING_MS, heartbeat->lease_remaining_ms);
     if (heartbeat->silo != NULL && heartbeat->silo->scheduling == SCHEDULING_DRAINING) {
         encode_drain(&encoder, beat, heartbeat->silo);
+    }
+    /* A tracker that is cut from its store may know less than the silo. */
+    if (age_ms == 0) {
+        registry_encode_claim(replica_registry(beat->cluster->replica), heartbeat->silo, &encoder,
+                              HEARTBEAT_RESPONSE_FIELD_CLAIM);
     }
     return encoder;
 }
@@ -131,8 +140,64 @@ struct stream {
     qvt_rpc_server_call *call;
     bool asked; /* the replica owes an answer */
     bool held;
-    bool ends; /* the client asks for nothing more */
+    bool ends;              /* the client asks for nothing more */
+    struct list in_cluster; /* cluster->claim_streams, if the silo of the last heartbeat keeps a claim */
+    char silo_id[SILO_ID_MAX + 1];
+    uint64_t incarnation;
 };
+
+/* Takes the stream off its cluster. Returns its call, which the caller must finish. */
+static qvt_rpc_unary *end_stream(struct stream *stream)
+{
+    list_remove(&stream->in_cluster);
+    return stream->beat.unary;
+}
+
+static void note_silo(struct stream *stream, const struct registry_silo *silo)
+{
+    list_remove(&stream->in_cluster);
+    if (silo != NULL && silo->keeps_claim) {
+        (void)snprintf(stream->silo_id, sizeof stream->silo_id, "%s", stream->beat.request->silo_id);
+        stream->incarnation = silo->incarnation;
+        list_push_back(&stream->beat.cluster->claim_streams, &stream->in_cluster);
+    }
+}
+
+static bool puts_kind(const struct change *change, uint32_t kind)
+{
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == kind) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Each decision has an audit entry. If a claim cannot be sent, the next heartbeat gets it. */
+void heartbeat_send_claims(struct cluster *cluster, const struct change *change)
+{
+    const struct registry *registry = replica_registry(cluster->replica);
+    struct buf message = BUF_INIT;
+    if (!puts_kind(change, RECORD_KIND_SERVICE) || !puts_kind(change, RECORD_KIND_AUDIT)) {
+        return;
+    }
+    for (struct list *node = cluster->claim_streams.next; node != &cluster->claim_streams; node = node->next) {
+        const struct stream *stream = LIST_ENTRY(node, struct stream, in_cluster);
+        const struct registry_silo *silo = registry_silo(registry, qvt_slice_text(stream->silo_id));
+        const struct placement_build *build =
+            silo != NULL && silo->incarnation == stream->incarnation ? registry_silo_build(registry, silo) : NULL;
+        struct encoder encoder = {.out = &message};
+        buf_clear(&message);
+        if (build != NULL && build_service(build)->message->mod_revision == change->position.revision) {
+            registry_encode_claim(registry, silo, &encoder, HEARTBEAT_RESPONSE_FIELD_CLAIM);
+        }
+        if (message.len > 0 && encoder.status == QVT_OK && qvt_rpc_server_call_queued(stream->call) < QUEUED_MAX) {
+            const qvt_slice part = buf_slice(&message);
+            (void)!qvt_rpc_server_call_send(stream->call, &part, 1);
+        }
+    }
+    buf_deinit(&message);
+}
 
 static void resume(struct stream *stream)
 {
@@ -149,15 +214,17 @@ static void on_stream_answer(void *data, const struct replica_heartbeat *heartbe
     if (heartbeat->status != QVT_OK) {
         note_refusal(&stream->beat, heartbeat);
         free(stream->copy);
-        answer_fail(stream->beat.unary, heartbeat->error);
+        answer_fail(end_stream(stream), heartbeat->error);
         return;
     }
     const struct encoder encoder = encode(&stream->beat, heartbeat);
+    note_silo(stream, heartbeat->silo);
     free(stream->copy);
     qvt_slice answer = buf_slice(encoder.out);
     if (encoder.status != QVT_OK || qvt_rpc_server_call_send(stream->call, &answer, 1) == QVT_NO_MEMORY) {
-        answer_fail_without_memory(stream->beat.unary);
+        answer_fail_without_memory(end_stream(stream));
     } else if (stream->ends) {
+        (void)end_stream(stream);
         qvt_rpc_server_call_finish(stream->call, NULL);
     } else if (qvt_rpc_server_call_queued(stream->call) < QUEUED_MAX) {
         resume(stream);
@@ -173,6 +240,7 @@ static void on_begin(void *self, qvt_rpc_server_call *call)
         return;
     }
     *stream = (struct stream){.beat.unary = qvt_rpc_server_call_unary(call), .call = call};
+    list_init(&stream->in_cluster);
     qvt_rpc_server_call_set_context(call, stream);
 }
 
@@ -182,12 +250,12 @@ static void on_message(void *self, qvt_rpc_server_call *call, const heartbeat_re
     struct stream *stream = qvt_rpc_server_call_context(call);
     qvt_error error;
     if (find_cluster(self, request, &stream->beat.cluster, &error) != QVT_OK) {
-        answer_fail(stream->beat.unary, &error);
+        answer_fail(end_stream(stream), &error);
         return;
     }
     stream->beat.request = stream->copy = malloc(message_copy_size(&request->base));
     if (stream->copy == NULL) {
-        answer_fail_without_memory(stream->beat.unary);
+        answer_fail_without_memory(end_stream(stream));
         return;
     }
     (void)message_copy(stream->copy, &request->base);
@@ -204,6 +272,7 @@ static void on_client_end(void *self, qvt_rpc_server_call *call)
     struct stream *stream = qvt_rpc_server_call_context(call);
     stream->ends = true;
     if (!stream->asked) {
+        (void)end_stream(stream);
         qvt_rpc_server_call_finish(call, NULL);
     }
 }

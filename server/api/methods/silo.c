@@ -14,6 +14,7 @@
 #include "base/utf8.h"
 #include "quark/version/v1/silo.fields.h"
 #include "rules/range.h"
+#include "server/mirror/claim.h"
 #include "server/mirror/many.h"
 #include "server/mirror/ready.h"
 #include "server/api/handlers.h"
@@ -252,10 +253,25 @@ static void log_refused_incarnation(const struct api *api, const struct command 
     }
 }
 
+static void encode_registered(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                              const struct image *record)
+{
+    if (record != NULL) {
+        encode_message(encoder, ANSWER_BODY, image_value(record));
+    }
+    if (record != NULL && command->register_silo->silo->service[0] != '\0') {
+        const struct registry *registry = replica_registry(cluster->replica);
+        registry_encode_claim(registry, registry_silo(registry, image_key(record)), encoder,
+                              REGISTER_SILO_RESPONSE_FIELD_CLAIM);
+    }
+}
+
 API_HANDLER(handle_register_silo, RegisterSilo)
 {
     const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
-    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .on_refused = log_refused_incarnation));
+    write_serve(
+        self, unary,
+        &WRITE_PLAN(request, .command = command, .answer = encode_registered, .on_refused = log_refused_incarnation));
 }
 
 API_HANDLER(handle_update_silo, UpdateSilo)

@@ -160,10 +160,43 @@ static void an_untried_build_replaces_only_a_stuck_rollout_and_only_while_it_gro
     CU_ASSERT(!build_starts(growing, lineup));
 }
 
+/* A lineup that settles without claims. */
+static struct lineup *given_settling(const char *builds)
+{
+    struct lineup *lineup = given_lineup(builds);
+    lineup->is_settling = true;
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        lineup->builds[i].left_us = 0;
+    }
+    return lineup;
+}
+
+static void a_rejection_wins_a_tie_in_both_orders(void)
+{
+    for (int is_first = 0; is_first < 2; is_first++) {
+        struct lineup *lineup = given_settling("proven b: 7 silos, proven a: 2 silos");
+        lineup_claim(lineup, lineup_find(lineup, 'b'), is_first ? CLAIMED_REJECTED : CLAIMED_CURRENT, 5);
+        lineup_claim(lineup, lineup_find(lineup, 'b'), is_first ? CLAIMED_CURRENT : CLAIMED_REJECTED, 5);
+        lineup_settle(lineup, NOW_US);
+        EXPECT_TEXT(lineup_text(lineup), "proven a: 2 silos, rejected b: 7 silos");
+    }
+}
+
+static void a_lineup_of_rejected_builds_settles_until_another_build_comes(void)
+{
+    struct lineup *lineup = given_settling("proven b: 7 silos");
+    lineup_claim(lineup, lineup->builds, CLAIMED_REJECTED, 5);
+    lineup_settle(lineup, NOW_US);
+    CU_ASSERT(lineup->is_settling);
+    (void)start_silo(lineup, 'a', NOW_US);
+    lineup_sort(lineup);
+    lineup_settle(lineup, NOW_US);
+    EXPECT_TEXT(lineup_text(lineup), "proven a: 1 silo, rejected b: 7 silos");
+}
+
 static void of_builds_from_another_history_the_largest_becomes_current(void)
 {
-    struct lineup *lineup = given_lineup("proven a: 2 silos, proven b: 7 silos, proven c: 0 silos");
-    lineup->is_settling = true;
+    struct lineup *lineup = given_settling("proven a: 2 silos, proven b: 7 silos, proven c: 0 silos");
     CU_ASSERT_EQUAL(start_silo(lineup, 'd', NOW_US)->standing, STANDING_PROVEN);
     lineup_settle(lineup, NOW_US);
     EXPECT_TEXT(lineup_text(lineup), "proven b: 7 silos, untried a: 2 silos, untried d: 1 silo");
@@ -172,7 +205,7 @@ static void of_builds_from_another_history_the_largest_becomes_current(void)
 
 static void a_newcomer_gets_a_rollout_although_it_is_the_largest(void)
 {
-    struct lineup *lineup = given_lineup("proven a: 2 silos, proven b: 7 silos");
+    struct lineup *lineup = given_settling("proven a: 2 silos, proven b: 7 silos");
     lineup_find(lineup, 'b')->is_newcomer = true;
     lineup_settle(lineup, NOW_US);
     EXPECT_TEXT(lineup_text(lineup), "proven a: 2 silos, untried b: 7 silos");
@@ -205,5 +238,7 @@ SUITE_MAIN("rules/builds", SUITE_CASE(builds_are_sorted_by_trust),
            SUITE_CASE(an_untried_build_starts_again_only_with_a_new_silo),
            SUITE_CASE(an_untried_build_replaces_only_a_stuck_rollout_and_only_while_it_grows),
            SUITE_CASE(of_builds_from_another_history_the_largest_becomes_current),
+           SUITE_CASE(a_rejection_wins_a_tie_in_both_orders),
+           SUITE_CASE(a_lineup_of_rejected_builds_settles_until_another_build_comes),
            SUITE_CASE(a_newcomer_gets_a_rollout_although_it_is_the_largest),
            SUITE_CASE(a_full_lineup_forgets_untried_builds_before_rejected_ones_and_none_with_silos))

@@ -21,6 +21,9 @@ PB_BIND(quark_version_v1_Activity, quark_version_v1_Activity, AUTO)
 PB_BIND(quark_version_v1_Predecessor, quark_version_v1_Predecessor, AUTO)
 
 
+PB_BIND(quark_version_v1_ClaimedBuild, quark_version_v1_ClaimedBuild, AUTO)
+
+
 PB_BIND(quark_version_v1_BuildClaim, quark_version_v1_BuildClaim, AUTO)
 
 
@@ -31,6 +34,7 @@ PB_BIND(quark_version_v1_SiloInfo_LabelsEntry, quark_version_v1_SiloInfo_LabelsE
 
 
 PB_BIND(quark_version_v1_SiloInfo_ActorTypeVersionsEntry, quark_version_v1_SiloInfo_ActorTypeVersionsEntry, AUTO)
+
 
 
 

@@ -35,6 +35,22 @@ typedef enum _quark_version_v1_Scheduling {
     quark_version_v1_Scheduling_SCHEDULING_DRAINING = 4
 } quark_version_v1_Scheduling;
 
+/* What a claim says of a build. */
+typedef enum _quark_version_v1_Claimed {
+    quark_version_v1_Claimed_CLAIMED_UNSPECIFIED = 0,
+    quark_version_v1_Claimed_CLAIMED_CURRENT = 1,
+    /* The build is proven, and was current earlier. */
+    quark_version_v1_Claimed_CLAIMED_EARLIER = 2,
+    /* The build is untried. Its rollout runs, or it waits for its first one. */
+    quark_version_v1_Claimed_CLAIMED_DUE = 3,
+    /* The build is untried. Its rollout was paused, undone or replaced. */
+    quark_version_v1_Claimed_CLAIMED_UNTRIED = 4,
+    /* The build is rejected, or its rollout is frozen. */
+    quark_version_v1_Claimed_CLAIMED_REJECTED = 5,
+    /* The build is rejected and `absolute`. */
+    quark_version_v1_Claimed_CLAIMED_ABSOLUTE = 6
+} quark_version_v1_Claimed;
+
 /* Struct definitions */
 /* Which schemas of saved states an actor type can read, from `reads_min` to `reads_max`, and which one it writes. */
 typedef struct _quark_version_v1_StateSchema {
@@ -92,9 +108,30 @@ typedef struct _quark_version_v1_Predecessor {
     bool ended;
 } quark_version_v1_Predecessor;
 
-/* The standing of a silo's build. The silo brings it back if the store has lost its service. */
-typedef struct _quark_version_v1_BuildClaim {
+/* One build in a claim. The fields without a comment are those of Build. */
+typedef struct _quark_version_v1_ClaimedBuild {
     uint64_t key;
+    /* What was decided. */
+    quark_version_v1_Claimed standing;
+    /* When that was decided. Absent: nobody decided it, as with the first build of a service. */
+    bool has_decided_at;
+    google_protobuf_Timestamp decided_at;
+    pb_callback_t build_id;
+    pb_callback_t version;
+    bool unnamed;
+} quark_version_v1_ClaimedBuild;
+
+/* What a tracker has told a silo of its service. The silo sends the last one back unchanged when it registers again. A claim counts
+ only while a service settles whose record the store has lost. An answer without a claim leaves the silo's claim as it is. */
+typedef struct _quark_version_v1_BuildClaim {
+    /* At most three: the current build, the silo's build, and the build that was rejected last. The silo's build has no `build_id`
+ and no `version`. The tracker ignores a claim that lacks the silo's build. */
+    pb_callback_t builds;
+    /* The `created_at` of the service. It tells which record the claim is from. */
+    bool has_service_created_at;
+    google_protobuf_Timestamp service_created_at;
+    /* As in SiloInfo. */
+    bool was_ready;
 } quark_version_v1_BuildClaim;
 
 /* One silo of a cluster, with the versions that it serves. */
@@ -183,6 +220,12 @@ typedef struct _quark_version_v1_SiloInfo {
     /* Output only: when this process first registered, if that was before `registered_at`. */
     bool has_started_at;
     google_protobuf_Timestamp started_at;
+    /* Output only: the claim that the silo brought back after the store had lost its service. */
+    bool has_claim;
+    quark_version_v1_BuildClaim claim;
+    /* Output only: the registration had a `claim`, which may be empty. After each decision about the service, HeartbeatStream then
+ sends an extra message that has only the new `claim`. */
+    bool keeps_claim;
 } quark_version_v1_SiloInfo;
 
 typedef struct _quark_version_v1_SiloInfo_LabelsEntry {
@@ -210,11 +253,17 @@ extern "C" {
 #define _quark_version_v1_Scheduling_MAX quark_version_v1_Scheduling_SCHEDULING_DRAINING
 #define _quark_version_v1_Scheduling_ARRAYSIZE ((quark_version_v1_Scheduling)(quark_version_v1_Scheduling_SCHEDULING_DRAINING+1))
 
+#define _quark_version_v1_Claimed_MIN quark_version_v1_Claimed_CLAIMED_UNSPECIFIED
+#define _quark_version_v1_Claimed_MAX quark_version_v1_Claimed_CLAIMED_ABSOLUTE
+#define _quark_version_v1_Claimed_ARRAYSIZE ((quark_version_v1_Claimed)(quark_version_v1_Claimed_CLAIMED_ABSOLUTE+1))
+
 
 #define quark_version_v1_AssemblyVersionInfo_homed_ENUMTYPE quark_version_v1_Homed
 
 
 
+
+#define quark_version_v1_ClaimedBuild_standing_ENUMTYPE quark_version_v1_Claimed
 
 
 #define quark_version_v1_SiloInfo_status_ENUMTYPE quark_version_v1_SiloStatus
@@ -230,8 +279,9 @@ extern "C" {
 #define quark_version_v1_Health_init_default     {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_default   {0, 0, 0, 0, 0}
 #define quark_version_v1_Predecessor_init_default {{{NULL}, NULL}, 0, 0}
-#define quark_version_v1_BuildClaim_init_default {0}
-#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
+#define quark_version_v1_ClaimedBuild_init_default {0, _quark_version_v1_Claimed_MIN, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_BuildClaim_init_default {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0}
+#define quark_version_v1_SiloInfo_init_default   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, quark_version_v1_BuildClaim_init_default, 0}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_default {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_StateSchema_init_zero   {0, 0, 0}
@@ -239,8 +289,9 @@ extern "C" {
 #define quark_version_v1_Health_init_zero        {0, 0, 0, 0}
 #define quark_version_v1_Activity_init_zero      {0, 0, 0, 0, 0}
 #define quark_version_v1_Predecessor_init_zero   {{{NULL}, NULL}, 0, 0}
-#define quark_version_v1_BuildClaim_init_zero    {0}
-#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
+#define quark_version_v1_ClaimedBuild_init_zero  {0, _quark_version_v1_Claimed_MIN, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_BuildClaim_init_zero    {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0}
+#define quark_version_v1_SiloInfo_init_zero      {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, _quark_version_v1_SiloStatus_MIN, _quark_version_v1_Scheduling_MIN, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, _quark_version_v1_Scheduling_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, false, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0}
 #define quark_version_v1_SiloInfo_LabelsEntry_init_zero {{{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 
@@ -267,7 +318,15 @@ extern "C" {
 #define quark_version_v1_Predecessor_instance_id_tag 1
 #define quark_version_v1_Predecessor_incarnation_tag 2
 #define quark_version_v1_Predecessor_ended_tag   3
-#define quark_version_v1_BuildClaim_key_tag      1
+#define quark_version_v1_ClaimedBuild_key_tag    1
+#define quark_version_v1_ClaimedBuild_standing_tag 2
+#define quark_version_v1_ClaimedBuild_decided_at_tag 3
+#define quark_version_v1_ClaimedBuild_build_id_tag 4
+#define quark_version_v1_ClaimedBuild_version_tag 5
+#define quark_version_v1_ClaimedBuild_unnamed_tag 6
+#define quark_version_v1_BuildClaim_builds_tag   1
+#define quark_version_v1_BuildClaim_service_created_at_tag 2
+#define quark_version_v1_BuildClaim_was_ready_tag 3
 #define quark_version_v1_SiloInfo_silo_id_tag    1
 #define quark_version_v1_SiloInfo_instance_id_tag 2
 #define quark_version_v1_SiloInfo_incarnation_tag 3
@@ -305,6 +364,8 @@ extern "C" {
 #define quark_version_v1_SiloInfo_crashed_at_tag 35
 #define quark_version_v1_SiloInfo_service_tag    36
 #define quark_version_v1_SiloInfo_started_at_tag 37
+#define quark_version_v1_SiloInfo_claim_tag      38
+#define quark_version_v1_SiloInfo_keeps_claim_tag 39
 #define quark_version_v1_SiloInfo_LabelsEntry_key_tag 1
 #define quark_version_v1_SiloInfo_LabelsEntry_value_tag 2
 #define quark_version_v1_SiloInfo_ActorTypeVersionsEntry_key_tag 1
@@ -354,10 +415,25 @@ X(a, STATIC,   SINGULAR, BOOL,     ended,             3)
 #define quark_version_v1_Predecessor_CALLBACK pb_default_field_callback
 #define quark_version_v1_Predecessor_DEFAULT NULL
 
+#define quark_version_v1_ClaimedBuild_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, FIXED64,  key,               1) \
+X(a, STATIC,   SINGULAR, UENUM,    standing,          2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  decided_at,        3) \
+X(a, CALLBACK, SINGULAR, STRING,   build_id,          4) \
+X(a, CALLBACK, SINGULAR, STRING,   version,           5) \
+X(a, STATIC,   SINGULAR, BOOL,     unnamed,           6)
+#define quark_version_v1_ClaimedBuild_CALLBACK pb_default_field_callback
+#define quark_version_v1_ClaimedBuild_DEFAULT NULL
+#define quark_version_v1_ClaimedBuild_decided_at_MSGTYPE google_protobuf_Timestamp
+
 #define quark_version_v1_BuildClaim_FIELDLIST(X, a) \
-X(a, STATIC,   SINGULAR, FIXED64,  key,               1)
-#define quark_version_v1_BuildClaim_CALLBACK NULL
+X(a, CALLBACK, REPEATED, MESSAGE,  builds,            1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  service_created_at,   2) \
+X(a, STATIC,   SINGULAR, BOOL,     was_ready,         3)
+#define quark_version_v1_BuildClaim_CALLBACK pb_default_field_callback
 #define quark_version_v1_BuildClaim_DEFAULT NULL
+#define quark_version_v1_BuildClaim_builds_MSGTYPE quark_version_v1_ClaimedBuild
+#define quark_version_v1_BuildClaim_service_created_at_MSGTYPE google_protobuf_Timestamp
 
 #define quark_version_v1_SiloInfo_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           1) \
@@ -396,7 +472,9 @@ X(a, STATIC,   OPTIONAL, UINT32,   lease_remaining_ms,  33) \
 X(a, CALLBACK, SINGULAR, STRING,   shares_address_with,  34) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  crashed_at,       35) \
 X(a, CALLBACK, SINGULAR, STRING,   service,          36) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  started_at,       37)
+X(a, STATIC,   OPTIONAL, MESSAGE,  started_at,       37) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  claim,            38) \
+X(a, STATIC,   SINGULAR, BOOL,     keeps_claim,      39)
 #define quark_version_v1_SiloInfo_CALLBACK pb_default_field_callback
 #define quark_version_v1_SiloInfo_DEFAULT NULL
 #define quark_version_v1_SiloInfo_lease_ttl_MSGTYPE google_protobuf_Duration
@@ -410,6 +488,7 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  started_at,       37)
 #define quark_version_v1_SiloInfo_activity_MSGTYPE quark_version_v1_Activity
 #define quark_version_v1_SiloInfo_crashed_at_MSGTYPE google_protobuf_Timestamp
 #define quark_version_v1_SiloInfo_started_at_MSGTYPE google_protobuf_Timestamp
+#define quark_version_v1_SiloInfo_claim_MSGTYPE quark_version_v1_BuildClaim
 
 #define quark_version_v1_SiloInfo_LabelsEntry_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   key,               1) \
@@ -429,6 +508,7 @@ extern const pb_msgdesc_t quark_version_v1_AssemblyVersionInfo_msg;
 extern const pb_msgdesc_t quark_version_v1_Health_msg;
 extern const pb_msgdesc_t quark_version_v1_Activity_msg;
 extern const pb_msgdesc_t quark_version_v1_Predecessor_msg;
+extern const pb_msgdesc_t quark_version_v1_ClaimedBuild_msg;
 extern const pb_msgdesc_t quark_version_v1_BuildClaim_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloInfo_msg;
 extern const pb_msgdesc_t quark_version_v1_SiloInfo_LabelsEntry_msg;
@@ -440,6 +520,7 @@ extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
 #define quark_version_v1_Health_fields &quark_version_v1_Health_msg
 #define quark_version_v1_Activity_fields &quark_version_v1_Activity_msg
 #define quark_version_v1_Predecessor_fields &quark_version_v1_Predecessor_msg
+#define quark_version_v1_ClaimedBuild_fields &quark_version_v1_ClaimedBuild_msg
 #define quark_version_v1_BuildClaim_fields &quark_version_v1_BuildClaim_msg
 #define quark_version_v1_SiloInfo_fields &quark_version_v1_SiloInfo_msg
 #define quark_version_v1_SiloInfo_LabelsEntry_fields &quark_version_v1_SiloInfo_LabelsEntry_msg
@@ -448,11 +529,12 @@ extern const pb_msgdesc_t quark_version_v1_SiloInfo_ActorTypeVersionsEntry_msg;
 /* Maximum encoded size of messages (where known) */
 /* quark_version_v1_AssemblyVersionInfo_size depends on runtime parameters */
 /* quark_version_v1_Predecessor_size depends on runtime parameters */
+/* quark_version_v1_ClaimedBuild_size depends on runtime parameters */
+/* quark_version_v1_BuildClaim_size depends on runtime parameters */
 /* quark_version_v1_SiloInfo_size depends on runtime parameters */
 /* quark_version_v1_SiloInfo_LabelsEntry_size depends on runtime parameters */
 /* quark_version_v1_SiloInfo_ActorTypeVersionsEntry_size depends on runtime parameters */
 #define quark_version_v1_Activity_size           30
-#define quark_version_v1_BuildClaim_size         9
 #define quark_version_v1_Health_size             36
 #define quark_version_v1_StateSchema_size        18
 

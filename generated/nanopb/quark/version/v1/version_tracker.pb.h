@@ -5339,22 +5339,17 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_ReportProxyResponse_size depends on runtime parameters */
 /* quark_version_v1_GetProxiesRequest_size depends on runtime parameters */
 /* quark_version_v1_GetProxiesResponse_size depends on runtime parameters */
+#if defined(quark_version_v1_Position_size) && defined(quark_version_v1_SiloInfo_size) && defined(quark_version_v1_BuildClaim_size)
+#define quark_version_v1_RegisterSiloResponse_size (66 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size + quark_version_v1_BuildClaim_size)
+#endif
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_SiloInfo_size)
 #define quark_version_v1_GetSiloResponse_size    (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
-#define quark_version_v1_RegisterSiloResponse_size (71 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_RegisterSiloVersionsResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_UnregisterSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_UpdateSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #endif
-#if defined(quark_version_v1_Position_size)
-#define quark_version_v1_CheckSiloReadyResponse_size (54 + quark_version_v1_Position_size)
-#define quark_version_v1_CreateClusterResponse_size (56 + quark_version_v1_Position_size)
-#define quark_version_v1_DeletePolicyResponse_size (54 + quark_version_v1_Position_size)
-#define quark_version_v1_DeleteServiceResponse_size (54 + quark_version_v1_Position_size)
-#define quark_version_v1_EndMovesResponse_size   (54 + quark_version_v1_Position_size)
-#define quark_version_v1_HeartbeatResponse_size  (108 + quark_version_v1_Position_size)
-#define quark_version_v1_ResumeExpiryResponse_size (54 + quark_version_v1_Position_size)
-#define quark_version_v1_WatchReset_size         (6 + quark_version_v1_Position_size)
+#if defined(quark_version_v1_Position_size) && defined(quark_version_v1_BuildClaim_size)
+#define quark_version_v1_HeartbeatResponse_size  (103 + quark_version_v1_Position_size + quark_version_v1_BuildClaim_size)
 #endif
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_AssemblyVersionInfo_size)
 #define quark_version_v1_GetActorTypeVersionResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_AssemblyVersionInfo_size)
@@ -5362,6 +5357,15 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Policy_size)
 #define quark_version_v1_GetPolicyResponse_size  (60 + quark_version_v1_Position_size + quark_version_v1_Policy_size)
 #define quark_version_v1_SetPolicyResponse_size  (60 + quark_version_v1_Position_size + quark_version_v1_Policy_size)
+#endif
+#if defined(quark_version_v1_Position_size)
+#define quark_version_v1_CheckSiloReadyResponse_size (54 + quark_version_v1_Position_size)
+#define quark_version_v1_CreateClusterResponse_size (56 + quark_version_v1_Position_size)
+#define quark_version_v1_DeletePolicyResponse_size (54 + quark_version_v1_Position_size)
+#define quark_version_v1_DeleteServiceResponse_size (54 + quark_version_v1_Position_size)
+#define quark_version_v1_EndMovesResponse_size   (54 + quark_version_v1_Position_size)
+#define quark_version_v1_ResumeExpiryResponse_size (54 + quark_version_v1_Position_size)
+#define quark_version_v1_WatchReset_size         (6 + quark_version_v1_Position_size)
 #endif
 #define quark_version_v1_ProblemCount_size       10
 #define quark_version_v1_ProxiedSilo_size        23

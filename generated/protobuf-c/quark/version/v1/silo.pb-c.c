@@ -232,6 +232,51 @@ void   quark__version__v1__predecessor__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__predecessor__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__claimed_build__init
+                     (Quark__Version__V1__ClaimedBuild         *message)
+{
+  static const Quark__Version__V1__ClaimedBuild init_value = QUARK__VERSION__V1__CLAIMED_BUILD__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__claimed_build__get_packed_size
+                     (const Quark__Version__V1__ClaimedBuild *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__claimed_build__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__claimed_build__pack
+                     (const Quark__Version__V1__ClaimedBuild *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__claimed_build__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__claimed_build__pack_to_buffer
+                     (const Quark__Version__V1__ClaimedBuild *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__claimed_build__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__ClaimedBuild *
+       quark__version__v1__claimed_build__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__ClaimedBuild *)
+     protobuf_c_message_unpack (&quark__version__v1__claimed_build__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__claimed_build__free_unpacked
+                     (Quark__Version__V1__ClaimedBuild *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__claimed_build__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__build_claim__init
                      (Quark__Version__V1__BuildClaim         *message)
 {
@@ -745,7 +790,7 @@ const ProtobufCMessageDescriptor quark__version__v1__predecessor__descriptor =
   (ProtobufCMessageInit) quark__version__v1__predecessor__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__build_claim__field_descriptors[1] =
+static const ProtobufCFieldDescriptor quark__version__v1__claimed_build__field_descriptors[6] =
 {
   {
     "key",
@@ -753,7 +798,134 @@ static const ProtobufCFieldDescriptor quark__version__v1__build_claim__field_des
     PROTOBUF_C_LABEL_NONE,
     PROTOBUF_C_TYPE_FIXED64,
     0,   /* quantifier_offset */
-    offsetof(Quark__Version__V1__BuildClaim, key),
+    offsetof(Quark__Version__V1__ClaimedBuild, key),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "standing",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ClaimedBuild, standing),
+    &quark__version__v1__claimed__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "decided_at",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ClaimedBuild, decided_at),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "build_id",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ClaimedBuild, build_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "version",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ClaimedBuild, version),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unnamed",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ClaimedBuild, unnamed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__claimed_build__field_indices_by_name[] = {
+  3,   /* field[3] = build_id */
+  2,   /* field[2] = decided_at */
+  0,   /* field[0] = key */
+  1,   /* field[1] = standing */
+  5,   /* field[5] = unnamed */
+  4,   /* field[4] = version */
+};
+static const ProtobufCIntRange quark__version__v1__claimed_build__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__claimed_build__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ClaimedBuild",
+  "ClaimedBuild",
+  "Quark__Version__V1__ClaimedBuild",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__ClaimedBuild),
+  6,
+  quark__version__v1__claimed_build__field_descriptors,
+  quark__version__v1__claimed_build__field_indices_by_name,
+  1,  quark__version__v1__claimed_build__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__claimed_build__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__build_claim__field_descriptors[3] =
+{
+  {
+    "builds",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__BuildClaim, n_builds),
+    offsetof(Quark__Version__V1__BuildClaim, builds),
+    &quark__version__v1__claimed_build__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "service_created_at",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildClaim, service_created_at),
+    &google__protobuf__timestamp__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "was_ready",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildClaim, was_ready),
     NULL,
     NULL,
     0,             /* flags */
@@ -761,12 +933,14 @@ static const ProtobufCFieldDescriptor quark__version__v1__build_claim__field_des
   },
 };
 static const unsigned quark__version__v1__build_claim__field_indices_by_name[] = {
-  0,   /* field[0] = key */
+  0,   /* field[0] = builds */
+  1,   /* field[1] = service_created_at */
+  2,   /* field[2] = was_ready */
 };
 static const ProtobufCIntRange quark__version__v1__build_claim__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__build_claim__descriptor =
 {
@@ -776,7 +950,7 @@ const ProtobufCMessageDescriptor quark__version__v1__build_claim__descriptor =
   "Quark__Version__V1__BuildClaim",
   "quark.version.v1",
   sizeof(Quark__Version__V1__BuildClaim),
-  1,
+  3,
   quark__version__v1__build_claim__field_descriptors,
   quark__version__v1__build_claim__field_indices_by_name,
   1,  quark__version__v1__build_claim__number_ranges,
@@ -885,7 +1059,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__actor_type_versi
   (ProtobufCMessageInit) quark__version__v1__silo_info__actor_type_versions_entry__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[37] =
+static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descriptors[39] =
 {
   {
     "silo_id",
@@ -1331,12 +1505,37 @@ static const ProtobufCFieldDescriptor quark__version__v1__silo_info__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "claim",
+    38,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloInfo, claim),
+    &quark__version__v1__build_claim__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "keeps_claim",
+    39,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__SiloInfo, keeps_claim),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   31,   /* field[31] = activity */
   14,   /* field[14] = actor_type_versions */
   3,   /* field[3] = address */
   15,   /* field[15] = build_id */
+  37,   /* field[37] = claim */
   34,   /* field[34] = crashed_at */
   20,   /* field[20] = dead_since */
   16,   /* field[16] = deploy_epoch */
@@ -1345,6 +1544,7 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
   30,   /* field[30] = health */
   2,   /* field[2] = incarnation */
   1,   /* field[1] = instance_id */
+  38,   /* field[38] = keeps_claim */
   13,   /* field[13] = labels */
   29,   /* field[29] = last_heartbeat */
   26,   /* field[26] = lease_over */
@@ -1374,7 +1574,7 @@ static const unsigned quark__version__v1__silo_info__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__silo_info__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 37 }
+  { 0, 39 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
 {
@@ -1384,7 +1584,7 @@ const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor =
   "Quark__Version__V1__SiloInfo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__SiloInfo),
-  37,
+  39,
   quark__version__v1__silo_info__field_descriptors,
   quark__version__v1__silo_info__field_indices_by_name,
   1,  quark__version__v1__silo_info__number_ranges,
@@ -1457,5 +1657,43 @@ const ProtobufCEnumDescriptor quark__version__v1__scheduling__descriptor =
   quark__version__v1__scheduling__enum_values_by_name,
   1,
   quark__version__v1__scheduling__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__claimed__enum_values_by_number[7] =
+{
+  { "CLAIMED_UNSPECIFIED", "QUARK__VERSION__V1__CLAIMED__CLAIMED_UNSPECIFIED", 0 },
+  { "CLAIMED_CURRENT", "QUARK__VERSION__V1__CLAIMED__CLAIMED_CURRENT", 1 },
+  { "CLAIMED_EARLIER", "QUARK__VERSION__V1__CLAIMED__CLAIMED_EARLIER", 2 },
+  { "CLAIMED_DUE", "QUARK__VERSION__V1__CLAIMED__CLAIMED_DUE", 3 },
+  { "CLAIMED_UNTRIED", "QUARK__VERSION__V1__CLAIMED__CLAIMED_UNTRIED", 4 },
+  { "CLAIMED_REJECTED", "QUARK__VERSION__V1__CLAIMED__CLAIMED_REJECTED", 5 },
+  { "CLAIMED_ABSOLUTE", "QUARK__VERSION__V1__CLAIMED__CLAIMED_ABSOLUTE", 6 },
+};
+static const ProtobufCIntRange quark__version__v1__claimed__value_ranges[] = {
+{0, 0},{0, 7}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__claimed__enum_values_by_name[7] =
+{
+  { "CLAIMED_ABSOLUTE", 6 },
+  { "CLAIMED_CURRENT", 1 },
+  { "CLAIMED_DUE", 3 },
+  { "CLAIMED_EARLIER", 2 },
+  { "CLAIMED_REJECTED", 5 },
+  { "CLAIMED_UNSPECIFIED", 0 },
+  { "CLAIMED_UNTRIED", 4 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__claimed__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Claimed",
+  "Claimed",
+  "Quark__Version__V1__Claimed",
+  "quark.version.v1",
+  7,
+  quark__version__v1__claimed__enum_values_by_number,
+  7,
+  quark__version__v1__claimed__enum_values_by_name,
+  1,
+  quark__version__v1__claimed__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };

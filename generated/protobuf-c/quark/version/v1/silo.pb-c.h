@@ -23,6 +23,7 @@ typedef struct Quark__Version__V1__AssemblyVersionInfo Quark__Version__V1__Assem
 typedef struct Quark__Version__V1__Health Quark__Version__V1__Health;
 typedef struct Quark__Version__V1__Activity Quark__Version__V1__Activity;
 typedef struct Quark__Version__V1__Predecessor Quark__Version__V1__Predecessor;
+typedef struct Quark__Version__V1__ClaimedBuild Quark__Version__V1__ClaimedBuild;
 typedef struct Quark__Version__V1__BuildClaim Quark__Version__V1__BuildClaim;
 typedef struct Quark__Version__V1__SiloInfo Quark__Version__V1__SiloInfo;
 typedef struct Quark__Version__V1__SiloInfo__LabelsEntry Quark__Version__V1__SiloInfo__LabelsEntry;
@@ -63,6 +64,34 @@ typedef enum _Quark__Version__V1__Scheduling {
   QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING = 4
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__SCHEDULING)
 } Quark__Version__V1__Scheduling;
+/*
+ * What a claim says of a build.
+ */
+typedef enum _Quark__Version__V1__Claimed {
+  QUARK__VERSION__V1__CLAIMED__CLAIMED_UNSPECIFIED = 0,
+  QUARK__VERSION__V1__CLAIMED__CLAIMED_CURRENT = 1,
+  /*
+   * The build is proven, and was current earlier.
+   */
+  QUARK__VERSION__V1__CLAIMED__CLAIMED_EARLIER = 2,
+  /*
+   * The build is untried. Its rollout runs, or it waits for its first one.
+   */
+  QUARK__VERSION__V1__CLAIMED__CLAIMED_DUE = 3,
+  /*
+   * The build is untried. Its rollout was paused, undone or replaced.
+   */
+  QUARK__VERSION__V1__CLAIMED__CLAIMED_UNTRIED = 4,
+  /*
+   * The build is rejected, or its rollout is frozen.
+   */
+  QUARK__VERSION__V1__CLAIMED__CLAIMED_REJECTED = 5,
+  /*
+   * The build is rejected and `absolute`.
+   */
+  QUARK__VERSION__V1__CLAIMED__CLAIMED_ABSOLUTE = 6
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CLAIMED)
+} Quark__Version__V1__Claimed;
 
 /* --- messages --- */
 
@@ -188,16 +217,54 @@ struct  Quark__Version__V1__Predecessor
 
 
 /*
- * The standing of a silo's build. The silo brings it back if the store has lost its service.
+ * One build in a claim. The fields without a comment are those of Build.
+ */
+struct  Quark__Version__V1__ClaimedBuild
+{
+  ProtobufCMessage base;
+  uint64_t key;
+  /*
+   * What was decided.
+   */
+  Quark__Version__V1__Claimed standing;
+  /*
+   * When that was decided. Absent: nobody decided it, as with the first build of a service.
+   */
+  Google__Protobuf__Timestamp *decided_at;
+  char *build_id;
+  char *version;
+  protobuf_c_boolean unnamed;
+};
+#define QUARK__VERSION__V1__CLAIMED_BUILD__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__claimed_build__descriptor) \
+    , 0, QUARK__VERSION__V1__CLAIMED__CLAIMED_UNSPECIFIED, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0 }
+
+
+/*
+ * What a tracker has told a silo of its service. The silo sends the last one back unchanged when it registers again. A claim counts
+ * only while a service settles whose record the store has lost. An answer without a claim leaves the silo's claim as it is.
  */
 struct  Quark__Version__V1__BuildClaim
 {
   ProtobufCMessage base;
-  uint64_t key;
+  /*
+   * At most three: the current build, the silo's build, and the build that was rejected last. The silo's build has no `build_id`
+   * and no `version`. The tracker ignores a claim that lacks the silo's build.
+   */
+  size_t n_builds;
+  Quark__Version__V1__ClaimedBuild **builds;
+  /*
+   * The `created_at` of the service. It tells which record the claim is from.
+   */
+  Google__Protobuf__Timestamp *service_created_at;
+  /*
+   * As in SiloInfo.
+   */
+  protobuf_c_boolean was_ready;
 };
 #define QUARK__VERSION__V1__BUILD_CLAIM__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__build_claim__descriptor) \
-    , 0 }
+    , 0,NULL, NULL, 0 }
 
 
 struct  Quark__Version__V1__SiloInfo__LabelsEntry
@@ -377,6 +444,15 @@ struct  Quark__Version__V1__SiloInfo
    * Output only: when this process first registered, if that was before `registered_at`.
    */
   Google__Protobuf__Timestamp *started_at;
+  /*
+   * Output only: the claim that the silo brought back after the store had lost its service.
+   */
+  Quark__Version__V1__BuildClaim *claim;
+  /*
+   * Output only: the registration had a `claim`, which may be empty. After each decision about the service, HeartbeatStream then
+   * sends an extra message that has only the new `claim`.
+   */
+  protobuf_c_boolean keeps_claim;
   Quark__Version__V1__SiloInfo__ShardGroupIdCase _shard_group_id_case;
   union {
     char *shard_group_id;
@@ -391,7 +467,7 @@ struct  Quark__Version__V1__SiloInfo
 };
 #define QUARK__VERSION__V1__SILO_INFO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__silo_info__descriptor) \
-    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0,NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, {0,NULL}, 0, (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_UNSPECIFIED, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, NULL, 0, (char *)protobuf_c_empty_string, NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0,NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL, NULL, 0, QUARK__VERSION__V1__SILO_INFO___SHARD_GROUP_ID__NOT_SET, {0}, QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__StateSchema methods */
@@ -489,6 +565,25 @@ Quark__Version__V1__Predecessor *
 void   quark__version__v1__predecessor__free_unpacked
                      (Quark__Version__V1__Predecessor *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__ClaimedBuild methods */
+void   quark__version__v1__claimed_build__init
+                     (Quark__Version__V1__ClaimedBuild         *message);
+size_t quark__version__v1__claimed_build__get_packed_size
+                     (const Quark__Version__V1__ClaimedBuild   *message);
+size_t quark__version__v1__claimed_build__pack
+                     (const Quark__Version__V1__ClaimedBuild   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__claimed_build__pack_to_buffer
+                     (const Quark__Version__V1__ClaimedBuild   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__ClaimedBuild *
+       quark__version__v1__claimed_build__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__claimed_build__free_unpacked
+                     (Quark__Version__V1__ClaimedBuild *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__BuildClaim methods */
 void   quark__version__v1__build_claim__init
                      (Quark__Version__V1__BuildClaim         *message);
@@ -550,6 +645,9 @@ typedef void (*Quark__Version__V1__Activity_Closure)
 typedef void (*Quark__Version__V1__Predecessor_Closure)
                  (const Quark__Version__V1__Predecessor *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__ClaimedBuild_Closure)
+                 (const Quark__Version__V1__ClaimedBuild *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__BuildClaim_Closure)
                  (const Quark__Version__V1__BuildClaim *message,
                   void *closure_data);
@@ -570,11 +668,13 @@ typedef void (*Quark__Version__V1__SiloInfo_Closure)
 
 extern const ProtobufCEnumDescriptor    quark__version__v1__silo_status__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__scheduling__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__claimed__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__state_schema__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__assembly_version_info__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__health__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__activity__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__predecessor__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__claimed_build__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__build_claim__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_info__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__silo_info__labels_entry__descriptor;

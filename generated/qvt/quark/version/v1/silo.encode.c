@@ -13,6 +13,8 @@ static inline qvt_status put_google_protobuf_timestamp(struct buf *out, const Go
 static inline qvt_status put_quark_version_v1_predecessor(struct buf *out, const Quark__Version__V1__Predecessor *message);
 static inline qvt_status put_quark_version_v1_health(struct buf *out, const Quark__Version__V1__Health *message);
 static inline qvt_status put_quark_version_v1_activity(struct buf *out, const Quark__Version__V1__Activity *message);
+static inline qvt_status put_quark_version_v1_build_claim(struct buf *out, const Quark__Version__V1__BuildClaim *message);
+static inline qvt_status put_quark_version_v1_claimed_build(struct buf *out, const Quark__Version__V1__ClaimedBuild *message);
 
 #define RESERVE(out, size) ((size) <= (out)->cap - (out)->len ? QVT_OK : buf_reserve((out), (size)))
 #define TEXT(text) ((text) == NULL || *(text) == '\0' ? qvt_slice_make(NULL, 0) : qvt_slice_text(text))
@@ -244,6 +246,18 @@ qvt_status silo_info_encode(struct buf *out, const Quark__Version__V1__SiloInfo 
         QVT_TRY(put_google_protobuf_timestamp(out, message->started_at));
         QVT_TRY(wire_close(out, offset));
     }
+    if (message->claim != NULL) {
+        size_t offset = 0;
+        QVT_TRY(wire_open(out, 38, &offset));
+        QVT_TRY(put_quark_version_v1_build_claim(out, message->claim));
+        QVT_TRY(wire_close(out, offset));
+    }
+    {
+        QVT_TRY(RESERVE(out, 1 * WIRE_HEAD_MAX));
+        uint8_t *at = out->data + out->len;
+        at = wire_write_uint(at, 39, message->keeps_claim != 0);
+        out->len = (size_t)(at - out->data);
+    }
     return QVT_OK;
 }
 
@@ -353,6 +367,57 @@ static inline qvt_status put_quark_version_v1_activity(struct buf *out, const Qu
         at = wire_write_uint(at, 3, message->queue_depth);
         at = wire_write_uint(at, 4, message->calls_in_flight);
         at = wire_write_uint(at, 5, message->streams);
+        out->len = (size_t)(at - out->data);
+    }
+    return QVT_OK;
+}
+
+static inline qvt_status put_quark_version_v1_build_claim(struct buf *out, const Quark__Version__V1__BuildClaim *message)
+{
+    for (size_t i = 0; i < message->n_builds; i++) {
+        size_t offset = 0;
+        QVT_TRY(wire_open(out, 1, &offset));
+        QVT_TRY(put_quark_version_v1_claimed_build(out, message->builds[i]));
+        QVT_TRY(wire_close(out, offset));
+    }
+    if (message->service_created_at != NULL) {
+        size_t offset = 0;
+        QVT_TRY(wire_open(out, 2, &offset));
+        QVT_TRY(put_google_protobuf_timestamp(out, message->service_created_at));
+        QVT_TRY(wire_close(out, offset));
+    }
+    {
+        QVT_TRY(RESERVE(out, 1 * WIRE_HEAD_MAX));
+        uint8_t *at = out->data + out->len;
+        at = wire_write_uint(at, 3, message->was_ready != 0);
+        out->len = (size_t)(at - out->data);
+    }
+    return QVT_OK;
+}
+
+static inline qvt_status put_quark_version_v1_claimed_build(struct buf *out, const Quark__Version__V1__ClaimedBuild *message)
+{
+    {
+        QVT_TRY(RESERVE(out, 2 * WIRE_HEAD_MAX));
+        uint8_t *at = out->data + out->len;
+        at = message->key != 0 ? wire_write_fixed64(at, 1, message->key) : at;
+        at = wire_write_uint(at, 2, (uint64_t)(int32_t)message->standing);
+        out->len = (size_t)(at - out->data);
+    }
+    if (message->decided_at != NULL) {
+        size_t offset = 0;
+        QVT_TRY(wire_open(out, 3, &offset));
+        QVT_TRY(put_google_protobuf_timestamp(out, message->decided_at));
+        QVT_TRY(wire_close(out, offset));
+    }
+    {
+        qvt_slice text_4 = TEXT(message->build_id);
+        qvt_slice text_5 = TEXT(message->version);
+        QVT_TRY(RESERVE(out, 3 * WIRE_HEAD_MAX + text_4.len + text_5.len));
+        uint8_t *at = out->data + out->len;
+        at = wire_write_text(at, 4, text_4);
+        at = wire_write_text(at, 5, text_5);
+        at = wire_write_uint(at, 6, message->unnamed != 0);
         out->len = (size_t)(at - out->data);
     }
     return QVT_OK;

@@ -26,6 +26,17 @@ enum proto_scheduling {
 };
 #define SCHEDULING_ARRAY_SIZE 5u
 
+enum proto_claimed {
+    CLAIMED_UNSPECIFIED = 0,
+    CLAIMED_CURRENT = 1,
+    CLAIMED_EARLIER = 2,
+    CLAIMED_DUE = 3,
+    CLAIMED_UNTRIED = 4,
+    CLAIMED_REJECTED = 5,
+    CLAIMED_ABSOLUTE = 6,
+};
+#define CLAIMED_ARRAY_SIZE 7u
+
 /* quark.version.v1.StateSchema */
 enum {
     STATE_SCHEMA_FIELD_READS_MIN = 1,
@@ -68,9 +79,21 @@ enum {
     PREDECESSOR_FIELD_ENDED = 3,
 };
 
+/* quark.version.v1.ClaimedBuild */
+enum {
+    CLAIMED_BUILD_FIELD_KEY = 1,
+    CLAIMED_BUILD_FIELD_STANDING = 2,
+    CLAIMED_BUILD_FIELD_DECIDED_AT = 3,
+    CLAIMED_BUILD_FIELD_BUILD_ID = 4,
+    CLAIMED_BUILD_FIELD_VERSION = 5,
+    CLAIMED_BUILD_FIELD_UNNAMED = 6,
+};
+
 /* quark.version.v1.BuildClaim */
 enum {
-    BUILD_CLAIM_FIELD_KEY = 1,
+    BUILD_CLAIM_FIELD_BUILDS = 1,
+    BUILD_CLAIM_FIELD_SERVICE_CREATED_AT = 2,
+    BUILD_CLAIM_FIELD_WAS_READY = 3,
 };
 
 /* quark.version.v1.SiloInfo */
@@ -112,6 +135,8 @@ enum {
     SILO_INFO_FIELD_CRASHED_AT = 35,
     SILO_INFO_FIELD_SERVICE = 36,
     SILO_INFO_FIELD_STARTED_AT = 37,
+    SILO_INFO_FIELD_CLAIM = 38,
+    SILO_INFO_FIELD_KEEPS_CLAIM = 39,
 };
 
 #ifdef __cplusplus

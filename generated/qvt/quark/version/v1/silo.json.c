@@ -50,8 +50,21 @@ static const struct json_field quark_version_v1_predecessor_fields[] = {
 const struct json_message_type quark_version_v1_predecessor_json_type = {
     &quark__version__v1__predecessor__descriptor, quark_version_v1_predecessor_fields, false, NULL, NULL};
 
-static const struct json_field quark_version_v1_build_claim_fields[] = {
+static const struct json_field quark_version_v1_claimed_build_fields[] = {
     {"key", ",\"key\":", NULL, NULL},
+    {"standing", ",\"standing\":", NULL, NULL},
+    {"decidedAt", ",\"decidedAt\":", &google_protobuf_timestamp_json_type, NULL},
+    {"buildId", ",\"buildId\":", NULL, NULL},
+    {"version", ",\"version\":", NULL, NULL},
+    {"unnamed", ",\"unnamed\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_claimed_build_json_type = {
+    &quark__version__v1__claimed_build__descriptor, quark_version_v1_claimed_build_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_build_claim_fields[] = {
+    {"builds", ",\"builds\":", &quark_version_v1_claimed_build_json_type, NULL},
+    {"serviceCreatedAt", ",\"serviceCreatedAt\":", &google_protobuf_timestamp_json_type, NULL},
+    {"wasReady", ",\"wasReady\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_build_claim_json_type = {
     &quark__version__v1__build_claim__descriptor, quark_version_v1_build_claim_fields, false, NULL, NULL};
@@ -94,6 +107,8 @@ static const struct json_field quark_version_v1_silo_info_fields[] = {
     {"crashedAt", ",\"crashedAt\":", &google_protobuf_timestamp_json_type, NULL},
     {"service", ",\"service\":", NULL, NULL},
     {"startedAt", ",\"startedAt\":", &google_protobuf_timestamp_json_type, NULL},
+    {"claim", ",\"claim\":", &quark_version_v1_build_claim_json_type, NULL},
+    {"keepsClaim", ",\"keepsClaim\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_silo_info_json_type = {
     &quark__version__v1__silo_info__descriptor, quark_version_v1_silo_info_fields, false, NULL, NULL};
@@ -104,6 +119,7 @@ const struct json_message_type *const quark_version_v1_silo_json_types[] = {
     &quark_version_v1_health_json_type,
     &quark_version_v1_activity_json_type,
     &quark_version_v1_predecessor_json_type,
+    &quark_version_v1_claimed_build_json_type,
     &quark_version_v1_build_claim_json_type,
     &quark_version_v1_silo_info_json_type,
     NULL,
