@@ -20,6 +20,28 @@ public sealed class LeaseTests : TrackerTest
     }
 
     [Fact]
+    public async Task ASiloBringsTheRejectionOfItsBuildBack()
+    {
+        int beats = 0;
+        await Register(new SiloInfo(Describe("a")) { Service = "shop", BuildId = "good" });
+        var silo = new SiloInfo(Describe("b")) { Service = "shop", BuildId = "bad" };
+        await using var lease = new SiloLease(Client, silo) { Activity = () => new() { Actors = (uint)Interlocked.Increment(ref beats) } };
+        await lease.StartAsync();
+        await Qvtctl("rollout rollback shop");
+        await Wait.Until(() =>
+        {
+            lease.RenewNow();
+            return Volatile.Read(ref beats) > 2;
+        });
+        Tracker.Kill();
+        await Tracker.StartAsync(durable: false);
+        lease.RenewNow();
+        await Wait.Until(async () => await RecordOf("b") is not null);
+        Service service = (await Client.CallAsync((tracker, call) => tracker.ListServicesAsync(new(), call))).Services.Single();
+        Assert.Equal([("good", Standing.Proven), ("bad", Standing.Rejected)], service.Builds.Select(build => (build.BuildId, build.Standing)));
+    }
+
+    [Fact]
     public async Task ASupersededLeaseEndsAndLeavesItsSuccessorAlone()
     {
         await using var first = new SiloLease(Client, Describe("a"));

@@ -11,7 +11,7 @@ namespace Quark.Version.Client;
 
 /// <summary>
 /// Keeps a silo registered. A background task sends the heartbeats. If the tracker has forgotten the silo, the task registers it
-/// again, with its status and its own drain.
+/// again, with its status, its own drain and the standing of its build.
 /// </summary>
 public sealed class SiloLease : IAsyncDisposable
 {
@@ -34,6 +34,7 @@ public sealed class SiloLease : IAsyncDisposable
     // What the tracker knows.
     private SiloInfo? record;
     private HeldIncarnation? held;
+    private BuildClaim? claim;
     private ImmutableDictionary<string, string> toldLabels;
     private volatile HeartbeatResponse? lastAnswer;
     private volatile bool wasDrainTold;
@@ -257,9 +258,10 @@ public sealed class SiloLease : IAsyncDisposable
     private async Task<SiloInfo> RegisterAsync(SiloInfo described, CancellationToken cancel)
     {
         described.Status = status;
-        var request = new RegisterSiloRequest { Cluster = client.Cluster, Silo = described, Held = held };
+        var request = new RegisterSiloRequest { Cluster = client.Cluster, Silo = described, Held = held, Claim = claim };
         var answer = await client.CallAsync((tracker, call) => tracker.RegisterSiloAsync(request, call), cancel).ConfigureAwait(false);
         held = new HeldIncarnation { Incarnation = answer.Silo.Incarnation, StoreId = answer.Position.StoreId };
+        claim = answer.Claim ?? claim;
         if (record?.Status != answer.Silo.Status)
         {
             client.Logger.LogInformation("Silo {Silo} is registered as {Status} in the cluster {Cluster}", silo.SiloId, answer.Silo.Status, client.Cluster);
@@ -290,6 +292,7 @@ public sealed class SiloLease : IAsyncDisposable
         };
         var answer = await client.CallAsync((tracker, call) => tracker.HeartbeatAsync(request, call), cancel).ConfigureAwait(false);
         reportedCalls = null;
+        claim = answer.Claim ?? claim;
         return answer;
     }
 }

@@ -40,6 +40,7 @@ internal sealed class SiloLife(
     private async Task FollowChangesAsync()
     {
         ClusterSnapshot? seen = null;
+        (V1.Standing?, bool?, bool?) standing = default;
         // Before the first snapshot, a wait would end with each refusal of the tracker.
         while (link.Snapshot is null)
         {
@@ -50,9 +51,11 @@ internal sealed class SiloLife(
             seen = await link.Watch.WaitAsync(snapshot => snapshot != seen, stop.Token);
             workers.FollowChange();
             activations.Alarm.Ring();
-            if (link.IsDraining)
+            var before = standing;
+            standing = (link.Build?.Record.Standing, link.Build?.IsCurrent, link.Build?.IsTarget);
+            if (link.IsDraining || standing != before)
             {
-                link.Lease.RenewNow(); // Heartbeats carry the progress of the drain.
+                link.Lease.RenewNow(); // Heartbeats carry the progress of the drain, and their answers carry the silo's claim.
             }
         }
     }
