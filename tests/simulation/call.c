@@ -47,7 +47,7 @@ struct call {
     struct buf answer;
     qvt_error error;
     union request request;
-    ProtobufCMessage *decoded; /* of ask.encoded; may be NULL */
+    ProtobufCMessage *decoded; /* of ask.encoded or ask.claim; may be NULL */
     struct upgrade_ask upgrade;
     char version[16];
     char service[16];
@@ -158,6 +158,9 @@ static void fill_register(struct call *call)
         ask_build_id(call->build_id, call->ask.minor);
         call->silo.service = call->service;
         call->silo.build_id = call->build_id;
+        request->claim = quark__version__v1__build_claim__unpack(NULL, call->ask.claim.len, call->ask.claim.bytes);
+        QVT_ASSERT(request->claim != NULL && call->decoded == NULL);
+        call->decoded = &request->claim->base;
     }
     fill_versions(call);
     call->lease.seconds = call->ask.ttl_ms / 1000;
@@ -371,6 +374,14 @@ static void copy_etag(struct reply *reply, const char *etag)
     memcpy(reply->etag, etag, len + 1);
 }
 
+static void copy_claim(struct reply *reply, const Quark__Version__V1__BuildClaim *claim)
+{
+    if (claim != NULL) {
+        QVT_ASSERT(quark__version__v1__build_claim__get_packed_size(claim) <= sizeof reply->claim.bytes);
+        reply->claim.len = quark__version__v1__build_claim__pack(claim, reply->claim.bytes);
+    }
+}
+
 /* Every answer begins alike, and those with a silo are alike. */
 static void read_answer(const struct call *call, struct reply *reply)
 {
@@ -384,6 +395,7 @@ static void read_answer(const struct call *call, struct reply *reply)
         reply->remaining_ms = answer->lease_remaining_ms;
         reply->stale = answer->age != NULL;
         reply->drain_phase = (int)answer->drain_phase;
+        copy_claim(reply, answer->claim);
         quark__version__v1__heartbeat_response__free_unpacked(answer, NULL);
     } else if (call->ask.kind == ASK_DELETE_CLUSTER || call->ask.kind == ASK_MOVE_ACTOR ||
                upgrade_ask_is(call->ask.kind)) {
@@ -417,6 +429,7 @@ static void read_answer(const struct call *call, struct reply *reply)
             reply->remaining_ms =
                 (uint32_t)(answer->silo->lease_ttl->seconds * 1000 + answer->silo->lease_ttl->nanos / 1000000);
         }
+        copy_claim(reply, answer->claim);
         quark__version__v1__register_silo_response__free_unpacked(answer, NULL);
     }
 }

@@ -46,11 +46,18 @@ struct ask_calls {
     uint64_t buckets[ASK_BUCKETS];
 };
 
+/* A BuildClaim, encoded. */
+struct ask_claim {
+    uint8_t bytes[192];
+    size_t len; /* 0: none */
+};
+
 /* What is asked, for all methods. */
 struct ask {
     enum ask_kind kind;
     char key[16]; /* silo id or actor type */
     uint8_t instance[16];
+    struct ask_claim claim;
     uint64_t held;
     char held_store_id[STORE_ID_LEN + 1u];
     uint64_t incarnation;
@@ -98,6 +105,7 @@ struct reply {
     bool stale;       /* it says its age */
     int drain_phase;  /* of a heartbeat */
     qvt_slice answer; /* encoded */
+    struct ask_claim claim;
 };
 
 typedef void (*call_on_end)(void *data, const struct ask *ask, const struct reply *reply);

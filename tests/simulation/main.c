@@ -21,7 +21,7 @@ struct plan {
 static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
         retirable, homed_calls, arrivals, load_moves, blamed, good, bad, completed, put_back, unguarded, started,
-        replaced, found, rejected, overflows, by_hand, uncompared;
+        replaced, found, rejected, overflows, by_hand, uncompared, claimed;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -96,6 +96,7 @@ static void add_services(const struct world *world)
     total.rejected += world->services.rejected;
     total.overflows += world->services.overflows;
     total.found += world->services.found;
+    total.claimed += world->services.claimed;
     for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
         total.by_hand += world->teams[i].has_started_by_hand;
         total.unguarded += world->services.cases[i].was_forgotten;
@@ -133,8 +134,8 @@ static void print_totals(const struct plan *plan)
                " rejections put back, %" PRIu64 " turns with an overflow, %" PRIu64 " finds checked\n",
                total.started, total.completed, total.rejected, total.put_back, total.overflows, total.found);
         printf("%" PRIu64 " services needed a start by hand, %" PRIu64 " were forgotten, %" PRIu64
-               " bad builds completed without a comparison\n",
-               total.by_hand, total.unguarded, total.uncompared);
+               " bad builds completed without a comparison, %" PRIu64 " rejections came back with silos\n",
+               total.by_hand, total.unguarded, total.uncompared, total.claimed);
     }
 }
 

@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "server/record/silo_view.h"
+#include "server/record/silo_claim.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
@@ -188,6 +188,76 @@ static void check_standings(struct service_judge *judge, const struct change *ch
     }
 }
 
+/* ---- claims ---- */
+
+/* Rule: a silo of a rejected build is told so. The judge leaves out answers about earlier records. */
+void service_judge_claim_given(struct service_judge *judge, const struct silo *silo, const struct reply *reply)
+{
+    const service_message *service = team_service(&judge->world->teams[index_of(judge, qvt_slice_text(silo->service))]);
+    if (silo->state != SILO_SERVING || team_standing(service, silo->minor) != STANDING_REJECTED ||
+        !position_equal(&reply->position, &judge->world->server.primary.head)) {
+        return;
+    }
+    Quark__Version__V1__BuildClaim *claim =
+        quark__version__v1__build_claim__unpack(NULL, reply->claim.len, reply->claim.bytes);
+    bool is_told = false;
+    QVT_ASSERT(claim != NULL);
+    for (size_t i = 0; i < claim->n_builds; i++) {
+        is_told |= claim->builds[i]->key == team_find_build(service, silo->minor)->key &&
+                   (int)claim->builds[i]->standing >= CLAIMED_REJECTED;
+    }
+    quark__version__v1__build_claim__free_unpacked(claim, NULL);
+    if (!is_told) {
+        BROKEN(judge, "silo %s is not told that its build is rejected", silo->id);
+    }
+}
+
+/* The time of the build's newest rejection that a living silo has brought back. 0: there is none. */
+static int64_t find_claimed_rejection_us(const struct truth *truth, uint64_t key)
+{
+    int64_t newest_us = 0;
+    for (size_t i = 0; i < truth->record_count; i++) {
+        struct silo_claim claim = {.count = 0};
+        if (silo_lives(image_silo(truth->records[i]))) {
+            (void)silo_claim_read(&claim, image_silo(truth->records[i]));
+        }
+        for (const struct claimed_build *build = claim.builds; build < claim.builds + claim.count; build++) {
+            if (build->key == key && build->standing >= CLAIMED_REJECTED && build->decided_us > newest_us) {
+                newest_us = build->decided_us;
+            }
+        }
+    }
+    return newest_us;
+}
+
+/* Rules: while a service settles, a rejected build gets no slots. Afterwards, each rejection that a returning silo knew holds, unless a
+ * later record had the build without it. */
+static void check_claims(struct service_judge *judge, const struct change *change, const service_message *service)
+{
+    const struct team *team = &judge->world->teams[index_of(judge, qvt_slice_text(service->name))];
+    const bool has_settled =
+        !service->settling && team_service(team) != NULL && team_service(team)->settling && !change_restores(change);
+    for (size_t i = 0; i < service->n_builds; i++) {
+        const build_message *record = service->builds[i];
+        const unsigned build = ask_build_number(record->build_id);
+        const bool is_rejected = (int)record->standing == STANDING_REJECTED;
+        int64_t *accepted_us = &case_of(judge, team)->accepted_us[build];
+        const bool must_stay =
+            has_settled && find_claimed_rejection_us(&judge->world->server.primary, record->key) > *accepted_us;
+        judge->claimed += must_stay;
+        if (must_stay && !is_rejected) {
+            BROKEN(judge, "build %c of %s loses a rejection that a silo has brought back", 'a' + build, service->name);
+        } else if (service->settling && is_rejected && i > 0 && record->slots > 0) {
+            BROKEN(judge, "the rejected build %c gets actors while %s settles", 'a' + build, service->name);
+        }
+        if (!service->settling && !is_rejected && change->time_us > *accepted_us) {
+            *accepted_us = change->time_us;
+        }
+    }
+}
+
+/* ---- changes ---- */
+
 void service_judge_append(struct service_judge *judge, const struct change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
@@ -198,6 +268,7 @@ void service_judge_append(struct service_judge *judge, const struct change *chan
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_SERVICE) {
             check_standings(judge, change, image_message(change->puts[i]));
+            check_claims(judge, change, image_message(change->puts[i]));
         }
     }
 }
@@ -260,8 +331,12 @@ static const struct roster *roster_of(struct service_judge *judge, const struct 
     return roster;
 }
 
-static enum trust trust_of(const build_message *build, const rollout_message *rollout, uint32_t running)
+static enum trust trust_of(const service_message *service, const build_message *build, const rollout_message *rollout,
+                           uint32_t running)
 {
+    if (service->settling && (int)build->standing == STANDING_REJECTED) {
+        return ABSOLUTE;
+    }
     if (rollout != NULL && rollout->target_build->key == build->key) {
         return (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN ? REJECTED : TARGET;
     }
@@ -315,7 +390,7 @@ static const char *check_shares(struct service_judge *judge, const struct team *
     }
     for (unsigned number = 0; number < team->builds; number++) {
         const build_message *build = team_find_build(service, number);
-        const enum trust trust = build == NULL ? UNTRIED : trust_of(build, rollout, roster->running[number]);
+        const enum trust trust = build == NULL ? UNTRIED : trust_of(service, build, rollout, roster->running[number]);
         const bool counts = trust == PROVEN ||
                             (build != NULL && trust != STANDBY && (build->slots > 0 || build->key == service->target));
         size = counts && silos[number] > size ? silos[number] : size;
@@ -328,7 +403,7 @@ static const char *check_shares(struct service_judge *judge, const struct team *
         if (build == NULL) {
             continue;
         }
-        struct tally *tally = &tallies[trust_of(build, rollout, roster->running[number])];
+        struct tally *tally = &tallies[trust_of(service, build, rollout, roster->running[number])];
         if (rollout != NULL && rollout->target_build->key == build->key) {
             const uint32_t before = case_of(judge, team)->allowed[number], now = allowed_share(rollout);
             tally->allowed = rollout_share(before > now ? before : now);

@@ -34,6 +34,7 @@ struct service_case {
     bool is_from_stranger;                   /* a tracker that did not know the service may have made its record */
     bool was_forgotten;                      /* a tracker that did not know the service began it anew */
     int64_t right_us;                        /* when the shares last kept the rules */
+    int64_t accepted_us[TEAM_BUILDS];        /* when a settled record last had the build without a rejection */
     struct roster roster;
 };
 
@@ -47,6 +48,7 @@ struct service_judge {
     uint64_t rejected;
     uint64_t overflows; /* turns in which an unproven build had more than the share of a step */
     uint64_t found;
+    uint64_t claimed; /* rejections that a service had from claims when it had settled */
 };
 
 /* A fault is about to hit the pod, or the deployment deletes it while there are faults. */
@@ -54,6 +56,9 @@ void service_judge_pod_harmed(struct service_judge *judge, const struct pod *pod
 
 /* The primary is about to make this change. */
 void service_judge_append(struct service_judge *judge, const struct change *change);
+
+/* A tracker has given the silo a claim. */
+void service_judge_claim_given(struct service_judge *judge, const struct silo *silo, const struct reply *reply);
 
 /* A tracker has answered where an actor of the shared type is. */
 void service_judge_found(struct service_judge *judge, const struct ask *ask, const struct reply *reply);

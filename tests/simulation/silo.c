@@ -32,9 +32,18 @@ static void repeat_at(struct silo *silo, int64_t delay_us)
 
 /* ---- writes ---- */
 
+static void keep_claim(struct silo *silo, const struct reply *reply)
+{
+    if (reply->claim.len > 0) {
+        silo->claim = reply->claim;
+        service_judge_claim_given(&silo->world->services, silo, reply);
+    }
+}
+
 static void learn(struct silo *silo, const struct reply *reply)
 {
     silo->incarnation = reply->incarnation;
+    keep_claim(silo, reply);
     memcpy(silo->store_id, reply->position.store_id, sizeof silo->store_id);
 }
 
@@ -46,6 +55,7 @@ static void begin_write(struct silo *silo, enum ask_kind kind)
     memcpy(silo->ask.instance, silo->instance, sizeof silo->instance);
     if (kind == ASK_REGISTER) {
         silo->ask.held = silo->incarnation;
+        silo->ask.claim = silo->claim;
         memcpy(silo->ask.held_store_id, silo->store_id, sizeof silo->store_id);
     } else {
         silo->ask.incarnation = silo->incarnation;
@@ -163,6 +173,7 @@ static void on_beat(void *data, const struct ask *ask, const struct reply *reply
     }
     if (reply->status == QVT_OK) {
         silo->is_report_open = false;
+        keep_claim(silo, reply);
         follow_drain(silo, reply->drain_phase);
     } else if (reply->status == QVT_NOT_FOUND) {
         world_trace(silo->world, "silo %s beats: %s", silo->id, reply->reason);
@@ -240,6 +251,7 @@ void silo_start(struct silo *silo)
     entropy_fill(&dice->entropy, silo->instance, sizeof silo->instance);
     silo->incarnation = 0;
     silo->store_id[0] = '\0';
+    silo->claim.len = 0;
     if (!silo->is_in_pod) {
         silo->types = dice_roll(dice, 4);
         silo->minor = dice_mille(dice, 600) || silo->world->newest == 0 ? silo->world->newest : silo->world->newest - 1;

@@ -14,6 +14,7 @@ struct silo {
     uint8_t instance[16];
     uint64_t incarnation; /* as the tracker last gave it; 0: none */
     char store_id[STORE_ID_LEN + 1u];
+    struct ask_claim claim;
     uint32_t ttl_ms;
     unsigned types;
     unsigned minor;   /* it offers 1.MINOR.0 */
