@@ -108,6 +108,9 @@ bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but)
 
 bool build_is_standby(const struct build *build, const struct lineup *lineup)
 {
+    if (lineup->is_settling) { /* Silos that come back are no gain. */
+        return build->standing == STANDING_PROVEN && build != lineup->builds && build->left_us != 0;
+    }
     return lineup_is_earlier(lineup, build) && build->silos.running <= build->standby_silos;
 }
 

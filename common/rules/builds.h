@@ -82,7 +82,7 @@ struct lineup {
     uint32_t remembered_size; /* the size before silos left, for the limit of load; 0: none */
     double max_load;          /* as RolloutPolicy.max_load */
     bool keeps_current;       /* as RolloutPolicy.keep_current */
-    bool is_settling;         /* nobody knows yet which build is current, so all count as proven */
+    bool is_settling;         /* nobody knows yet which build is current, so builds without a claim count as proven */
     int64_t gone_after_us;    /* a build is gone when it has been absent for so long */
     uint32_t count;
     struct build builds[LINEUP_BUILDS_MAX]; /* the proven ones first: the current build, and then the one before it */

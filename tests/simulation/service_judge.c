@@ -341,7 +341,8 @@ static enum trust trust_of(const service_message *service, const build_message *
         return (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN ? REJECTED : TARGET;
     }
     const enum proto_standing standing = (enum proto_standing)build->standing;
-    if (build->_standby_silos_case != 0 && running <= build->standby_silos) {
+    if (service->settling ? standing == STANDING_PROVEN && build != service->builds[0] && build->left_at != NULL
+                          : build->_standby_silos_case != 0 && running <= build->standby_silos) {
         return STANDBY;
     }
     return build->absolute                ? ABSOLUTE

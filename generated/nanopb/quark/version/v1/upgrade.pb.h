@@ -109,7 +109,8 @@ typedef struct _quark_version_v1_Service {
     pb_callback_t team;
     bool has_created_at;
     google_protobuf_Timestamp created_at;
-    /* Silos have come from another history, so nobody knows yet which build is current. All builds count as proven for one lease time. */
+    /* Silos have come from another history, so nobody knows yet which build is current. Builds without a claim count as proven for
+ one lease time. */
     bool settling;
     /* When a new build last replaced an open rollout: the last three times, the oldest first. */
     pb_callback_t replaced_at;

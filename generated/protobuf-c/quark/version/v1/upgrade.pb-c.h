@@ -284,7 +284,8 @@ struct  Quark__Version__V1__Service
   char *team;
   Google__Protobuf__Timestamp *created_at;
   /*
-   * Silos have come from another history, so nobody knows yet which build is current. All builds count as proven for one lease time.
+   * Silos have come from another history, so nobody knows yet which build is current. Builds without a claim count as proven for
+   * one lease time.
    */
   protobuf_c_boolean settling;
   /*
