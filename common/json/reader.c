@@ -37,6 +37,7 @@ void json_reader_init(struct json_reader *reader, void *(*alloc)(void *data, siz
     reader->error = error;
     reader->types = NULL;
     reader->ignore_unknown = false;
+    reader->lists_zeros = false;
     reader->given = NULL;
     reader->depth = 0;
     reader->step_count = 0;
