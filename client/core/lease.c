@@ -355,7 +355,7 @@ void lease_begin(struct lease *lease, int64_t sent_us)
     lease->sent_us = sent_us;
     hold(lease, sent_us, ttl_ms(lease));
     rest(lease);
-    if (lease->registration->claim.len > 0) {
+    if (registration_keeps_claims(lease->registration->silo)) {
         lease_hurry(lease); /* opens the stream on which the tracker sends new claims */
     }
 }

@@ -87,7 +87,7 @@ static qvt_status encode_write(struct registration *registration, const struct w
     if (homes != NULL) {
         QVT_TRY(homes->add_to_registration(homes, &name.homes, out));
     }
-    if (silo->options.service != NULL && silo->options.service[0] != '\0') {
+    if (registration_keeps_claims(silo)) {
         QVT_TRY(wire_put_bytes(out, REGISTER_SILO_REQUEST_FIELD_CLAIM, buf_slice(&registration->claim)));
     }
     return silo_encode_register(out, &name, silo, registration->instance_id, &registration->held);

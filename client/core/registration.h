@@ -61,6 +61,12 @@ struct registration {
     uv_timer_t patience; /* limits the wait for a registration after registration_stop */
 };
 
+/* Whether trackers give the silo claims. They do if it has a service. */
+static inline bool registration_keeps_claims(const struct silo_copy *silo)
+{
+    return silo != NULL && silo->options.service != NULL && silo->options.service[0] != '\0';
+}
+
 /* The client's loop must be ready. */
 void registration_init(struct registration *registration, qvt_client *client);
 

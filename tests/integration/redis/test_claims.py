@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Redis and both trackers lose their data right after a decision. The silos of `qvtctl silo run` bring it back."""
 
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -32,6 +33,8 @@ class TestClaims(redis_harness.TestCase):
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
         until(lambda: any(name == build and slots > 0 for name, _, slots in builds(tracker)))
+        # The first heartbeat opens the stream that brings claims.
+        until(lambda: re.search(r"(?m)^qvt_heartbeats_total [1-9]", tracker.curl("GET", "/metrics").body))
 
     def test_a_frozen_build_comes_back_rejected(self):
         redis = self.use(RedisServer())
