@@ -71,7 +71,8 @@ static enum rollout_side side_of_build(const struct registry *registry, const ro
     if (set->build_key == rollout->target_build->key) {
         return ROLLOUT_SIDE_TARGET;
     }
-    if (build == NULL || !qvt_slice_equal(build_service(build)->name, qvt_slice_text(rollout->service))) {
+    if (build == NULL || (build->lacks_states && set->build_key != rollout->from_build->key) ||
+        !qvt_slice_equal(build_service(build)->name, qvt_slice_text(rollout->service))) {
         return ROLLOUT_SIDE_NONE;
     }
     bool carries =
@@ -134,6 +135,14 @@ struct rollout_place registry_rollout_place(const struct registry *registry, con
     return place.side == ROLLOUT_SIDE_NONE ? (struct rollout_place){.side = ROLLOUT_SIDE_NONE} : place;
 }
 
+/* Whether the set has an earlier build that no actor needs. Its state schema must not stop a service's rollout. */
+static bool stands_by(const struct registry *registry, const rollout_message *rollout, const struct version_set *set)
+{
+    const struct placement_build *build = rollout_has_service(rollout) ? set_build(registry, set) : NULL;
+    return build != NULL && build->trust > 0 && build->slots == 0 && set->build_key != rollout->target_build->key &&
+           set->build_key != rollout->from_build->key;
+}
+
 struct version_facts rollout_side_facts(const struct registry *registry, const rollout_message *rollout,
                                         const rollout_type_message *type, enum rollout_side side)
 {
@@ -154,7 +163,11 @@ struct version_facts rollout_side_facts(const struct registry *registry, const r
         if (side == (rollout_has_service(rollout)
                          ? side_of_build(registry, rollout, set->set)
                          : side_of_version(registry, rollout, &compared, set->set, &set->version->semver))) {
-            facts_sum_add(&sum, set);
+            if (stands_by(registry, rollout, set->set)) {
+                build_silos_add(&sum.facts.silos, &set->set->silos);
+            } else {
+                facts_sum_add(&sum, set);
+            }
         }
     }
     return facts_sum_end(&sum);
