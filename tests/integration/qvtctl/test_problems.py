@@ -158,12 +158,14 @@ class Rollouts(ProblemsCase):
 
     def test_the_status_says_how_many_actors_stay_on_the_bad_build_and_what_to_do(self):
         self.silo("old", service="orders", buildId="good")
+        self.silo("old-2", service="orders", buildId="good")
         for silo_id in "abcd":
             self.silo(silo_id, service="orders", buildId="bad")
             self.ok("POST", f"silos/{silo_id}/heartbeat", {"activity": {"actors": 25}})
         for _ in range(3):
             self.control("ADVANCE", "orders")
         self.ok("DELETE", "silos/old")
+        self.ok("DELETE", "silos/old-2")
         for action in ("rollback", "freeze", "advance"):
             self.assertRegex(self.paste(f"qvtctl rollout {action} orders --dry-run --cluster blue"),
                              "bad +(REJECTED|PROVEN) +4 +100% (?s:.*)100% .* would belong to .*build bad")

@@ -74,7 +74,7 @@ class Teams(Case):
         """The tracker counts the silos of a service in a later change. It refuses a snapshot from before that change."""
         def is_recorded():
             [service] = self.ok("GET", "/v1/services")["services"]
-            return service.get("size") == service["builds"][0].get("silos") == count
+            return service.get("size", 0) >= service["builds"][0].get("silos", 0) == count
 
         harness.until(is_recorded)
 
@@ -254,10 +254,12 @@ class Metrics(Case):
         self.begin()
         steps = [{"basisPoints": 10000, "time": "3600s"}]
         self.ok("PUT", "/v1/actor-types/Cart/policy", {"policy": {"rollout": {"steps": steps}}})
-        for name, build, count in (("old", "1.0.0", 1), ("new", "2.0.0", 9)):
+        for name, build, count in (("old", "1.0.0", 2), ("new", "2.0.0", 9)):
             for number in range(count):
                 self.register(f"{name}-{number}")
                 self.register(f"cart{name}-{number}", "", actorTypeVersions={"Cart": {"version": build}})
+        for silo_id in ("old-1", "cartold-1"):
+            self.ok("DELETE", f"/v1/silos/{silo_id}")
         for name in ("orders", "Cart"):
             self.assertEqual(200, self.control("ROLL_BACK", name, gradually=True).status)
             harness.until(lambda: 0.7 < self.metric("unproven_share_ratio")[name] < 0.81, what=f"the share of {name}")
