@@ -134,7 +134,7 @@ static void ask_next_tracker(struct failover *failover)
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_message, .on_end = on_end};
     const struct session *session = failover->session;
     const int64_t left_ms = later_of(failover->end_ms - session_now_ms(), 1);
-    const int64_t share_ms = left_ms / (int64_t)(session->channel_count - failover->started);
+    const int64_t share_ms = left_ms / later_of((int64_t)(session->channel_count - failover->started), 1);
     struct attempt *attempt = &failover->attempts[failover->started];
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
     options.timeout_ms = failover->end_ms == INT64_MAX ? 0 : (uint32_t)left_ms;

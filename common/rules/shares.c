@@ -138,8 +138,7 @@ static unsigned part_of(const struct lineup *lineup, const struct build *build)
 static void begin(struct giving *giving, struct lineup *lineup)
 {
     bool has_eligible = false;
-    giving->lineup = lineup;
-    giving->left = ALL;
+    *giving = (struct giving){.lineup = lineup, .left = ALL};
     for (uint32_t i = 0; i < lineup->count; i++) {
         lineup->builds[i].basis_points = 0;
         giving->parts[i] = part_of(lineup, &lineup->builds[i]);

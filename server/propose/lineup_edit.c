@@ -174,25 +174,28 @@ qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *s
     return QVT_OK;
 }
 
-/* Writes what the shares depend on. */
-static void note_silos(build_message *message, const struct lineup *lineup, const struct build *build)
+/* Writes what the shares depend on. `size` is that of the service. */
+static void note_silos(build_message *message, const struct lineup *lineup, const struct build *build, uint32_t size)
 {
     const bool is_earlier = lineup_is_earlier(lineup, build);
     message->silos = build->silos.eligible;
-    message->size = build->standing == STANDING_PROVEN ? build->size : 0;
+    message->size =
+        build->standing == STANDING_PROVEN && (build != lineup->builds || build->size != size) ? build->size : 0;
     message->standby_silos = is_earlier ? build->standby_silos : 0;
     message->_standby_silos_case = is_earlier ? QUARK__VERSION__V1__BUILD___STANDBY_SILOS_STANDBY_SILOS
                                               : QUARK__VERSION__V1__BUILD___STANDBY_SILOS__NOT_SET;
     message->lacks_states = build->lacks_states;
 }
 
+/* A record of 0.3.0 has no standby_silos. It gets them with its next change. */
 static bool has_changed(const service_message *now, const service_message *before, bool counts_silos)
 {
     bool differs = now->n_builds != before->n_builds || (counts_silos && now->size != before->size);
     for (size_t i = 0; !differs && i < now->n_builds; i++) {
         const build_message *a = now->builds[i], *b = before->builds[i];
         differs = a->key != b->key || a->standing != b->standing || a->first_rank != b->first_rank ||
-                  a->slots != b->slots || a->lacks_states != b->lacks_states || a->standby_silos != b->standby_silos ||
+                  a->slots != b->slots || a->lacks_states != b->lacks_states ||
+                  (b->_standby_silos_case != 0 && a->standby_silos != b->standby_silos) ||
                   (counts_silos && (a->silos != b->silos || a->size != b->size));
     }
     return differs;
@@ -206,6 +209,7 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
     listed.count = 0;
     shares_give(lineup);
     shares_rank(lineup, ranks);
+    const uint32_t size = shares_lasting_size(lineup, edit->service.size);
     for (uint32_t i = 0; i < lineup->count; i++) {
         const struct build *build = &lineup->builds[i];
         if (!is_worth_keeping(lineup, build)) {
@@ -222,14 +226,14 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
         }
         message->first_rank = ranks[i].first;
         message->slots = ranks[i].count;
-        note_silos(message, lineup, build);
+        note_silos(message, lineup, build, size);
     }
     service_message service = edit->service;
     service.builds = listed.list;
     service.n_builds = listed.count;
     service.rollout = edit->open == NULL ? 0 : edit->open->number;
     service.target = lineup->rollout.target;
-    service.size = shares_lasting_size(lineup, edit->service.size);
+    service.size = size;
     service.settling = lineup->is_settling;
     service.skip = service_skip(&service, edit->draft->now_us);
     if (when != LINEUP_PUT_ALWAYS && !has_changed(&service, &edit->service, when == LINEUP_PUT_CHANGES)) {

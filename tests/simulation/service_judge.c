@@ -412,7 +412,8 @@ static const char *check_shares(struct service_judge *judge, const struct team *
         tally->silos += silos[number];
         tally->slots += build->slots;
         slots += build->slots;
-        const uint32_t carried = build->size > 0 && silos[number] >= build->size ? ROLLOUT_SLOTS : 0;
+        const uint32_t own_size = build == service->builds[0] && build->size == 0 ? service->size : build->size;
+        const uint32_t carried = own_size > 0 && silos[number] >= own_size ? ROLLOUT_SLOTS : 0;
         tally->carried = carried > tally->carried ? carried : tally->carried;
         is_overloaded |=
             build->slots > carried + ROUNDING_SLOTS && build->slots > capacity_of(size, silos[number]) + ROUNDING_SLOTS;

@@ -308,7 +308,7 @@ typedef struct _quark_version_v1_Build {
     pb_callback_t version;
     /* The build stands for the silos that name no service, and have the types that the service began with. */
     bool unnamed;
-    /* Of a proven build: so many of its silos have carried all actors. 0: that is not known. */
+    /* Of a proven build: so many of its silos have carried all actors. 0: the service's `size` if it is current, and else unknown. */
     uint32_t size;
     /* Of an earlier proven build: it is a standby while it has at most so many silos. */
     bool has_standby_silos;

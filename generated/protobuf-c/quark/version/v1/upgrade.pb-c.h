@@ -207,7 +207,7 @@ struct  Quark__Version__V1__Build
    */
   protobuf_c_boolean unnamed;
   /*
-   * Of a proven build: so many of its silos have carried all actors. 0: that is not known.
+   * Of a proven build: so many of its silos have carried all actors. 0: the service's `size` if it is current, and else unknown.
    */
   uint32_t size;
   /*
