@@ -149,6 +149,7 @@ static qvt_status mark_rollout(struct control *control, bool is_skipped)
         return QVT_OK;
     }
     rollout->skipped = is_skipped;
+    control->rollout.step_state.passed &= is_skipped; /* after a withdrawal, the running step needs its time too */
     return rollout_draft_put(&control->rollout, CHANGE_EVENT_SKIP_ORDERED);
 }
 
