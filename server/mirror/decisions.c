@@ -352,6 +352,8 @@ static void extend_trail(const struct loss_search *loss, struct decision_trail *
     bool lacks_it = is_missing(loss, entry);
     trail->lacks_entry = trail->lacks_entry || lacks_it;
     if (entry->time_us < trail->last_us) {
+        /* A rollback that was put back is older than the steps that the store took without it. */
+        trail->lacks_origin = trail->lacks_origin || (lacks_it && entry->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK);
         return;
     }
     trail->last_us = entry->time_us;

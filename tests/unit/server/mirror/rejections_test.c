@@ -56,15 +56,19 @@ static void begin(void)
 }
 
 /* The tracker puts the decisions that it knows back into the store. */
-static void put_back(void)
+static void put_back_after(struct store_loss loss)
 {
     struct decisions decisions = {.rollout_count = 0};
     bool is_whole = false;
     const struct command command = {.kind = COMMAND_PUT_BACK, .put_back = {&decisions, &is_whole}};
-    const struct store_loss loss = {.was_emptied = true};
     CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, loss), QVT_OK);
     CU_ASSERT_EQUAL(scene_run(later(&store), &command), QVT_OK);
     decisions_deinit(&decisions);
+}
+
+static void put_back(void)
+{
+    put_back_after((struct store_loss){.was_emptied = true});
 }
 
 struct expected_service {
@@ -89,6 +93,31 @@ static void a_rollout_that_started_by_itself_is_rolled_back(void)
 {
     begin();
     put_back();
+    end_expecting(
+        (struct expected_service){.first_rollout = ROLLOUT_STATE_ROLLED_BACK, .bad_build = STANDING_REJECTED});
+}
+
+static void take_a_step_late(struct scene *scene)
+{
+    scene_init(scene);
+    deploy(scene, "a");
+    deploy(scene, "bad");
+    scene->now_us += 60 * SECOND_US;
+    control(scene, ACTION(ADVANCE));
+}
+
+static void a_rollback_that_came_back_after_a_step_outlasts_a_second_fail_over(void)
+{
+    begin();
+    scene_deinit(&store);
+    take_a_step_late(&store);
+    put_back_after((struct store_loss){.was_emptied = false});
+    struct registry *knows_rollback = store.registry;
+    store.registry = tracker.registry;
+    tracker.registry = knows_rollback;
+    scene_deinit(&store);
+    take_a_step_late(&store);
+    put_back_after((struct store_loss){.was_emptied = false});
     end_expecting(
         (struct expected_service){.first_rollout = ROLLOUT_STATE_ROLLED_BACK, .bad_build = STANDING_REJECTED});
 }
@@ -301,6 +330,7 @@ static void rollouts_of_two_services_differ_if_they_start_at_once(void)
 
 SUITE_MAIN("server/mirror/rejections", SUITE_CASE(rollouts_of_two_services_differ_if_they_start_at_once),
            SUITE_CASE(a_rollout_that_started_by_itself_is_rolled_back),
+           SUITE_CASE(a_rollback_that_came_back_after_a_step_outlasts_a_second_fail_over),
            SUITE_CASE(a_rejection_that_changed_no_rollout_comes_back),
            SUITE_CASE(the_rejection_also_holds_if_that_rollout_has_ended),
            SUITE_CASE(a_start_by_hand_ends_the_rejection_before_and_after_the_loss),
