@@ -483,10 +483,10 @@ bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo)
         return (draft->batch->is_recovering || draft->batch->awaits_silos) &&
                draft_service(draft, silo_view_build(silo).service) == NULL;
     }
-    if (draft->batch->is_recovering) {
-        read_release(&release);
-    }
-    return release.policy.len > 0;
+    /* Without memory the answer is unknown, so the silo waits. */
+    const bool awaits = draft->batch->is_recovering && (read_release(&release) != QVT_OK || release.policy.len > 0);
+    buf_deinit(&release.starters);
+    return awaits;
 }
 
 /* Undoes one rollout, or else lets all types follow a revert. */
