@@ -442,11 +442,15 @@ static void judge_versions(struct lineup *lineup, const struct registry *registr
     }
 }
 
-/* The state of a type keeps no numbers of silos. So an earlier version is a standby until one of its silos starts. */
-static void mark_standbys(struct lineup *lineup)
+/* Does for the versions of a type what recall_build does. The state keeps no numbers of silos, so an earlier version is a standby until one
+ * of its silos starts. It never counts as idle, because only its silos keep the size of a type up. */
+static void recall_versions(struct lineup *lineup, const type_state_message *state)
 {
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         build->standby_silos = build->started_us < lineup->builds[0].left_us ? build->silos.running : 0;
+        build->is_idle = build->standing != STANDING_PROVEN && build->silos.eligible > 0 &&
+                         version_order(build->name, state->current_version) != 0 &&
+                         version_order(build->name, state->target_version) != 0;
     }
 }
 
@@ -478,7 +482,7 @@ void type_read_lineup(struct lineup *out, const struct registry *registry, const
     add_sets(out, registry, state, open);
     mark_rejected(out, state);
     judge_versions(out, registry, state);
-    mark_standbys(out);
+    recall_versions(out, state);
     if (open != NULL) {
         open_rollout(out, open, version_text_key(actor_type, qvt_slice_text(state->target_version)));
     }
