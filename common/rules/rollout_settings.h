@@ -55,7 +55,7 @@ void rollout_settings_resolve(struct rollout_settings *out, const Quark__Version
                               const policy_message *own, const policy_message *general,
                               const rollout_policy_message *built_in);
 
-/* Only the values that come from the cluster's default. NULL: there are none. The result lives in `room`. */
+/* Copies the values that come from the cluster's default into `room`, and returns them. Returns NULL if there are none. */
 rollout_policy_message *rollout_settings_inherited(struct rollout_settings *room,
                                                    const struct rollout_settings *settings);
 

@@ -53,7 +53,7 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
 /* What people call a build of such a lineup. It lives as long as the lineup. */
 qvt_slice service_build_name(const struct build *build);
 
-/* The build with this id or version. Of several, it is the one that started last. NULL: there is none. */
+/* Returns the build with this id or version, or NULL. If several match, it returns the one that started last. */
 const struct build *service_find_called(const struct lineup *lineup, qvt_slice name);
 
 /* The version that most types of the silo have. */

@@ -167,7 +167,7 @@ struct rollout_witness {
     const struct table *clocks; /* of builds (lineup.h); may be NULL */
 };
 
-/* A silo of the target, and a silo of another build at its address. Both are NULL if there are none. */
+/* Two silos that share an address. Both members are NULL if the target shares no address with another build. */
 struct rollout_neighbours {
     const struct registry_silo *target;
     const struct registry_silo *other;

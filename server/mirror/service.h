@@ -59,7 +59,7 @@ const struct registry_silo *registry_family_silo(const struct registry *registry
 /* Whether the silo's service must not take effect yet, because silos with the same types place actors by older rules. */
 bool registry_holds_service_back(const struct registry *registry, const struct registry_silo *silo);
 
-/* The skip that waits for a build at this wall time; NULL: there is none. */
+/* Returns the service's pending skip, or NULL if it has none or the skip has expired. now_us is wall time. */
 skip_message *service_skip(const service_message *service, int64_t now_us);
 
 /* A service remembers so many replacements of its rollout. */

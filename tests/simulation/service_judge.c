@@ -212,7 +212,7 @@ void service_judge_claim_given(struct service_judge *judge, const struct silo *s
     }
 }
 
-/* The time of the build's newest rejection that a living silo has brought back. 0: there is none. */
+/* Returns when the build was last rejected according to the claims of living silos, or 0 if no claim rejects it. */
 static int64_t find_claimed_rejection_us(const struct truth *truth, uint64_t key)
 {
     int64_t newest_us = 0;

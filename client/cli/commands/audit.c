@@ -28,7 +28,7 @@ static void add_record(struct table *table, const void *row)
                      entry->key + (is_number ? strspn(entry->key, "0") : 0));
 }
 
-/* The build that an entry about a service has rejected, or lets skip its steps. "": there is none. */
+/* Returns the name of the build that the operator rejected or allowed to skip, or "" for other entries. */
 static const char *find_build(const entry_message *entry, const service_message *service)
 {
     for (size_t i = 0; entry->event == EVENT(BUILD_REJECTED) && entry->time != NULL && i < service->n_builds; i++) {
