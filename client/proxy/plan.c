@@ -6,8 +6,6 @@
 
 #include "client/cli/command.h"
 
-enum { NO_SERVER = UINT16_MAX };
-
 struct planning {
     struct plan *plan;
     struct hosts *hosts;
@@ -17,7 +15,7 @@ struct planning {
     const qvt_found_silo *silos[PLAN_SERVERS_MAX]; /* the silo behind each of plan->servers */
 };
 
-/* The index of the silo's server, which is added if it is new. NO_SERVER: the silo's IP address is not known. */
+/* The index of the silo's server, which is added if it is new. PLAN_NO_SERVER: the silo's IP address is not known. */
 static uint16_t server_of(struct planning *planning, const qvt_found_silo *silo)
 {
     struct plan *plan = planning->plan;
@@ -30,7 +28,7 @@ static uint16_t server_of(struct planning *planning, const qvt_found_silo *silo)
     const enum host_state state = hosts_find(planning->hosts, silo, ip);
     planning->is_pending = planning->is_pending || state == HOST_PENDING;
     if (state != HOST_KNOWN) {
-        return NO_SERVER;
+        return PLAN_NO_SERVER;
     }
     planning->silos[plan->server_count] = silo;
     struct plan_server *server = &plan->servers[plan->server_count];
@@ -45,11 +43,12 @@ static void fill_slot(struct planning *planning, const qvt_routes *routes, uint3
     struct plan *plan = planning->plan;
     struct plan_slot *slot = &plan->slots[number];
     const qvt_found_silo *silo;
+    slot->blamed = PLAN_NO_SERVER;
     slot->move = qvt_routes_move(routes, number);
     for (size_t place = 0; slot->count < PLAN_PLACES && (silo = qvt_routes_silo(routes, number, place)) != NULL;
          place++) {
         slot->servers[slot->count] = server_of(planning, silo);
-        if (slot->servers[slot->count] != NO_SERVER) {
+        if (slot->servers[slot->count] != PLAN_NO_SERVER) {
             slot->count++;
         }
     }

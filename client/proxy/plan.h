@@ -7,19 +7,27 @@
 
 enum {
     PLAN_PLACES = 3, /* how many silos of its route a request tries */
-    PLAN_SERVERS_MAX = PLAN_PLACES * QVT_ROUTES_SLOTS
+    PLAN_SERVERS_MAX = PLAN_PLACES * QVT_ROUTES_SLOTS,
+    PLAN_NO_SERVER = UINT16_MAX
 };
+
+/* What the proxy's own checks say of a server. */
+enum health { HEALTH_UNKNOWN, HEALTH_PASSING, HEALTH_FAILING };
 
 struct plan {
     qvt_answer answer; /* names the snapshot that the routes came from */
     uint32_t unserved_slots;
     uint32_t serving_count; /* the servers with has_slots */
-    bool is_translated;     /* the slots are unchanged since they were last written in the proxy's format */
+    bool has_homes;
+    bool is_translated; /* the slots are unchanged since they were last written in the proxy's format */
     struct plan_slot {
         uint16_t servers[PLAN_PLACES]; /* indexes, best first */
         uint16_t count;
-        uint64_t move; /* the term that names the slot's move; 0: it does not move */
-        bool is_held;  /* its requests wait in the proxy */
+        uint16_t
+            blamed; /* if the slot has left its build, its requests count as failed on this server; or PLAN_NO_SERVER */
+        uint64_t move;     /* the term that names the slot's move; 0: it does not move */
+        bool is_held;      /* its requests wait in the proxy */
+        bool passes_reads; /* GET and HEAD go to its first server, although it is held */
     } slots[QVT_ROUTES_SLOTS];
     uint16_t server_count;
     struct plan_server {

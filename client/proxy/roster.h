@@ -7,17 +7,22 @@
 
 struct roster_entry {
     uint64_t incarnation; /* 0: the silo has another server now */
+    enum health health;
+    int64_t answered_ms; /* when it last answered a request, or had no open one */
+    int64_t hung_ms;     /* when a request last ended without its answer; 0: never */
     struct comparison_calls totals;
     uint32_t called_s[QVT_ROUTES_SLOTS]; /* when each slot last had a call; 0: never */
     bool is_draining, is_rolled_back;    /* what the tracker says of the silo */
     bool holds_moves;                    /* the proxy holds the requests of each slot that moves away from the silo */
     bool holds_drain;                    /* the proxy holds all its requests while it drains and its slots move */
-    bool is_routed;                      /* the plan sends requests to it */
-    bool is_idle;                        /* it was seen without open requests since the plan last changed */
-    int64_t open;                        /* its open requests; valid only while they are being counted */
-    int64_t moving_ms;                   /* when a slot was last seen moving away from it; 0: never */
-    int64_t needed_ms;                   /* when it was last in the plan, or not idle */
-    char server[];                       /* the server's name */
+    bool
+        cuts_requests; /* its stop is short of time, so the proxy cuts the long requests that keep its slots from moving */
+    bool is_routed;    /* the plan sends requests to it */
+    bool is_idle;      /* it was seen without open requests since the plan last changed */
+    int64_t open;      /* its open requests; valid only while they are being counted */
+    int64_t moving_ms; /* when a slot was last seen moving away from it; 0: never */
+    int64_t needed_ms; /* when it was last in the plan, or not idle */
+    char server[];     /* the server's name */
 };
 
 /* Starts zeroed. */

@@ -10,6 +10,7 @@ struct router_options {
     struct haproxy_config config;
     qvt_find_request request;
     char *actor_type;
+    const char *state;   /* the file for the routes, or NULL */
     struct child *child; /* the HAProxy to start, after child_init; NULL: somebody else runs HAProxy */
 };
 

@@ -40,6 +40,7 @@ struct haproxy_config {
     uint32_t path_segment;
     const char *cookie;
     const char *server_options; /* "": none */
+    const char *fallback;       /* HOST:PORT, or NULL */
     bool is_grpc;
 };
 
