@@ -6,9 +6,13 @@ target_sources(qvtctl_commands PRIVATE
     roster.c
     router.c
     haproxy/backend.c
+    haproxy/checks.c
     haproxy/child.c
     haproxy/config.c
     haproxy/driver.c
+    haproxy/files.c
+    haproxy/names.c
     haproxy/requests.c
     haproxy/socket.c
-    haproxy/usage.c)
+    haproxy/usage.c
+    haproxy/worker.c)

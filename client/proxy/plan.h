@@ -48,4 +48,14 @@ void plan_free(struct plan *plan); /* NULL is fine */
 
 void plan_hold(struct plan *plan, uint32_t slot, bool is_held);
 
+/* Whether some slot has a server. */
+static inline bool plan_serves(const struct plan *plan)
+{
+    size_t slot = 0;
+    while (slot < QVT_ROUTES_SLOTS && plan->slots[slot].count == 0) {
+        slot++;
+    }
+    return slot < QVT_ROUTES_SLOTS;
+}
+
 #endif

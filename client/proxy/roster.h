@@ -8,8 +8,9 @@
 struct roster_entry {
     uint64_t incarnation; /* 0: the silo has another server now */
     enum health health;
-    int64_t answered_ms; /* when it last answered a request, or had no open one */
-    int64_t hung_ms;     /* when a request last ended without its answer; 0: never */
+    bool has_probe, fails_probe; /* the proxy probes it by HTTP, because requests have hung */
+    int64_t answered_ms;         /* when it last answered a request, or had no open one */
+    int64_t hung_ms;             /* when a request last hung at it, or 0 */
     struct comparison_calls totals;
     uint32_t called_s[QVT_ROUTES_SLOTS]; /* when each slot last had a call; 0: never */
     bool is_draining, is_rolled_back;    /* what the tracker says of the silo */

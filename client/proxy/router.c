@@ -21,12 +21,16 @@
 #include "client/proxy/haproxy/driver.h"
 #include "client/proxy/reporter.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
 
 enum {
     COMPARE_EVERY_MS = 200,
     COUNT_EVERY_MS = 20, /* requests are counted in batches, because waking for each one would cost far more */
     RECONNECT_MAX_MS = 2000,
-    STOP_PATIENCE_MS = 30000
+    ROUTES_PATIENCE_MS = 1500, /* if the routes take longer, the port of somebody else's HAProxy closes */
+    SILOS_PATIENCE_MS = 10000, /* within this time, silos come back to a tracker that has lost its data */
+    START_PAUSE_MS = 1000,     /* between two starts of the child */
+    LAST_REQUEST_MS = 2000     /* in a stop, idle connections have so long for one more request */
 };
 
 struct router {
@@ -39,21 +43,25 @@ struct router {
     bool is_log_due; /* the map has changed; while slots move, the log waits for the end */
     struct roster roster;
     struct reporter reporter;
-    int64_t stop_due_ms; /* when the router's own HAProxy is killed; 0: no signal has come */
-    qvt_error failure;   /* the last failure that was reported; OK: HAProxy has worked since */
+    int64_t stop_due_ms;          /* when the time for the last requests is over; 0: no signal has come */
+    int64_t began_ms, planned_ms; /* when the loop began, and when it got its first plan */
+    bool is_reload_due;
+    enum exit_code code;
+    qvt_error failure; /* the last failure that was reported; OK: HAProxy has worked since */
     uv_loop_t loop;
     uv_async_t snapshot, answer;
     uv_timer_t timer, count_timer;
-    uv_signal_t signals[2];
+    uv_signal_t signals[3];
 };
 
-/* libqvt would try a refused token for ever. This asks for the policy, because a find would make drains wait for the cache
+/* libqvt would try a refused token for ever. This asks for the proxies, because a find would make drains wait for the cache
  * time. A tracker that is away is no error. */
 static enum exit_code check_tracker(struct session *session, const struct invocation *invocation)
 {
-    const struct rpc *rpc = &command_policy_get.rpc;
-    (void)invocation;
-    if (ask_tracker(session, rpc, ask_new_request(session, rpc)) != NULL) {
+    static const struct rpc rpc = {RPC(GET_PROXIES, get_proxies), NULL, NULL};
+    Quark__Version__V1__GetProxiesRequest *request = ask_new_request(session, &rpc);
+    request->actor_type = invocation->argument;
+    if (ask_tracker(session, &rpc, &request->base) != NULL || session->error.status == QVT_UNIMPLEMENTED) {
         return EXIT_DONE;
     }
     return session_is_away(session->error.status)
@@ -95,7 +103,7 @@ static void make_plan(struct router *router)
 static void on_count_timer(uv_timer_t *timer)
 {
     struct router *router = timer->data;
-    if (requests_count(&router->driver.requests, &router->roster, session_now_ms())) {
+    if (driver_count(&router->driver, router->plan, &router->roster)) {
         (void)uv_timer_start(timer, on_count_timer, COUNT_EVERY_MS, 0);
     }
 }
@@ -109,31 +117,11 @@ static bool has_moves(const struct plan *plan)
     return slot < QVT_ROUTES_SLOTS;
 }
 
-static void follow_routes(struct router *router)
+static void log_routes(struct router *router, const struct driver_news *news)
 {
-    struct backend_state state;
-    qvt_error error;
-    on_count_timer(&router->count_timer);
-    if (router->is_plan_due) {
-        make_plan(router);
-    }
-    struct plan *plan = router->plan;
-    if (plan == NULL || router->stop_due_ms != 0) {
-        return;
-    }
-    roster_follow(&router->roster, plan, router->driver.is_current, session_now_ms());
-    if (driver_apply(&router->driver, plan, &router->roster, &state, &error) != QVT_OK) {
-        roster_forget_usage(&router->roster);
-        report_once(router, &error);
-        return;
-    }
-    if (router->driver.is_current) {
-        reporter_tell(&router->reporter, &router->roster, plan, session_now_ms());
-    }
-    /* If memory is out, the next acknowledgement covers this one. */
-    (void)!qvt_client_acknowledge(router->client, &plan->answer);
-    router->is_log_due |= state.is_changed;
-    if ((router->is_log_due && !has_moves(plan)) || state.was_empty || router->failure.status != QVT_OK) {
+    const struct plan *plan = router->plan;
+    router->is_log_due |= news->is_changed;
+    if ((router->is_log_due && !has_moves(plan)) || news->was_empty || router->failure.status != QVT_OK) {
         (void)report(EXIT_DONE, "HAProxy has the routes of %s: revision %" PRIu64 ", silos %u, slots without a silo %u",
                      router->driver.config->actor_type, plan->answer.position.revision, plan->serving_count,
                      plan->unserved_slots);
@@ -142,17 +130,126 @@ static void follow_routes(struct router *router)
     qvt_error_clear(&router->failure);
 }
 
+/* It is no failure that HAProxy is away while it starts or stops. */
+static bool steer_haproxy(struct router *router, struct driver_news *news)
+{
+    const struct child *child = router->options->child;
+    qvt_error error;
+    const qvt_status status = driver_apply(&router->driver, router->plan, &router->roster, news, &error);
+    router->is_plan_due |= news->needs_plan;
+    if (status == QVT_OK) {
+        return true;
+    }
+    roster_forget_usage(&router->roster);
+    const bool is_starting = child != NULL && session_now_ms() - child->started_ms < router->driver.timeout_ms;
+    if (status != QVT_UNAVAILABLE || !(is_starting || router->driver.is_ending)) {
+        report_once(router, &error);
+    }
+    return false;
+}
+
+/* Without a plan, the driver can only close the port. */
+static bool may_steer(const struct router *router)
+{
+    const struct child *child = router->options->child;
+    return child != NULL ? child->started_ms != 0
+                         : router->plan != NULL || session_now_ms() - router->began_ms >= ROUTES_PATIENCE_MS;
+}
+
+static void follow_routes(struct router *router)
+{
+    struct driver_news news;
+    on_count_timer(&router->count_timer);
+    if (router->is_plan_due) {
+        make_plan(router);
+    }
+    struct plan *plan = router->plan;
+    if (plan != NULL) {
+        roster_follow(&router->roster, plan, router->driver.is_current, session_now_ms());
+    }
+    if (!may_steer(router) || !steer_haproxy(router, &news) || plan == NULL) {
+        return;
+    }
+    if (router->driver.is_current) {
+        reporter_tell(&router->reporter, &router->roster, plan, session_now_ms());
+    }
+    /* If memory is out, the next acknowledgement covers this one. */
+    (void)!qvt_client_acknowledge(router->client, &plan->answer);
+    log_routes(router, &news);
+}
+
+/* ---- HAProxy's start and end ---- */
+
+/* The port opens only when there are routes, so that a balancer in front uses the other proxies meanwhile. */
+static bool may_open_port(struct router *router)
+{
+    if (router->plan == NULL) {
+        return false;
+    }
+    router->planned_ms = router->planned_ms != 0 ? router->planned_ms : session_now_ms();
+    return plan_serves(router->plan) || session_now_ms() - router->planned_ms >= SILOS_PATIENCE_MS;
+}
+
+static void reload_child(struct router *router, struct child *child)
+{
+    router->is_reload_due = false;
+    const bool is_prepared = child_prepare(child);
+    (void)report(EXIT_DONE, is_prepared ? "HAProxy reloads" : "warning: HAProxy keeps its last configuration");
+    if (is_prepared) {
+        child_start(child, true);
+    }
+}
+
+/* If the first process ends before it has routes, the next one would fail too. */
+static void supervise_child(struct router *router, struct child *child)
+{
+    const bool serves = driver_serves(&router->driver), has_ended = child->last_pid == 0 && !serves;
+    const bool has_paused = session_now_ms() - child->started_ms >= START_PAUSE_MS;
+    if (child->started_ms == 0) {
+        if (may_open_port(router)) {
+            child_start(child, false);
+        }
+    } else if (has_ended && !router->driver.has_routes) {
+        router->code = EXIT_REFUSED;
+        uv_stop(&router->loop);
+    } else if (has_ended && has_paused) {
+        (void)child_prepare(child);
+        child_start(child, false);
+    } else if (serves && has_paused && router->is_reload_due) {
+        reload_child(router, child);
+    }
+}
+
+/* If somebody else's HAProxy stops too, the router waits for its last request as well. */
+static bool has_stopped(const struct router *router)
+{
+    const struct child *child = router->options->child;
+    const struct driver *driver = &router->driver;
+    const bool is_idle = router->failure.status == QVT_OK && session_now_ms() - driver->busy_ms >= LAST_REQUEST_MS;
+    return (child != NULL ? child->count == 0 : driver->newest == NULL || driver_serves(driver)) || is_idle ||
+           session_now_ms() >= router->stop_due_ms;
+}
+
+/* Requests wait in a new process until it has the routes, so the router looks for it more often. */
 static void on_timer(uv_timer_t *timer)
 {
     struct router *router = timer->data;
     struct child *child = router->options->child;
-    if (router->stop_due_ms != 0 && (!child_runs(child) || session_now_ms() >= router->stop_due_ms)) {
-        uv_stop(&router->loop);
-    } else if (router->stop_due_ms == 0 && child != NULL) {
-        child_supervise(child, router->driver.config);
+    if (child != NULL) {
+        child_reap(child);
     }
     follow_routes(router);
+    if (router->driver.is_ending && has_stopped(router)) {
+        uv_stop(&router->loop);
+    } else if (!router->driver.is_ending && child != NULL) {
+        supervise_child(router, child);
+        if (session_now_ms() - child->started_ms < COMPARE_EVERY_MS) {
+            (void)uv_timer_start(timer, on_timer, COUNT_EVERY_MS, COMPARE_EVERY_MS);
+        }
+    }
 }
+
+/* ---- the loop ---- */
 
 /* The routes or the address of a silo may have changed. */
 static void on_routes_changed(void *data)
@@ -189,23 +286,27 @@ static void on_call_done(void *data)
     (void)uv_async_send(&((struct router *)data)->answer);
 }
 
-/* The router's own HAProxy gets time for the open requests. A second signal does not wait. */
+/* The router goes on steering and reporting until the open requests have ended. A second signal does not wait. */
 static void on_signal(uv_signal_t *signal, int number)
 {
     struct router *router = signal->data;
-    (void)number;
-    if (router->options->child == NULL || router->stop_due_ms != 0) {
+    if (number == SIGHUP) {
+        router->is_reload_due = true;
+    } else if (router->driver.is_ending) {
         uv_stop(signal->loop);
-        return;
+    } else {
+        router->driver.is_ending = true;
+        router->driver.busy_ms = session_now_ms();
+        router->stop_due_ms = session_now_ms() + router->options->stop_timeout_ms;
+        if (router->options->child != NULL) {
+            child_stop(router->options->child);
+        }
     }
-    router->stop_due_ms = session_now_ms() + STOP_PATIENCE_MS;
-    requests_close(&router->driver.requests);
-    child_stop(router->options->child);
 }
 
 static void open_loop(struct router *router)
 {
-    static const int numbers[] = {SIGINT, SIGTERM};
+    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
     QVT_ASSERT(uv_loop_init(&router->loop) == 0 && uv_async_init(&router->loop, &router->snapshot, on_woken) == 0);
     (void)uv_timer_init(&router->loop, &router->timer);
     (void)uv_timer_init(&router->loop, &router->count_timer);
@@ -214,7 +315,7 @@ static void open_loop(struct router *router)
     router->reporter.call.on_done = on_call_done;
     router->reporter.call.data = router;
     (void)uv_timer_start(&router->timer, on_timer, COMPARE_EVERY_MS, COMPARE_EVERY_MS);
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         (void)uv_signal_init(&router->loop, &router->signals[i]);
         router->signals[i].data = router;
         (void)uv_signal_start(&router->signals[i], on_signal, numbers[i]);
@@ -249,11 +350,11 @@ static enum exit_code follow_until_signal(struct router *router, qvt_client_opti
     if (qvt_client_new(&router->client, options, &error) != QVT_OK) {
         return report_error(&error);
     }
+    router->began_ms = session_now_ms();
     (void)uv_run(&router->loop, UV_RUN_DEFAULT);
     qvt_client_free(router->client);
     router->client = NULL;
-    plan_free(router->plan);
-    return EXIT_DONE;
+    return router->code;
 }
 
 enum exit_code router_run(const struct router_options *options, const struct invocation *invocation)
@@ -262,7 +363,6 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     qvt_client_options client_options;
     router->options = options;
     router->driver.config = &options->config;
-    router->driver.child = options->child;
     router->driver.timeout_ms = command_milliseconds(invocation->settings->timeout, 0);
     enum exit_code code = library_options(&client_options, invocation);
     code = code == EXIT_DONE ? driver_start(&router->driver) : code;
@@ -273,8 +373,12 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     open_loop(router);
     code = session_run(invocation, check_tracker);
     code = code == EXIT_DONE ? follow_until_signal(router, &client_options) : code;
-    (void)requests_count(&router->driver.requests, &router->roster, session_now_ms());
+    (void)driver_count(&router->driver, router->plan, &router->roster);
+    plan_free(router->plan);
     driver_deinit(&router->driver);
+    if (options->child != NULL) {
+        child_deinit(options->child); /* no request may pass after the last report */
+    }
     reporter_deinit(&router->reporter, &router->roster);
     close_loop(router);
     roster_deinit(&router->roster);

@@ -16,6 +16,11 @@ import harness
 PROGRAM = shutil.which("haproxy") or "/usr/sbin/haproxy"
 
 
+def is_open(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
 class Service(http.server.ThreadingHTTPServer):
     """Answers each request with its name. Handler has the paths that do more."""
 
@@ -183,8 +188,8 @@ class Haproxy:
 
     def servers(self) -> list[str]:
         """The names of the servers of silos, in all backends."""
-        names = (line.split()[3] for line in self.ask("show servers state").splitlines()[2:] if line)
-        return sorted(name for name in names if not name.startswith("qvt:"))
+        rows = (line.split() for line in self.ask("show servers state").splitlines()[2:] if line)
+        return sorted(row[3] for row in rows if not row[3].startswith("qvt:") and not row[1].endswith(":probes"))
 
 
 class Router:

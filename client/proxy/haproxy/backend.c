@@ -14,8 +14,17 @@
 #include "client/cli/command.h"
 #include "rules/slot_hash.h"
 
-/* The lines of the map that one command carries. The rest of the command has a number and the map's name. */
-enum { PAYLOAD_BYTES_MAX = HAPROXY_COMMAND_MAX - 2 * HAPROXY_MAP_NAME_MAX };
+/* A program may close an idle connection just as a POST comes, which HAProxy must not repeat. So HAProxy closes idle connections
+ * first: gunicorn waits 2 s, and Node 5 s. */
+#define SERVER_DEFAULTS "check inter 1s fastinter 300ms fall 3 rise 2 pool-max-conn 1000 pool-purge-delay 200ms"
+
+enum {
+    PAYLOAD_BYTES_MAX = HAPROXY_COMMAND_MAX - 200, /* the lines of the map that one command carries */
+    DIGEST_LEN = 16,
+    /* A configuration of 0.3.0 has so many places, under the keys slot + place * step. */
+    EARLIER_PLACES = 3,
+    EARLIER_PLACE_STEP = 2048
+};
 
 static void need_memory(bool is_there)
 {
@@ -29,72 +38,67 @@ static void need_memory(bool is_there)
 char *backend_name_server(const void *data, const qvt_found_silo *silo, const char *ip)
 {
     const struct haproxy_config *config = data;
-    const struct slot_key key = slot_key_make(qvt_slice_text("options"));
     struct buf name = BUF_INIT;
     haproxy_encode(&name, silo->silo_id);
     need_memory(buf_printf(&name, "_%s_%u%s", ip, silo->port, config->is_grpc ? "_h2" : "") == QVT_OK);
     if (config->server_options[0] != '\0') {
-        const uint32_t hash = (uint32_t)slot_hash(&key, qvt_slice_text(config->server_options));
+        const uint32_t hash = (uint32_t)haproxy_hash("options", config->server_options);
         need_memory(buf_printf(&name, "_%08" PRIx32, hash) == QVT_OK);
     }
     need_memory(buf_append_byte(&name, '\0') == QVT_OK);
     return (char *)name.data;
 }
 
-static void write_place(struct backend_map *map, const struct plan *plan, uint32_t place)
+static void write_place(struct worker *worker, const struct plan *plan, uint32_t number, uint32_t place)
 {
-    for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
-        const struct plan_slot *slot = &plan->slots[number];
-        const char *name = place >= slot->count ? HAPROXY_NO_SERVER
-                           : slot->is_held      ? HAPROXY_WAIT_SERVER
-                                                : plan->servers[slot->servers[place]].name;
-        need_memory((place > 0 && place >= slot->count) ||
-                    buf_printf(&map->lines, "%u %s\n", number + place * HAPROXY_PLACE_STEP, name) == QVT_OK);
+    static const char HOPS[] = "++++++++";
+    _Static_assert(PLAN_PLACES <= sizeof HOPS, "each place has a key");
+    const struct plan_slot *slot = &plan->slots[number];
+    const char *server = slot->count == 0 ? HAPROXY_NO_SERVER : plan->servers[slot->servers[place]].name;
+    const char *value = slot->is_held ? HAPROXY_WAIT : server;
+    struct buf *lines = &worker->lines;
+    if (worker->printed_by != PRINTED_BY_0_4) {
+        need_memory(place >= EARLIER_PLACES ||
+                    buf_printf(lines, "%u %s\n", number + place * EARLIER_PLACE_STEP, value) == QVT_OK);
+        return;
+    }
+    need_memory(buf_printf(lines, "%u%.*s %s\n", number, (int)place, HOPS, value) == QVT_OK);
+    if (place == 0 && slot->is_held && slot->passes_reads) {
+        need_memory(buf_printf(lines, "%u" HAPROXY_READS " %s\n", number, server) == QVT_OK);
     }
 }
 
-/* HAProxy searches the map from its beginning, and each connection looks for the digest. So the digest comes first. */
-static void write_map(struct backend_map *map, const struct plan *plan)
+static char *digest_of(const struct worker *worker)
+{
+    return (char *)worker->lines.data + sizeof HAPROXY_DIGEST_KEY;
+}
+
+/* With a configuration of 0.3.0, HAProxy searches the map from its beginning. So the digest and the first places come first. */
+static void write_map(struct worker *worker, const struct plan *plan)
 {
     const struct slot_key key = slot_key_make(qvt_slice_text("digest"));
-    const size_t digest_len = sizeof map->digest - 1;
-    buf_clear(&map->lines);
-    need_memory(buf_printf(&map->lines, HAPROXY_DIGEST_KEY " %*s\n", (int)digest_len, "") == QVT_OK);
-    for (uint32_t place = 0; place < PLAN_PLACES; place++) {
-        write_place(map, plan, place);
+    need_memory(buf_printf(&worker->lines, HAPROXY_DIGEST_KEY " %*s\n", DIGEST_LEN, "") == QVT_OK);
+    if (worker->printed_by == PRINTED_BY_0_4 && plan_serves(plan)) {
+        need_memory(buf_append_text(&worker->lines, HAPROXY_READY_KEY " yes\n") == QVT_OK);
     }
-    *hex_write_u64(map->digest, slot_hash(&key, buf_slice(&map->lines))) = '\0';
-    memcpy(map->lines.data + sizeof HAPROXY_DIGEST_KEY, map->digest, digest_len);
+    for (uint32_t place = 0; place < PLAN_PLACES; place++) {
+        for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
+            if (place == 0 || place < plan->slots[number].count) {
+                write_place(worker, plan, number, place);
+            }
+        }
+    }
+    (void)hex_write_u64(digest_of(worker), slot_hash(&key, buf_slice(&worker->lines)));
 }
 
-/* ---- what HAProxy has ---- */
+/* ---- servers ---- */
 
 enum server_state { SERVER_MISSING, SERVER_DISABLED, SERVER_READY };
 
-struct applying {
-    struct haproxy_socket *socket;
-    const struct haproxy_config *config;
-    const struct plan *plan; /* NULL: none */
-    const struct backend_map *wanted;
-    struct backend_state *out;
-    qvt_error *error;
-    char map[HAPROXY_MAP_NAME_MAX];
-    bool has_map;                               /* HAProxy has the wanted map already */
-    enum server_state states[PLAN_SERVERS_MAX]; /* the state of each of plan->servers */
-};
-
-static qvt_status refuse_configuration(const struct applying *applying, const char *what)
-{
-    return qvt_error_set(applying->error, QVT_FAILED_PRECONDITION, NULL,
-                         "HAProxy lacks %s %s; add what --print-config prints to its configuration", what,
-                         applying->config->backend);
-}
-
 /* The columns are: be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state, and more. */
-static void read_server(struct applying *applying, char *line)
+static void read_server(struct worker *worker, const struct plan *plan, enum server_state *states, char *line)
 {
     enum { NAME = 3, ADMIN_STATE = 6 };
-    const struct plan *plan = applying->plan;
     char *columns[ADMIN_STATE + 1], *rest;
     for (int i = 0; i <= ADMIN_STATE; i++) {
         columns[i] = strtok_r(i == 0 ? line : NULL, " ", &rest);
@@ -102,115 +106,125 @@ static void read_server(struct applying *applying, char *line)
             return;
         }
     }
-    applying->out->is_current |= strcmp(columns[NAME], HAPROXY_WAIT_SERVER) == 0;
-    if (plan == NULL || haproxy_is_own_server(columns[NAME])) {
-        return;
-    }
     for (uint32_t i = 0; i < plan->server_count; i++) {
         if (strcmp(plan->servers[i].name, columns[NAME]) == 0) {
-            applying->states[i] = strcmp(columns[ADMIN_STATE], "0") == 0 ? SERVER_READY : SERVER_DISABLED;
+            states[i] = strcmp(columns[ADMIN_STATE], "0") == 0 ? SERVER_READY : SERVER_DISABLED;
             return;
         }
     }
-    need_memory(buf_append(&applying->out->others, columns[NAME], strlen(columns[NAME]) + 1) == QVT_OK);
+    need_memory(haproxy_is_own_server(columns[NAME]) || worker->is_stopping ||
+                buf_append(&worker->others, columns[NAME], strlen(columns[NAME]) + 1) == QVT_OK);
 }
 
-static qvt_status read_state(struct applying *applying)
+/* A process that stops refuses to enable a server. It still sends requests there, because of `option persist`. */
+static qvt_status enable_server(struct worker *worker, const char *section, const char *name, qvt_error *error)
 {
-    struct haproxy_socket *socket = applying->socket;
+    const char *backend = worker->config->backend;
+    if (worker->is_stopping) {
+        return QVT_OK;
+    }
+    if (worker->printed_by == PRINTED_BY_0_4 || strstr(worker->server_options, "check") != NULL) {
+        QVT_TRY(haproxy_ask(&worker->socket, error, "enable health %s%s/%s", backend, section, name));
+    }
+    QVT_TRY(haproxy_ask(&worker->socket, error, "set server %s%s/%s state ready", backend, section, name));
+    return haproxy_expect(&worker->socket, "", error);
+}
+
+qvt_status backend_add_server(struct worker *worker, const char *section, const struct plan_server *server,
+                              qvt_error *error)
+{
+    QVT_TRY(haproxy_ask(&worker->socket, error, "add server %s%s/%s %s %s %s weight 0", worker->config->backend,
+                        section, server->name, server->address,
+                        worker->printed_by == PRINTED_BY_0_4 ? SERVER_DEFAULTS : "", worker->server_options));
+    if (!worker->is_stopping) {
+        QVT_TRY(haproxy_expect(&worker->socket, "New server registered", error));
+    }
+    return enable_server(worker, section, server->name, error);
+}
+
+static qvt_status add_servers(struct worker *worker, const struct plan *plan, qvt_error *error)
+{
+    enum server_state states[PLAN_SERVERS_MAX] = {SERVER_MISSING};
     char *rest;
-    QVT_TRY(haproxy_ask(socket, applying->error, "show servers state %s", applying->config->backend));
-    if (haproxy_expect(socket, "1\n#", NULL) != QVT_OK) {
-        return refuse_configuration(applying, "the backend");
+    buf_clear(&worker->others);
+    QVT_TRY(haproxy_ask(&worker->socket, error, "show servers state %s", worker->config->backend));
+    for (char *line = strtok_r(worker->socket.answer, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+        read_server(worker, plan, states, line);
     }
-    for (char *line = strtok_r(socket->answer, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
-        read_server(applying, line);
+    for (uint32_t i = 0; i < plan->server_count; i++) {
+        if (states[i] == SERVER_MISSING) {
+            QVT_TRY(backend_add_server(worker, "", &plan->servers[i], error));
+        } else if (states[i] == SERVER_DISABLED) {
+            QVT_TRY(enable_server(worker, "", plan->servers[i].name, error));
+        }
     }
-    QVT_TRY(haproxy_ask(socket, applying->error, "get map %s " HAPROXY_DIGEST_KEY, applying->map));
-    if (strstr(socket->answer, "found=") == NULL) {
-        return refuse_configuration(applying, "the map of the backend");
-    }
-    applying->out->was_empty = strstr(socket->answer, "found=no") != NULL;
-    applying->has_map = applying->plan != NULL && strstr(socket->answer, applying->wanted->digest) != NULL;
     return QVT_OK;
 }
 
-/* ---- changes ---- */
-
-static qvt_status add_servers(struct applying *applying)
+/* The answers do not matter: no slot names these servers, and the next call tries again. */
+static qvt_status disable_others(struct worker *worker, qvt_error *error)
 {
-    struct haproxy_socket *socket = applying->socket;
-    const char *backend = applying->config->backend, *options = applying->config->server_options;
-    for (uint32_t i = 0; i < applying->plan->server_count; i++) {
-        const struct plan_server *server = &applying->plan->servers[i];
-        if (applying->states[i] == SERVER_MISSING) {
-            QVT_TRY(haproxy_ask(socket, applying->error, "add server %s/%s %s%s %s weight 0", backend, server->name,
-                                server->address, applying->config->is_grpc ? " proto h2" : "", options));
-            QVT_TRY(haproxy_expect(socket, "New server registered", applying->error));
-        }
-        if (applying->states[i] == SERVER_MISSING && strstr(options, "check") != NULL) {
-            QVT_TRY(haproxy_ask(socket, applying->error, "enable health %s/%s", backend, server->name));
-        }
-        if (applying->states[i] != SERVER_READY) {
-            QVT_TRY(haproxy_ask(socket, applying->error, "set server %s/%s state ready", backend, server->name));
-            QVT_TRY(haproxy_expect(socket, "", applying->error));
-        }
+    for (size_t at = 0; at < worker->others.len;) {
+        const char *name = (const char *)worker->others.data + at;
+        QVT_TRY(
+            haproxy_ask(&worker->socket, error, "set server %s/%.1000s state maint", worker->config->backend, name));
+        at += strlen(name) + 1;
     }
     return QVT_OK;
 }
+
+/* ---- the map ---- */
 
 /* Requests see the old map until the commit, and the whole new one after it. */
-static qvt_status replace_map(struct applying *applying)
+static qvt_status replace_map(struct worker *worker, qvt_error *error)
 {
     static const char CREATED[] = "New version created: ";
-    struct haproxy_socket *socket = applying->socket;
-    const struct buf *lines = &applying->wanted->lines;
-    QVT_TRY(haproxy_ask(socket, applying->error, "prepare map %s", applying->map));
-    QVT_TRY(haproxy_expect(socket, CREATED, applying->error));
+    struct haproxy_socket *socket = &worker->socket;
+    const struct buf *lines = &worker->lines;
+    QVT_TRY(haproxy_ask(socket, error, "prepare map %s", worker->map));
+    QVT_TRY(haproxy_expect(socket, CREATED, error));
     const unsigned long version = strtoul(socket->answer + strlen(CREATED), NULL, 10);
     for (size_t from = 0, len; from < lines->len; from += len) {
         len = lines->len - from < PAYLOAD_BYTES_MAX ? lines->len - from : PAYLOAD_BYTES_MAX;
         while (lines->data[from + len - 1] != '\n') {
             len--;
         }
-        QVT_TRY(haproxy_ask(socket, applying->error, "add map @%lu %s <<\n%.*s", version, applying->map, (int)len,
+        QVT_TRY(haproxy_ask(socket, error, "add map @%lu %s <<\n%.*s", version, worker->map, (int)len,
                             (const char *)lines->data + from));
-        QVT_TRY(haproxy_expect(socket, "", applying->error));
+        QVT_TRY(haproxy_expect(socket, "", error));
     }
-    QVT_TRY(haproxy_ask(socket, applying->error, "commit map @%lu %s", version, applying->map));
-    return haproxy_expect(socket, "", applying->error);
+    QVT_TRY(haproxy_ask(socket, error, "commit map @%lu %s", version, worker->map));
+    return haproxy_expect(socket, "", error);
 }
 
-/* The answers do not matter: no slot names these servers, and the next call tries again. */
-static qvt_status disable_others(struct applying *applying)
+qvt_status backend_set_port(struct worker *worker, bool is_open, qvt_error *error)
 {
-    const char *backend = applying->config->backend;
-    for (size_t at = 0; at < applying->out->others.len;) {
-        const char *name = (const char *)applying->out->others.data + at;
-        QVT_TRY(haproxy_ask(applying->socket, applying->error, "set server %s/%.1000s state maint", backend, name));
-        at += strlen(name) + 1;
+    if (worker->printed_by != PRINTED_BY_0_4) {
+        return QVT_OK;
     }
-    return QVT_OK;
+    return haproxy_ask(&worker->socket, error, "%s frontend %s" HAPROXY_IN, is_open ? "enable" : "disable",
+                       worker->config->backend);
 }
 
-qvt_status backend_apply(struct haproxy_socket *socket, const struct haproxy_config *config, struct plan *plan,
-                         struct backend_map *map, struct backend_state *out, qvt_error *error)
+qvt_status backend_apply(struct worker *worker, const struct plan *plan, qvt_error *error)
 {
-    struct applying applying = {
-        .socket = socket, .config = config, .plan = plan, .wanted = map, .out = out, .error = error};
-    haproxy_map_name(applying.map, config->backend);
-    if (plan != NULL && !plan->is_translated) {
-        write_map(map, plan);
-        plan->is_translated = true;
-    }
-    QVT_TRY(read_state(&applying));
+    static const char VALUE[] = "value=\"";
+    QVT_TRY(haproxy_ask(&worker->socket, error, "get map %s " HAPROXY_DIGEST_KEY, worker->map));
+    const char *digest = strstr(worker->socket.answer, VALUE);
+    worker->was_empty = digest == NULL;
     if (plan == NULL) {
         return QVT_OK;
     }
-    QVT_TRY(add_servers(&applying));
-    if (!applying.has_map) {
-        QVT_TRY(replace_map(&applying));
-        out->is_changed = true;
+    if (worker->lines.len == 0) {
+        write_map(worker, plan);
     }
-    return disable_others(&applying);
+    worker->is_changed = digest == NULL || strncmp(digest + strlen(VALUE), digest_of(worker), DIGEST_LEN) != 0;
+    QVT_TRY(add_servers(worker, plan, error));
+    if (worker->was_empty) {
+        QVT_TRY(backend_set_port(worker, true, error));
+    }
+    if (worker->is_changed) {
+        QVT_TRY(replace_map(worker, error));
+    }
+    return disable_others(worker, error);
 }

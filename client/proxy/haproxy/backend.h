@@ -2,32 +2,24 @@
 #ifndef QVT_CLIENT_PROXY_HAPROXY_BACKEND_H
 #define QVT_CLIENT_PROXY_HAPROXY_BACKEND_H
 
-#include "client/proxy/haproxy/config.h"
-#include "client/proxy/haproxy/socket.h"
+#include "client/proxy/haproxy/worker.h"
 #include "client/proxy/plan.h"
 
 /* A plan_namer whose data is a haproxy_config. The name is made of the silo's id, address, protocol and options. If one of them
  * changes, the silo gets a new server, and requests on the old one can end. */
 char *backend_name_server(const void *data, const qvt_found_silo *silo, const char *ip);
 
-/* The slots of a plan as HAProxy's map. It starts zeroed, backend_apply writes it, and the caller frees `lines`. */
-struct backend_map {
-    struct buf lines;
-    char digest[17];
-};
+/* The errors of these functions are those of socket.h. */
 
-/* What backend_apply has found. It starts zeroed, and the caller frees `others`. */
-struct backend_state {
-    bool is_current; /* false: an earlier release printed the configuration, so it logs nothing and holds no request */
-    bool was_empty;  /* HAProxy had no map, so it has started or reloaded */
-    bool is_changed; /* it had another map */
-    struct buf others; /* the names of the servers that the plan lacks, each with a NUL */
-};
+/* Compares the servers and the map of the process with the plan, and changes what differs. After OK, the process routes each new
+ * request by the plan. Without a plan, this only sets was_empty. */
+QVT_MUST_CHECK qvt_status backend_apply(struct worker *worker, const struct plan *plan, qvt_error *error);
 
-/* Compares HAProxy's servers and map with the plan, and changes what differs. After OK, HAProxy routes each new request by the
- * plan. Without a plan, this only checks that HAProxy has the backend and its map. The errors are those of socket.h. */
-QVT_MUST_CHECK qvt_status backend_apply(struct haproxy_socket *socket, const struct haproxy_config *config,
-                                        struct plan *plan, struct backend_map *map, struct backend_state *out,
-                                        qvt_error *error);
+/* Adds the server to the section that has this text behind the backend's name, and starts its checks. */
+QVT_MUST_CHECK qvt_status backend_add_server(struct worker *worker, const char *section,
+                                             const struct plan_server *server, qvt_error *error);
+
+/* Opens or closes the port of the printed frontend. A frontend of the user's own stays as it is. */
+QVT_MUST_CHECK qvt_status backend_set_port(struct worker *worker, bool is_open, qvt_error *error);
 
 #endif

@@ -6,31 +6,38 @@
 #include "client/proxy/haproxy/socket.h"
 #include "client/wrapper/process.h"
 
+enum { CHILD_PROCESSES_MAX = 32 }; /* WebSockets keep the process of each reload alive */
+
 /* Starts zeroed. */
 struct child {
+    const struct haproxy_config *config;
     char folder[HAPROXY_SOCKET_PATH_MAX - sizeof "/admin.sock" + 2]; /* only this user can enter it; "": none */
-    char socket[HAPROXY_SOCKET_PATH_MAX + 1];                        /* a path in the folder */
-    char file[HAPROXY_SOCKET_PATH_MAX + 2];                          /* the path of the configuration */
-    struct process process;
-    int64_t started_ms;
+    char socket[HAPROXY_SOCKET_PATH_MAX + 1];
+    char file[HAPROXY_SOCKET_PATH_MAX + 2];        /* the last configuration that HAProxy has accepted */
+    struct process processes[CHILD_PROCESSES_MAX]; /* the oldest first */
+    size_t count;
+    pid_t last_pid;     /* of the process that was started last, while it runs; otherwise 0 */
+    int64_t started_ms; /* when that was; 0 before the first start */
+    int log;            /* the descriptor of the access log, or 0 */
 };
 
-/* Makes the folder. False: the failure was reported. */
-bool child_init(struct child *child);
+/* Makes the folder, and sets it in the configuration, and the socket too if that is NULL. Then calls child_prepare. */
+bool child_init(struct child *child, struct haproxy_config *config);
 
-/* Writes the configuration, and starts HAProxy. False: the failure was reported. */
-bool child_start(struct child *child, const struct haproxy_config *config);
+/* Opens the access log, writes the configuration, and lets HAProxy check it. If this returns false, it has reported why, and the
+ * last configuration stays. */
+bool child_prepare(struct child *child);
 
-/* Whether HAProxy runs. If it has just ended, this logs that. */
-bool child_runs(struct child *child);
+/* Starts a process. With takes_over, it gets the ports of the running one, which ends with its last request. */
+void child_start(struct child *child, bool takes_over);
 
-/* Starts HAProxy again if it has ended, at most once a second. */
-void child_supervise(struct child *child, const struct haproxy_config *config);
+/* Forgets the processes that have ended, and logs that. */
+void child_reap(struct child *child);
 
 /* HAProxy takes no new connections, and ends with its last request. */
 void child_stop(const struct child *child);
 
-/* Kills HAProxy if it runs, and removes the folder. */
+/* Kills HAProxy if it runs, and removes the folder. A second call does nothing. */
 void child_deinit(struct child *child);
 
 #endif

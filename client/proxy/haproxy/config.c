@@ -1,81 +1,165 @@
 /* Prints HAProxy's configuration.
  *
- * The backend hashes the actor's id to a slot, and looks the slot's server up in a map. HAProxy has no rule that waits, and
- * cannot choose a certain server for a retry. So for both, the backend passes the request to a second frontend of the same
- * HAProxy, which hands it to the backend again. The header qvt-hops says how often that has happened.
+ * The backend hashes the actor's id to a slot, and looks the slot's server up in a map. HAProxy cannot choose a certain server
+ * for a retry. So the backend passes a failed request to a second frontend of the same HAProxy, which hands it to the backend
+ * again. The second try goes to the same silo on a new connection, and each further one to the next silo of the route.
  *
  * Each request is logged to a ring buffer, and counted in a stick table while it is in flight. */
 #include "client/proxy/haproxy/config.h"
 
-#include <ctype.h>
-#include <inttypes.h>
 #include <string.h>
 
 #include "base/base64.h"
 #include "client/cli/command.h"
-#include "rules/slot_hash.h"
 
-/* A request of a held slot waits for at most WAITS_MAX * WAIT_MS. */
-enum { WAIT_MS = 250, WAITS_MAX = 80 };
+enum { AGAIN_PORT = 7079, SPARE_CONNECTIONS = 100 };
 
-static bool is_plain_byte(unsigned char byte)
+struct printing {
+    FILE *out;
+    const struct haproxy_config *config;
+    struct haproxy_names names;
+    uint32_t idle_ms;                        /* how long a connection may be silent by default */
+    char again_ip[sizeof "127.255.255.255"]; /* the address of the second frontend; empty if that is a Unix socket */
+    char again[128];
+};
+
+static void print_timeout(FILE *out, const char *name, const Google__Protobuf__Duration *given, uint32_t default_ms)
 {
-    return (byte < 0x80 && isalnum(byte)) || byte == '.' || byte == '-' || byte == '_';
+    const uint32_t ms = command_milliseconds(given, default_ms);
+    fprintf(out, "    timeout %s %u%s\n", name, ms % 1000 == 0 ? ms / 1000 : ms, ms % 1000 == 0 ? "s" : "ms");
 }
 
-bool haproxy_is_plain(const char *text, const char *others)
+/* The caller has opened single quotes, because the path may have blanks. */
+static void print_map(const struct printing *printing, const char *before, const char *after)
 {
-    for (const char *at = text; *at != '\0'; at++) {
-        if (!is_plain_byte((unsigned char)*at) && strchr(others, *at) == NULL) {
-            return false;
-        }
+    fprintf(printing->out, "%s,map_str(\"%s/%s.map\"%s\n", before, printing->config->folder, printing->names.file,
+            after);
+}
+
+/* ---- global ---- */
+
+/* Without noreuseport, HAProxy would share its port with another HAProxy, and nobody would notice. Without fd-hard-limit, it
+ * would take memory for the billion descriptors that some containers allow. A retry takes one more connection. */
+static void print_limits(FILE *out, const struct haproxy_config *config)
+{
+    fputs("    noreuseport\n", out);
+    if (config->max_connections > 0) {
+        fprintf(out, "    maxconn %u\n", 2 * config->max_connections + SPARE_CONNECTIONS);
+    } else {
+        fputs("    fd-hard-limit 200000\n", out);
     }
-    return text[0] != '\0';
 }
 
-void haproxy_encode(struct buf *out, const char *text)
+/* Each qvtctl keeps connections to the socket, and HAProxy allows only 10 by default. The variable is set also if it is
+ * empty, because a master process keeps its environment in a reload. */
+static void print_global(const struct printing *printing)
 {
-    for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
-        if ((is_plain_byte(*at) ? buf_append_byte(out, *at) : buf_printf(out, ":%02X", *at)) != QVT_OK) {
-            command_end_without_memory();
-        }
+    const struct haproxy_config *config = printing->config;
+    const struct haproxy_names *names = &printing->names;
+    FILE *out = printing->out;
+    fprintf(out,
+            "global\n"
+            "    stats socket 'unix@%s' mode 660 level admin expose-fd listeners\n"
+            "    stats maxconn 100\n"
+            ".if version_atleast(3.2)\n"
+            "    tune.lua.bool-sample-conversion normal\n"
+            ".endif\n"
+            "    lua-load '%s/%s.lua'\n",
+            config->socket, config->folder, names->file);
+    if (config->is_run) {
+        print_limits(out, config);
+    } else {
+        fprintf(
+            out,
+            "    # qvtctl reads this: the address for requests that no silo answers, and the options of the servers.\n"
+            "    setenv %s '%s;%s%s'\n",
+            names->variable, command_or_empty(config->fallback), config->is_grpc ? "proto h2 " : "",
+            config->server_options);
+    }
+    fprintf(out, "\nring %s\n    format raw\n    size 4194304\n\n", names->ring);
+}
+
+/* ---- frontends ---- */
+
+/* HAProxy 2.6 mostly misses that a client gives up, unless the frontend has abortonclose too. Only a `listen` section may have
+ * that. The log has no query, because queries may have secrets. */
+static void print_frontend_end(const struct printing *printing)
+{
+    const struct haproxy_config *config = printing->config;
+    print_timeout(printing->out, "client", config->client_timeout, printing->idle_ms);
+    fprintf(printing->out,
+            "    option abortonclose\n"
+            "    # qvtctl counts the requests from this log. You may append fields.\n"
+            "    log ring@%s len 4096 local0\n"
+            "    log-format '%%ci:%%cp [%%tr] %%ft %%b/%%s %%TR/%%Tw/%%Tc/%%Tr/%%Ta %%ST %%B - - %%tsc "
+            "%%ac/%%fc/%%bc/%%sc/%%rc %%sq/%%bq {%%[var(txn.qvt_slot)]|%%[var(txn.qvt_server)]|"
+            "%%[var(txn.qvt_stream),length]|%s} \"%%HM %%HPO %%HV\"'\n"
+            "    no option dontlog-normal\n"
+            "    default_backend %s\n",
+            printing->names.ring, config->is_grpc ? "%[var(txn.qvt_grpc,0)]" : "-", config->backend);
+}
+
+/* With idle-close-on-response, a reload closes no connection on which a client may just be sending a request. */
+static void print_frontend(const struct printing *printing, qvt_slice own_lines)
+{
+    const struct haproxy_config *config = printing->config;
+    FILE *out = printing->out;
+    fprintf(out,
+            "listen %s" HAPROXY_IN "\n"
+            "    bind %s%s%s\n"
+            "    mode http\n"
+            "    option clitcpka\n"
+            "    option http-ignore-probes\n"
+            "    option idle-close-on-response\n",
+            config->backend, config->listen, config->listen_options != NULL ? " " : "",
+            command_or_empty(config->listen_options));
+    if (config->max_connections > 0) {
+        fprintf(out, "    maxconn %u\n", config->max_connections);
+    }
+    if (config->access_log != NULL) {
+        fputs("    log stdout format raw local0 info\n", out);
+    }
+    print_timeout(out, "http-request", config->header_timeout, 10000);
+    print_timeout(out, "http-keep-alive", config->client_timeout, printing->idle_ms);
+    fputs("    timeout client-fin 30s\n", out);
+    print_frontend_end(printing);
+    if (own_lines.len > 0) {
+        fprintf(out, "%.*s\n", (int)own_lines.len, (const char *)own_lines.data);
     }
 }
 
-/* In the name of a silo's server, a colon is followed by two hex digits. */
-bool haproxy_is_next_server(const char *name)
+static void print_second_frontend(const struct printing *printing)
 {
-    return strncmp(name, HAPROXY_NEXT_SERVER, strlen(HAPROXY_NEXT_SERVER)) == 0;
+    fprintf(printing->out,
+            "\n# The backend sends a request here if a silo has refused it. Each such try adds a + to qvt-hops.\n"
+            "listen %s" HAPROXY_AGAIN "\n"
+            "    bind %s\n"
+            "    mode http\n"
+            "    http-request set-var(txn.qvt_slot) req.hdr_val(qvt-slot)\n"
+            "    http-request set-var(txn.qvt_hops) req.hdr(qvt-hops)\n"
+            "    http-request set-header qvt-hops %%[var(txn.qvt_hops)]+\n"
+            "    no log\n",
+            printing->config->backend, printing->again);
+    print_frontend_end(printing);
 }
 
-bool haproxy_is_own_server(const char *name)
+static void print_status_frontend(const struct printing *printing)
 {
-    return haproxy_is_next_server(name) || strcmp(name, HAPROXY_WAIT_SERVER) == 0 ||
-           strcmp(name, HAPROXY_OPTIONS_SERVER) == 0;
+    fprintf(printing->out,
+            "\nfrontend %s:status\n"
+            "    bind %s\n"
+            "    mode http\n"
+            "    timeout client 10s\n"
+            "    timeout http-request 10s\n"
+            "    monitor-uri /healthz\n",
+            printing->config->backend, printing->config->status_listen);
+    print_map(printing, "    monitor fail if { stopping } || !{ 'str(" HAPROXY_READY_KEY ")", ")' -m found }");
+    fputs("    http-request use-service prometheus-exporter if { path /metrics }\n"
+          "    http-request return status 404\n",
+          printing->out);
 }
 
-static uint64_t hash_of(const char *seed, const char *text)
-{
-    const struct slot_key key = slot_key_make(qvt_slice_text(seed));
-    return slot_hash(&key, qvt_slice_text(text));
-}
-
-/* HAProxy 2.6 reads each map from a file, and tells maps apart by the names of their files. Our maps start empty. So each
- * backend spells /dev/null in its own way, by the bits of a hash, and nobody has to create a file. */
-void haproxy_map_name(char out[HAPROXY_MAP_NAME_MAX], const char *backend)
-{
-    const uint64_t hash = hash_of("map", backend);
-    out = stpcpy(out, "/dev/");
-    for (int bit = 0; bit < 32; bit++) {
-        out = stpcpy(out, (hash >> bit & 1) != 0 ? "./" : "/");
-    }
-    (void)stpcpy(out, "null");
-}
-
-void haproxy_ring_name(char out[HAPROXY_RING_NAME_MAX], const char *backend)
-{
-    snprintf(out, HAPROXY_RING_NAME_MAX, "qvt.%016" PRIx64, hash_of("ring", backend));
-}
+/* ---- backends ---- */
 
 /* Later rules overwrite the id, so the place that counts first comes last. */
 static void print_id_rules(FILE *out, const struct haproxy_config *config)
@@ -115,166 +199,175 @@ static void print_slot_rules(FILE *out, const char *actor_type)
     }
     fprintf(out,
             "    http-request set-var(txn.qvt_id64) var(txn.qvt_id),base64\n"
-            "    http-request set-var(txn.qvt_slot) str(%.*s),concat(,txn.qvt_id64),b64dec,bytes(%zu),xxh64,and(1023) "
-            "if { var(txn.qvt_id64) -m found }\n"
-            "    http-request set-var(txn.qvt_slot) req.hdr_val(qvt-slot) if again\n"
-            "    http-request set-var(txn.qvt_slot) rand(1024) unless { var(txn.qvt_slot) -m found }\n"
+            "    http-request set-var(txn.qvt_slot,ifnotset) str(%.*s),concat(,txn.qvt_id64),b64dec,bytes(%zu),xxh64,"
+            "and(1023) if { var(txn.qvt_id64) -m found }\n"
+            "    http-request set-var(txn.qvt_slot,ifnotset) rand(1024)\n"
             "    http-request set-header qvt-slot %%[var(txn.qvt_slot)]\n",
             (int)encoded.len, (const char *)encoded.data, filler);
     buf_deinit(&head);
     buf_deinit(&encoded);
 }
 
-struct names {
-    char map[HAPROXY_MAP_NAME_MAX];
-    char ring[HAPROXY_RING_NAME_MAX];
-    char inner[sizeof "abns@qvt.0123456789abcdef"]; /* how the addresses of the second frontend begin */
-    const char *idle;                               /* how long a connection may be silent */
-};
-
-/* In the mode http, HAProxy does not delay a request that is complete. So both frontends begin in the mode tcp. HAProxy 2.6
- * mostly misses that a client gives up, unless the frontend has abortonclose too. Only a `listen` section may have that. */
-static void print_frontend_end(FILE *out, const struct haproxy_config *config, const struct names *names)
+static bool has_rescue(const struct haproxy_config *config)
 {
-    fprintf(out,
-            "    mode tcp\n"
-            "    timeout client %s\n"
-            "    timeout client-fin 30s\n"
-            "    option clitcpka\n"
-            "    option abortonclose\n"
-            "    # qvtctl reads these lines. You may append fields to them.\n"
-            "    log ring@%s local0\n"
-            "    log-format \"%%[var(txn.qvt_server)] %%s %%[var(txn.qvt_slot)] %%ST %%[var(txn.qvt_took)] "
-            "%%[date(0,ms),sub(txn.qvt_began)] %%ts %%[var(txn.qvt_grpc)]\"\n"
-            "    no option dontlog-normal\n"
-            "    default_backend %s\n\n",
-            names->idle, names->ring, config->backend);
+    return config->fallback != NULL && !config->is_run;
 }
 
-static void print_frontends(FILE *out, const struct haproxy_config *config, const struct names *names)
+static void print_server_rules(const struct printing *printing)
 {
-    fprintf(out,
-            "listen %s:in\n"
-            "    bind %s\n"
-            "    # After a start or a reload, connections wait a second, so that qvtctl can fill the map.\n"
-            "    tcp-request inspect-delay 1s\n"
-            "    tcp-request content switch-mode http if { int(" HAPROXY_DIGEST_KEY
-            "),map_int(%s) -m found } || WAIT_END\n",
-            config->backend, config->listen, names->map);
-    print_frontend_end(out, config, names);
-    fprintf(out,
-            "# The backend sends a request here if a silo has refused it, or if its slot is moving.\n"
-            "listen %s:again\n"
-            "    bind %s.next name qvt-next\n"
-            "    bind %s.wait name qvt-wait\n"
-            "    tcp-request inspect-delay %dms\n"
-            "    tcp-request content switch-mode http if { so_name -m str qvt-next } || WAIT_END\n",
-            config->backend, names->inner, names->inner, WAIT_MS);
-    print_frontend_end(out, config, names);
+    fputs("\n    # The map has the slot's server. A request waits while the map is empty, or while the slot's state "
+          "moves.\n"
+          "    acl no_server var(txn.qvt_server) -m str -- " HAPROXY_NO_SERVER " " HAPROXY_WAIT "\n"
+          "    http-request del-header qvt-hops unless again\n",
+          printing->out);
+    print_map(printing, "    http-request set-var(txn.qvt_server) 'var(txn.qvt_slot),concat(,txn.qvt_hops)",
+              "," HAPROXY_NO_SERVER ")'");
+    fprintf(
+        printing->out,
+        "    # The arguments are the frontend's maxconn or 0, and the server for the case that the map stays empty.\n"
+        "    http-request lua.%s.wait %u %s if no_server\n"
+        "    http-request return status 503 content-type text/plain string \"no silo serves this actor now\\n\" "
+        "if no_server\n",
+        printing->names.file, printing->config->max_connections,
+        has_rescue(printing->config) ? HAPROXY_RESCUE_SERVER : HAPROXY_NO_SERVER);
 }
 
-static void print_server_rules(FILE *out, const struct names *names)
-{
-    fprintf(out,
-            "    # qvt-hops grows by 1 for each wait, and by %d for each silo that has refused the request.\n"
-            "    http-request set-var(txn.qvt_hops) int(0)\n"
-            "    http-request set-var(txn.qvt_hops) req.hdr_val(qvt-hops),add(1) if { so_name -m str qvt-wait }\n"
-            "    http-request set-var(txn.qvt_hops) req.hdr_val(qvt-hops),add(%d) if { so_name -m str qvt-next }\n"
-            "    http-request set-header qvt-hops %%[var(txn.qvt_hops)]\n"
-            "    http-request set-var(txn.qvt_server) var(txn.qvt_hops),div(%d),mul(%d),add(txn.qvt_slot),"
-            "map_int(%s," HAPROXY_NO_SERVER ")\n"
-            "    acl waits var(txn.qvt_server) -m str " HAPROXY_WAIT_SERVER "\n"
-            "    http-request return status 503 content-type text/plain string \"no silo serves this actor now\\n\" "
-            "if { var(txn.qvt_server) -m str -- " HAPROXY_NO_SERVER " } || waits { var(txn.qvt_hops),mod(%d) ge %d }\n",
-            HAPROXY_PLACE_STEP, HAPROXY_PLACE_STEP, HAPROXY_PLACE_STEP, HAPROXY_PLACE_STEP, names->map,
-            HAPROXY_PLACE_STEP, WAITS_MAX);
-}
-
-/* HAProxy 2.6 logs its own timers only for a frontend in the mode http. Only the first hop of a stream has the client's address,
- * and only the last one has the silo's server. */
 static void print_tracking_rules(FILE *out, const struct haproxy_config *config)
 {
-    fprintf(
-        out,
-        "    http-request set-var(txn.qvt_began) date(0,ms)\n"
-        "    http-response set-var(txn.qvt_took) date(0,ms),sub(txn.qvt_began)\n"
-        "    # qvtctl reads which slots have requests in flight, and which clients have streams.\n"
-        "    stick-table type integer size 2k expire 1h store conn_cur\n"
-        "    http-request track-sc1 var(txn.qvt_slot) unless waits\n"
-        "    acl is_stream status 101\n"
-        "    acl is_stream res.hdr(content-type) -m beg text/event-stream\n"
-        "    # A stream may stay open for hours, so only the time to its headers counts.\n"
-        "    http-response unset-var(txn.qvt_began) if is_stream || { res.hdr(content-type) -m beg application/grpc }\n"
-        "    http-response set-header qvt-server %%[srv_name] if is_stream !{ srv_name -m beg " HAPROXY_NEXT_SERVER
-        " " HAPROXY_WAIT_SERVER " }\n"
-        "    http-response set-var-fmt(txn.qvt_stream) "
-        "%%[var(txn.qvt_slot)]/%%[res.hdr(qvt-server)]/%%[fc_src]:%%[fc_src_port] if is_stream !again\n"
-        "    http-response track-sc2 var(txn.qvt_stream) table %s" HAPROXY_STREAMS "\n"
-        "    http-response del-header qvt-server unless again\n",
-        config->backend);
+    fprintf(out,
+            "\n    # qvtctl reads which slots have requests in flight, and which requests are streams.\n"
+            "    stick-table type integer size 2k expire 1h store conn_cur\n"
+            "    http-request track-sc1 var(txn.qvt_slot)\n"
+            "    http-response set-var-fmt(txn.qvt_stream) %%[var(txn.qvt_slot)]/%%s/%%ci:%%cp/%%rt "
+            "if { status 101 } || { res.hdr(content-type) -m beg text/event-stream }\n"
+            "    http-response track-sc2 var(txn.qvt_stream) table %s" HAPROXY_STREAMS "\n",
+            config->backend);
     if (config->is_grpc) {
         fputs("    http-response set-var(txn.qvt_grpc) res.hdr_val(grpc-status)\n", out);
     }
 }
 
-/* With only one server to choose from, HAProxy would pause for a second before a retry. A wait needs a new connection each
- * time. HAProxy loads the files that server options name only at its start, so one server
- * that is never used has these options. */
-static void print_servers(FILE *out, const struct haproxy_config *config, const struct names *names)
+/* Without `linger`, a check ends with a reset, which many programs log as an error. */
+static void print_checks(FILE *out, const struct haproxy_config *config)
 {
+    fputs("\n    # qvtctl changes the map if a check fails. If all checks fail, the silos still get requests.\n"
+          "    option persist\n"
+          "    timeout check 2s\n",
+          out);
+    if (config->check_path != NULL) {
+        fprintf(out, "    option httpchk\n    http-check connect default linger\n    http-check send meth GET uri %s\n",
+                config->check_path);
+    } else {
+        fputs("    option tcp-check\n    tcp-check connect default linger\n", out);
+    }
+}
+
+/* With `http-reuse safe`, the first request of a client's connection gets a new connection to its silo. With only one server to
+ * choose from, HAProxy would pause for a second before a retry. HAProxy loads the files that server options name only at its
+ * start, so one server that is never used has these options. */
+static void print_servers(const struct printing *printing)
+{
+    const struct haproxy_config *config = printing->config;
     const char *const protocol = config->is_grpc ? " proto h2" : "";
-    fprintf(out,
-            "    use-server %%[var(txn.qvt_server)] if TRUE\n"
-            "    # The servers of silos have the weight 0, so a retry goes to " HAPROXY_NEXT_SERVER ".\n"
-            "    # `default-server` does not apply to them: use --server-options.\n"
-            "    balance roundrobin\n"
-            "    retries 1\n"
-            "    option redispatch 1\n"
-            "    server " HAPROXY_NEXT_SERVER "1 %s.next no-ssl%s\n"
-            "    server " HAPROXY_NEXT_SERVER "2 %s.next no-ssl%s\n"
-            "    server " HAPROXY_WAIT_SERVER " %s.wait no-ssl%s weight 0 max-reuse 0 pool-max-conn 0\n",
-            names->inner, protocol, names->inner, protocol, names->inner, protocol);
-    if (config->server_options[0] != '\0') {
+    FILE *out = printing->out;
+    fputs("\n    # If a silo closes an idle connection just as a request comes, only GET and HEAD are safe to repeat.\n"
+          "    http-reuse safe\n"
+          "    retry-on conn-failure empty-response\n"
+          "    http-request disable-l7-retry if !METH_GET || { http_first_req }\n\n"
+          "    # The servers of silos have the weight 0, so a retry goes to " HAPROXY_NEXT_SERVER ".\n"
+          "    # `default-server` does not apply to them: use --server-options.\n"
+          "    use-server %[var(txn.qvt_server)] if TRUE\n"
+          "    balance roundrobin\n"
+          "    retries 1\n"
+          "    option redispatch 1\n",
+          out);
+    for (int number = 1; number <= 2; number++) {
+        fprintf(out, "    server " HAPROXY_NEXT_SERVER "%d %s%s%s no-ssl no-check%s max-reuse 0 pool-max-conn 0\n",
+                number, printing->again, config->is_run ? "" : " source ", printing->again_ip, protocol);
+    }
+    if (has_rescue(config)) {
+        fprintf(out, "    server " HAPROXY_RESCUE_SERVER " %s init-addr libc,none%s %s weight 0\n", config->fallback,
+                protocol, config->server_options);
+    } else if (config->server_options[0] != '\0') {
         fprintf(out, "    server " HAPROXY_OPTIONS_SERVER " 127.0.0.1:1 %s disabled\n", config->server_options);
     }
 }
 
-static void print_backend(FILE *out, const struct haproxy_config *config, const struct names *names)
+static void print_helping_backends(FILE *out, const struct haproxy_config *config)
 {
+    if (config->check_path == NULL) {
+        fprintf(out,
+                "\n# qvtctl adds a silo here while requests hang at it. Any answer passes.\n"
+                "backend %s" HAPROXY_PROBES "\n"
+                "    mode http\n"
+                "    balance roundrobin\n"
+                "    timeout connect 5s\n"
+                "    timeout server 5s\n"
+                "    timeout check 5s\n"
+                "    option httpchk\n"
+                "    http-check connect default linger\n"
+                "    http-check send meth OPTIONS uri /\n"
+                "    http-check expect status 100-599\n",
+                config->backend);
+    }
     fprintf(out,
-            "backend %s" HAPROXY_STREAMS "\n"
-            "    stick-table type string len 600 size 1m expire 1s store conn_cur\n\n"
-            "# `qvtctl route haproxy` adds the servers, and fills the map from slots to servers.\n"
-            "# The map starts empty: its file is /dev/null, spelled in another way for each backend.\n"
-            "backend %s\n"
-            "    mode http\n"
-            "    timeout connect 5s\n"
-            "    timeout server %s\n"
-            "    timeout tunnel 24d\n"
-            "    option forwardfor\n"
-            "    option abortonclose\n"
-            "    acl again fe_name -m str %s:again\n"
-            "    # The actor's id decides the slot. A request without an id gets any slot.\n",
-            config->backend, config->backend, names->idle, config->backend);
-    print_id_rules(out, config);
-    print_slot_rules(out, config->actor_type);
-    print_server_rules(out, names);
-    print_tracking_rules(out, config);
-    print_servers(out, config, names);
+            "\nbackend %s" HAPROXY_STREAMS "\n    stick-table type string len 600 size 1m expire 1s store conn_cur\n",
+            config->backend);
 }
 
-/* gRPC streams may be quiet for long. Each qvtctl keeps one connection to the socket, and HAProxy allows only 10 by default. */
-void haproxy_config_print(FILE *out, const struct haproxy_config *config)
+static void print_backend(const struct printing *printing)
 {
-    struct names names = {.idle = config->is_grpc ? "1h" : "60s"};
-    haproxy_map_name(names.map, config->backend);
-    haproxy_ring_name(names.ring, config->backend);
-    snprintf(names.inner, sizeof names.inner, "abns@qvt.%016" PRIx64,
-             hash_of(config->socket, config->backend) ^ hash_of("listen", config->listen));
+    const struct haproxy_config *config = printing->config;
+    FILE *out = printing->out;
+    fprintf(out, "\n# `qvtctl route haproxy` adds the servers, and fills the map.\nbackend %s\n    mode http\n",
+            config->backend);
+    print_timeout(out, "connect", config->connect_timeout, 3000);
+    print_timeout(out, "server", config->server_timeout, printing->idle_ms);
     fprintf(out,
-            "global\n    stats socket 'unix@%s' mode 660 level admin\n    stats maxconn 100\n\n"
-            "ring %s\n    format raw\n    size 1048576\n\n",
-            config->socket, names.ring);
-    print_frontends(out, config, &names);
-    print_backend(out, config, &names);
+            "    timeout tunnel 24d\n"
+            "    option forwardfor%s%s\n"
+            "    option abortonclose\n"
+            "    acl again fe_name -m str %s" HAPROXY_AGAIN "\n\n"
+            "    # The actor's id decides the slot. A request without an id gets any slot.\n",
+            config->is_run ? "" : " except ", printing->again_ip, config->backend);
+    print_id_rules(out, config);
+    print_slot_rules(out, config->actor_type);
+    print_server_rules(printing);
+    print_tracking_rules(out, config);
+    print_checks(out, config);
+    print_servers(printing);
+}
+
+/* The user's own HAProxy may run in a chroot, as Debian's does, and then cannot reach a Unix socket. An abstract socket makes
+ * HAProxy 2.6 crash in a reload. So each printed configuration gets a loopback address of its own. */
+static void place_second_frontend(struct printing *printing)
+{
+    const struct haproxy_config *config = printing->config;
+    const uint32_t hash =
+        (uint32_t)(haproxy_hash(config->socket, config->backend) ^ haproxy_hash("listen", config->listen));
+    if (config->is_run) {
+        snprintf(printing->again, sizeof printing->again, "unix@%s/again.sock", config->folder);
+        return;
+    }
+    snprintf(printing->again_ip, sizeof printing->again_ip, "127.%u.%u.%u", 1 + (hash >> 16) % 254, hash >> 8 & 255,
+             hash & 255);
+    snprintf(printing->again, sizeof printing->again, "%s:%d", printing->again_ip, AGAIN_PORT);
+}
+
+/* gRPC streams may be quiet for long. */
+void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_slice own_lines)
+{
+    struct printing printing = {.out = out,
+                                .config = config,
+                                .names = haproxy_names_of(config->backend),
+                                .idle_ms = config->is_grpc ? 3600000 : 60000};
+    place_second_frontend(&printing);
+    print_global(&printing);
+    print_frontend(&printing, own_lines);
+    print_second_frontend(&printing);
+    if (config->status_listen != NULL) {
+        print_status_frontend(&printing);
+    }
+    print_helping_backends(out, config);
+    print_backend(&printing);
 }

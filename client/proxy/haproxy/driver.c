@@ -1,105 +1,177 @@
 #include "client/proxy/haproxy/driver.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "client/cli/output/report.h"
 #include "client/cli/session.h"
+#include "client/proxy/haproxy/checks.h"
 #include "client/proxy/haproxy/usage.h"
 
 enum {
     START_PAUSE_MS = 20,
+    CHECKS_PAUSE_MS = 350, /* and one more for each server */
     SURVEY_REST_FACTOR = 4 /* HAProxy spends at most a fifth of its time on surveys */
 };
 
-static void note_configuration(struct driver *driver, const struct backend_state *state)
+/* ---- processes ---- */
+
+static void adopt_worker(struct driver *driver, struct worker *worker)
 {
-    if (driver->is_current && !state->is_current) {
+    if (worker->printed_by != PRINTED_BY_0_4) {
         (void)report(EXIT_DONE,
-                     "warning: an earlier release printed HAProxy's configuration; until you print it again, "
-                     "the tracker does not count these requests, and drains and moves do not wait for them");
+                     "warning: an earlier release printed HAProxy's configuration; until you print it again, %s",
+                     worker->printed_by == PRINTED_BY_0_3
+                         ? "the proxy does not check the silos"
+                         : "the tracker does not count these requests, and drains and moves do not wait for them");
     }
-    driver->is_current = state->is_current;
+    worker->older = driver->newest;
+    driver->newest = worker;
+    driver->is_current = worker->printed_by != PRINTED_BY_0_2;
+    memcpy(driver->fallback, worker->fallback, sizeof driver->fallback);
 }
 
-static qvt_status try_haproxy(struct driver *driver, qvt_error *error)
+/* Adds the process that has the socket now, if it is a new one. */
+static qvt_status meet_worker(struct driver *driver, qvt_error *error)
 {
-    struct haproxy_socket socket;
-    struct backend_state state = {.others = BUF_INIT};
-    qvt_status status = haproxy_open(&socket, driver->config->socket, driver->timeout_ms, error);
-    status = status == QVT_OK ? backend_apply(&socket, driver->config, NULL, NULL, &state, error) : status;
-    haproxy_close(&socket);
-    if (status == QVT_OK) {
-        note_configuration(driver, &state);
+    struct worker *worker;
+    const struct worker *known = driver->newest;
+    qvt_status status = worker_new(&worker, driver->config, driver->timeout_ms, error);
+    while (known != NULL && known->pid != worker->pid) {
+        known = known->older;
+    }
+    status = status == QVT_OK && known == NULL ? worker_learn(worker, error) : status;
+    if (status == QVT_OK && known == NULL) {
+        adopt_worker(driver, worker);
+    } else {
+        worker_free(worker);
     }
     return status;
+}
+
+/* Forgets the processes that have ended. One that stops and has no client ends when qvtctl closes its connections. One that hangs
+ * may still have requests, so that is an error. */
+static qvt_status refresh_workers(struct driver *driver, const struct plan *plan, struct roster *roster,
+                                  qvt_error *error)
+{
+    for (struct worker **link = &driver->newest, *worker; (worker = *link) != NULL;) {
+        const qvt_status status = worker_refresh(worker, error);
+        if (status == QVT_DEADLINE_EXCEEDED) {
+            return status;
+        }
+        if (status == QVT_OK && (!worker->is_stopping || worker->has_clients)) {
+            link = &worker->older;
+        } else {
+            (void)requests_count(&worker->requests, plan, roster, session_now_ms());
+            *link = worker->older;
+            worker_free(worker);
+        }
+    }
+    return QVT_OK;
 }
 
 /* HAProxy may be starting too, so its socket gets the time of --timeout to appear. */
 enum exit_code driver_start(struct driver *driver)
 {
-    struct child *child = driver->child;
     const int64_t end_ms = session_now_ms() + driver->timeout_ms;
     qvt_status status;
     qvt_error error;
     driver->is_current = true;
-    if (child != NULL && !child_start(child, driver->config)) {
-        return EXIT_REFUSED;
+    snprintf(driver->fallback, sizeof driver->fallback, "%s", command_or_empty(driver->config->fallback));
+    if (driver->config->is_run) {
+        return EXIT_DONE;
     }
-    while ((status = try_haproxy(driver, &error)) == QVT_UNAVAILABLE && session_now_ms() < end_ms) {
-        if (child != NULL && !child_runs(child)) {
-            return EXIT_REFUSED;
-        }
+    while ((status = meet_worker(driver, &error)) == QVT_UNAVAILABLE && session_now_ms() < end_ms) {
         uv_sleep(START_PAUSE_MS);
     }
-    return status == QVT_OK ? EXIT_DONE
-                            : report(session_is_away(status) ? EXIT_UNREACHABLE : EXIT_REFUSED, "%s", error.message);
+    status = status == QVT_OK ? backend_apply(driver->newest, NULL, &error) : status;
+    if (status != QVT_OK) {
+        driver_deinit(driver);
+        return report(session_is_away(status) ? EXIT_UNREACHABLE : EXIT_REFUSED, "%s", error.message);
+    }
+    driver->has_routes = !driver->newest->was_empty;
+    return EXIT_DONE;
 }
 
-static qvt_status survey_if_due(struct driver *driver, struct haproxy_socket *socket, const struct plan *plan,
-                                struct roster *roster, const struct backend_state *state, qvt_error *error)
+void driver_deinit(struct driver *driver)
+{
+    for (struct worker *worker; (worker = driver->newest) != NULL; worker_free(worker)) {
+        driver->newest = worker->older;
+    }
+}
+
+/* ---- the plan ---- */
+
+static qvt_status survey_if_due(struct driver *driver, const struct plan *plan, struct roster *roster, bool is_changed,
+                                qvt_error *error)
 {
     const int64_t began_ms = session_now_ms();
-    const bool is_wanted = usage_is_wanted(roster, plan, state);
-    if (state->is_changed || !is_wanted) {
+    const bool is_wanted = driver->is_ending || usage_is_wanted(driver->newest, plan, roster);
+    bool is_busy = false;
+    if (is_changed || !is_wanted) {
         roster_forget_usage(roster);
     }
     if (!is_wanted || began_ms < driver->survey_due_ms) {
         return QVT_OK;
     }
-    QVT_TRY(usage_survey(socket, driver->config, plan, state, roster, error));
+    QVT_TRY(usage_survey(driver->newest, plan, roster, &is_busy, error));
     driver->survey_due_ms = session_now_ms() + (session_now_ms() - began_ms) * SURVEY_REST_FACTOR;
+    driver->busy_ms = is_busy ? driver->survey_due_ms : driver->busy_ms;
     return QVT_OK;
 }
 
-/* After a reload, the connection for the log still leads to the old process, and would keep that alive. */
-static qvt_status steer_haproxy(struct driver *driver, struct haproxy_socket *socket, struct plan *plan,
-                                struct roster *roster, struct backend_state *state, qvt_error *error)
+static qvt_status follow_plan(struct driver *driver, struct plan *plan, struct roster *roster, struct driver_news *out,
+                              qvt_error *error)
 {
-    const bool was_open = driver->requests.is_open;
-    QVT_TRY(haproxy_open(socket, driver->config->socket, driver->timeout_ms, error));
-    if (driver->is_current) {
-        QVT_TRY(requests_open(&driver->requests, driver->config, driver->timeout_ms, error));
+    struct worker *newest = driver->newest;
+    if (driver->is_current && !newest->is_stopping) {
+        QVT_TRY(requests_open(&newest->requests, driver->config, driver->timeout_ms, error));
     }
-    QVT_TRY(backend_apply(socket, driver->config, plan, &driver->map, state, error));
-    note_configuration(driver, state);
-    if (state->was_empty && was_open) {
-        requests_close(&driver->requests);
+    for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
+        if (!plan->is_translated) {
+            buf_clear(&worker->lines);
+        }
+        QVT_TRY(backend_apply(worker, plan, error));
+        out->is_changed |= worker->is_changed;
     }
-    return survey_if_due(driver, socket, plan, roster, state, error);
+    plan->is_translated = driver->has_routes = true;
+    out->was_empty = newest->was_empty;
+    if (newest->printed_by == PRINTED_BY_0_4 && !newest->is_stopping && session_now_ms() >= driver->checks_due_ms) {
+        driver->checks_due_ms = session_now_ms() + CHECKS_PAUSE_MS + plan->server_count;
+        QVT_TRY(checks_follow(newest, plan, roster, &out->needs_plan, error));
+    }
+    return survey_if_due(driver, plan, roster, out->is_changed, error);
 }
 
-qvt_status driver_apply(struct driver *driver, struct plan *plan, struct roster *roster, struct backend_state *out,
+static qvt_status await_plan(struct driver *driver, struct driver_news *out, qvt_error *error)
+{
+    QVT_TRY(backend_apply(driver->newest, NULL, error));
+    out->needs_plan |= driver->has_routes && driver->newest->was_empty;
+    driver->has_routes = !driver->newest->was_empty;
+    return driver->has_routes || driver->fallback[0] != '\0' ? QVT_OK : backend_set_port(driver->newest, false, error);
+}
+
+/* A process that stops has closed its socket, so a refused connection is no error then. */
+qvt_status driver_apply(struct driver *driver, struct plan *plan, struct roster *roster, struct driver_news *out,
                         qvt_error *error)
 {
-    struct haproxy_socket socket;
-    *out = (struct backend_state){.others = BUF_INIT};
-    const qvt_status status = steer_haproxy(driver, &socket, plan, roster, out, error);
-    haproxy_close(&socket);
-    buf_deinit(&out->others);
-    return status;
+    char fallback[sizeof driver->fallback];
+    *out = (struct driver_news){.was_empty = false};
+    memcpy(fallback, driver->fallback, sizeof fallback);
+    QVT_TRY(refresh_workers(driver, plan, roster, error));
+    const qvt_status status = meet_worker(driver, error);
+    if (driver->newest == NULL || (status != QVT_OK && status != QVT_UNAVAILABLE)) {
+        return status;
+    }
+    out->needs_plan = strcmp(fallback, driver->fallback) != 0;
+    return plan != NULL ? follow_plan(driver, plan, roster, out, error) : await_plan(driver, out, error);
 }
 
-void driver_deinit(struct driver *driver)
+bool driver_count(struct driver *driver, const struct plan *plan, struct roster *roster)
 {
-    requests_close(&driver->requests);
-    buf_deinit(&driver->map.lines);
+    bool has_lines = false;
+    for (struct worker *worker = driver->newest; worker != NULL; worker = worker->older) {
+        has_lines |= requests_count(&worker->requests, plan, roster, session_now_ms());
+    }
+    return has_lines;
 }

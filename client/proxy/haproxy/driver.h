@@ -1,30 +1,48 @@
-/* Takes HAProxy through the steps that the router needs: its start, and each comparison with the plan. */
+/* Takes all processes of HAProxy through the steps that the router needs. */
 #ifndef QVT_CLIENT_PROXY_HAPROXY_DRIVER_H
 #define QVT_CLIENT_PROXY_HAPROXY_DRIVER_H
 
 #include "client/cli/command.h"
 #include "client/proxy/haproxy/backend.h"
-#include "client/proxy/haproxy/child.h"
-#include "client/proxy/haproxy/requests.h"
 
-/* Set the first three members, and leave the others zero. */
+/* Set the first two members, and leave the others zero. */
 struct driver {
     const struct haproxy_config *config;
-    struct child *child; /* NULL: somebody else runs HAProxy */
     uint32_t timeout_ms;
-    bool is_current; /* HAProxy's configuration is new enough to log requests and to hold them */
-    struct backend_map map;
-    struct requests requests;
-    int64_t survey_due_ms;
+    struct worker *newest; /* NULL while HAProxy is away */
+    bool is_ending;        /* the router sets this when it waits for the last requests */
+    int64_t busy_ms;       /* when a survey last saw an open request */
+    int64_t survey_due_ms, checks_due_ms;
+
+    /* These tell of the newest process that there was. */
+    bool is_current;                     /* its configuration is new enough to log requests and to hold them */
+    bool has_routes;                     /* its map is not empty */
+    char fallback[HAPROXY_NAME_MAX + 1]; /* HOST:PORT, or empty */
 };
 
-/* Starts the child, if there is one, and checks that HAProxy has the backend. Any result but EXIT_DONE was reported. */
+/* What driver_apply has found. */
+struct driver_news {
+    bool was_empty;  /* HAProxy had no routes, so it has started or reloaded */
+    bool is_changed; /* it had other routes */
+    bool needs_plan; /* the health of a silo or the fallback has changed */
+};
+
+/* If somebody else runs HAProxy, this waits for it, and checks that it has the backend. Any result but EXIT_DONE was reported. */
 enum exit_code driver_start(struct driver *driver);
 
-/* Brings the plan into HAProxy, and notes in the roster which servers and slots are in use. *out has nothing to free. The
- * errors are those of socket.h. */
+/* Brings the plan into HAProxy. Notes in the roster how the checks went, and which servers and slots are in use. Without a plan,
+ * it closes the port of an HAProxy that has no routes. The errors are those of socket.h. */
 QVT_MUST_CHECK qvt_status driver_apply(struct driver *driver, struct plan *plan, struct roster *roster,
-                                       struct backend_state *out, qvt_error *error);
+                                       struct driver_news *out, qvt_error *error);
+
+/* Calls requests_count for each process. */
+bool driver_count(struct driver *driver, const struct plan *plan, struct roster *roster);
+
+/* Whether some process takes new connections. */
+static inline bool driver_serves(const struct driver *driver)
+{
+    return driver->newest != NULL && !driver->newest->is_stopping;
+}
 
 void driver_deinit(struct driver *driver);
 

@@ -8,8 +8,16 @@
 
 #include "base/check.h"
 
-/* ANSWER_MS ends with the headers of the answer, and TOTAL_MS with its body. A stream has no TOTAL_MS. */
-enum field { CHOSEN, SERVER, SLOT, STATUS, ANSWER_MS, TOTAL_MS, ENDING, GRPC_STATUS, FIELDS };
+/* What a line says of one try of a request. A number is -1 if the line has none. */
+struct attempt {
+    const char *chosen; /* the server that the map chose */
+    const char *server; /* the server that got the request */
+    const char *ending; /* HAProxy's letters for how it ended */
+    long slot, status, grpc_status;
+    long answer_ms;     /* until the headers of the answer came */
+    long total_ms;      /* until the request ended; a stream has none */
+    bool is_last_there; /* if it has failed, the next try goes to another silo */
+};
 
 enum {
     HANG_MS = 1000, /* if a client gives up after this time, the silo has failed */
@@ -22,18 +30,11 @@ static bool is_grpc_failure(long code)
     return code == 2 || code == 4 || (code >= 12 && code <= 15);
 }
 
-/* -1: the field has no value. */
-static long number_of(const char *field)
-{
-    return field[0] == '-' ? -1 : strtol(field, NULL, 10);
-}
-
 /* The first letter is S if the server broke the request off, and s if it took too long. A WebSocket may end in any way. */
-static bool has_failed(char *const fields[FIELDS])
+static bool has_failed(const struct attempt *attempt)
 {
-    const long status = number_of(fields[STATUS]);
-    const bool is_broken = fields[ENDING][0] == 'S' || fields[ENDING][0] == 's';
-    return status >= 500 || (is_broken && status != 101) || is_grpc_failure(number_of(fields[GRPC_STATUS]));
+    const bool is_broken = attempt->ending[0] == 'S' || attempt->ending[0] == 's';
+    return attempt->status >= 500 || (is_broken && attempt->status != 101) || is_grpc_failure(attempt->grpc_status);
 }
 
 static void add_call(struct roster_entry *entry, bool is_failure, long took_ms)
@@ -47,51 +48,136 @@ static void add_call(struct roster_entry *entry, bool is_failure, long took_ms)
     entry->totals.buckets[bucket] += took_ms >= 0;
 }
 
-/* If another server got the request, the chosen one has refused it. The next silo has a line of its own. If the client ended
- * the request, the silo is to blame only if it had the whole request (the second letter is H) and let the client wait. */
-static void count_request(struct roster_entry *entry, char *const fields[FIELDS])
+/* If the client ended the request, the silo is to blame only if it had the whole request (the second letter is H) and let the
+ * client wait. */
+static void count_request(struct roster_entry *entry, const struct attempt *attempt, int64_t now_ms)
 {
-    const long answer_ms = number_of(fields[ANSWER_MS]), total_ms = number_of(fields[TOTAL_MS]);
-    const char *ending = fields[ENDING];
-    if (strcmp(fields[CHOSEN], fields[SERVER]) != 0) {
-        if (haproxy_is_next_server(fields[SERVER])) {
-            add_call(entry, true, -1);
-        }
-    } else if (answer_ms >= 0 || (ending[0] != 'C' && ending[0] != 'c')) {
-        add_call(entry, has_failed(fields), answer_ms >= 0 && total_ms >= 0 ? total_ms : answer_ms);
+    const long answer_ms = attempt->answer_ms, total_ms = attempt->total_ms;
+    const char *ending = attempt->ending;
+    if (answer_ms >= 0 || (ending[0] != 'C' && ending[0] != 'c')) {
+        add_call(entry, has_failed(attempt), answer_ms >= 0 && total_ms >= 0 ? total_ms : answer_ms);
     } else if (ending[1] == 'H' && total_ms >= HANG_MS) {
         add_call(entry, true, -1);
     }
+    if (answer_ms >= 0) {
+        entry->answered_ms = now_ms;
+    } else if (ending[1] == 'H') {
+        entry->hung_ms = now_ms;
+    }
 }
 
-static void count_line(struct roster *roster, char *line, int64_t now_ms)
+/* If another server got the request, the chosen one has refused it. The next try has a line of its own. */
+static void count_attempt(const struct attempt *attempt, const struct plan *plan, struct roster *roster, int64_t now_ms)
 {
-    char *fields[FIELDS], *rest;
-    for (int i = 0; i < FIELDS; i++) {
-        if ((fields[i] = strtok_r(i == 0 ? line : NULL, " ", &rest)) == NULL) {
-            return;
+    struct roster_entry *entry = roster_find(roster, attempt->chosen);
+    if (entry == NULL || plan == NULL || attempt->slot < 0 || attempt->slot >= (long)QVT_ROUTES_SLOTS) {
+        return;
+    }
+    entry->called_s[attempt->slot] = roster_seconds(now_ms);
+    if (strcmp(attempt->chosen, attempt->server) != 0) {
+        if (attempt->is_last_there && haproxy_is_next_server(attempt->server)) {
+            add_call(entry, true, -1);
+        }
+        return;
+    }
+    count_request(entry, attempt, now_ms);
+    const uint16_t blamed = plan->slots[attempt->slot].blamed;
+    struct roster_entry *left = blamed == PLAN_NO_SERVER ? NULL : roster_find(roster, plan->servers[blamed].name);
+    if (left != NULL && left != entry) {
+        left->called_s[attempt->slot] = roster_seconds(now_ms);
+        add_call(left, true, -1);
+    }
+}
+
+/* ---- lines ---- */
+
+/* Cuts the first fields out of the text. Returns false if it has too few. */
+static bool split(char *text, char separator, char **fields, int count)
+{
+    for (int i = 0; i < count; i++) {
+        if (text == NULL) {
+            return false;
+        }
+        fields[i] = text;
+        if ((text = strchr(text, separator)) != NULL) {
+            *text++ = '\0';
         }
     }
-    struct roster_entry *entry = roster_find(roster, fields[CHOSEN]);
-    const long slot = number_of(fields[SLOT]);
-    if (entry != NULL && slot >= 0 && slot < (long)QVT_ROUTES_SLOTS) {
-        entry->called_s[slot] = roster_seconds(now_ms);
-        count_request(entry, fields);
-    }
+    return true;
 }
 
-static void count_lines(struct requests *requests, struct roster *roster, int64_t now_ms)
+static long number_of(const char *field)
+{
+    return field[0] == '-' || field[0] == '\0' ? -1 : strtol(field, NULL, 10);
+}
+
+/* A line has HAProxy's usual format for HTTP, with our values in the place of captured headers. Its first time includes the wait
+ * for a slot that moves. A stream may stay open for hours, so only the time to its headers counts. */
+static bool read_line(struct attempt *out, char *line, const char *backend)
+{
+    enum { FRONTEND = 2, SERVER, TIMES, STATUS, ENDING = 9, VALUES = 12, FIELDS };
+    enum { REQUEST_MS, ANSWER_MS = 3, ACTIVE_MS, TIME_COUNT };
+    enum { SLOT, CHOSEN, STREAM, GRPC_STATUS, VALUE_COUNT };
+    char *fields[FIELDS], *names[2], *times[TIME_COUNT], *values[VALUE_COUNT];
+    if (!split(line, ' ', fields, FIELDS) || !split(fields[SERVER], '/', names, 2) || strcmp(names[0], backend) != 0 ||
+        !split(fields[TIMES], '/', times, TIME_COUNT) || fields[VALUES][0] != '{' ||
+        !split(fields[VALUES] + 1, '|', values, VALUE_COUNT)) {
+        return false;
+    }
+    *out = (struct attempt){.chosen = values[CHOSEN],
+                            .server = names[1],
+                            .ending = fields[ENDING],
+                            .slot = number_of(values[SLOT]),
+                            .status = number_of(fields[STATUS]),
+                            .grpc_status = number_of(values[GRPC_STATUS]),
+                            .answer_ms = number_of(times[ANSWER_MS]),
+                            .is_last_there = strstr(fields[FRONTEND], HAPROXY_AGAIN) != NULL};
+    const bool is_stream = out->answer_ms >= 0 && (number_of(values[STREAM]) > 0 || out->grpc_status >= 0);
+    out->total_ms = is_stream ? -1 : number_of(times[ACTIVE_MS]) - number_of(times[REQUEST_MS]);
+    return true;
+}
+
+/* The format of 0.3.0. */
+static bool read_earlier_line(struct attempt *out, char *line)
+{
+    enum { CHOSEN, SERVER, SLOT, STATUS, ANSWER_MS, TOTAL_MS, ENDING, GRPC_STATUS, FIELDS };
+    char *fields[FIELDS];
+    if (!split(line, ' ', fields, FIELDS)) {
+        return false;
+    }
+    *out = (struct attempt){.chosen = fields[CHOSEN],
+                            .server = fields[SERVER],
+                            .ending = fields[ENDING],
+                            .slot = number_of(fields[SLOT]),
+                            .status = number_of(fields[STATUS]),
+                            .grpc_status = number_of(fields[GRPC_STATUS]),
+                            .answer_ms = number_of(fields[ANSWER_MS]),
+                            .total_ms = number_of(fields[TOTAL_MS]),
+                            .is_last_there = true};
+    return true;
+}
+
+static bool has_date(const char *line)
+{
+    const char *blank = strchr(line, ' ');
+    return blank != NULL && blank[1] == '[';
+}
+
+static void count_lines(struct requests *requests, const struct plan *plan, struct roster *roster, int64_t now_ms)
 {
     char *line = requests->text, *const end = requests->text + requests->len;
     for (char *line_end; (line_end = memchr(line, '\n', (size_t)(end - line))) != NULL; line = line_end + 1) {
+        struct attempt attempt;
         *line_end = '\0';
-        count_line(roster, line, now_ms);
+        if (has_date(line) ? read_line(&attempt, line, requests->backend) : read_earlier_line(&attempt, line)) {
+            count_attempt(&attempt, plan, roster, now_ms);
+        }
     }
     requests->len = (size_t)(end - line) < sizeof requests->text ? (size_t)(end - line) : 0;
     memmove(requests->text, line, requests->len);
 }
 
-bool requests_count(struct requests *requests, struct roster *roster, int64_t now_ms)
+bool requests_count(struct requests *requests, const struct plan *plan, struct roster *roster, int64_t now_ms)
 {
     int reads = 0;
     for (; requests->is_open && reads < READS_MAX; reads++) {
@@ -104,7 +190,7 @@ bool requests_count(struct requests *requests, struct roster *roster, int64_t no
             break;
         }
         requests->len += (size_t)len;
-        count_lines(requests, roster, now_ms);
+        count_lines(requests, plan, roster, now_ms);
     }
     return reads > 0;
 }
@@ -112,9 +198,9 @@ bool requests_count(struct requests *requests, struct roster *roster, int64_t no
 static qvt_status follow_ring(struct haproxy_socket *socket, const struct haproxy_config *config, uint32_t timeout_ms,
                               qvt_error *error)
 {
-    char ring[HAPROXY_RING_NAME_MAX], command[sizeof ring + sizeof "show events  -w -n\n"];
-    haproxy_ring_name(ring, config->backend);
-    snprintf(command, sizeof command, "show events %s -w -n\n", ring);
+    const struct haproxy_names names = haproxy_names_of(config->backend);
+    char command[sizeof names.ring + sizeof "show events  -w -n\n"];
+    snprintf(command, sizeof command, "show events %s -w -n\n", names.ring);
     QVT_TRY(haproxy_open(socket, config->socket, timeout_ms, error));
     QVT_TRY(haproxy_ask(socket, error, "set timeout cli 24d"));
     return haproxy_tell(socket, command, error);
@@ -127,6 +213,7 @@ qvt_status requests_open(struct requests *requests, const struct haproxy_config 
         return QVT_OK;
     }
     const qvt_status status = follow_ring(&requests->socket, config, timeout_ms, error);
+    requests->backend = config->backend;
     requests->is_open = true;
     requests->len = 0;
     if (status != QVT_OK) {

@@ -1,10 +1,7 @@
 /* Counts the requests that HAProxy logs, for the silo that got each of them.
  *
  * The lines come from a ring buffer, over a connection to the runtime API. A datagram socket would lose lines, because Linux
- * queues only 10 datagrams for it by default. A line has these fields:
- *
- *   the server that the map chose, the server that got the request, the slot, the status, the milliseconds until the answer
- *   began and until the request ended, HAProxy's two letters for how it ended, and the gRPC status */
+ * queues only 10 datagrams for it by default. */
 #ifndef QVT_CLIENT_PROXY_HAPROXY_REQUESTS_H
 #define QVT_CLIENT_PROXY_HAPROXY_REQUESTS_H
 
@@ -15,6 +12,7 @@
 /* Starts zeroed. */
 struct requests {
     struct haproxy_socket socket;
+    const char *backend;
     bool is_open;
     size_t len;
     char text[65536]; /* begins with a line that is not complete */
@@ -27,6 +25,6 @@ QVT_MUST_CHECK qvt_status requests_open(struct requests *requests, const struct 
 void requests_close(struct requests *requests);
 
 /* Counts the lines that have come, and never waits. False: there were none. Closes the connection if it has ended. */
-bool requests_count(struct requests *requests, struct roster *roster, int64_t now_ms);
+bool requests_count(struct requests *requests, const struct plan *plan, struct roster *roster, int64_t now_ms);
 
 #endif

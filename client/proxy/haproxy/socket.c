@@ -87,10 +87,11 @@ static bool ends_with_prompt(const struct buf *received)
 /* HAProxy answers each line of a command's payload with "+ ". */
 static qvt_status receive_answer(struct haproxy_socket *socket, int64_t end_ms, qvt_error *error)
 {
-    buf_clear(&socket->received);
+    socket->is_answer_due = true;
     while (!ends_with_prompt(&socket->received)) {
         QVT_TRY(receive_some(socket, end_ms, error));
     }
+    socket->is_answer_due = false;
     char *text = (char *)socket->received.data;
     size_t len = socket->received.len - PROMPT_LEN;
     while (len > 0 && text[len - 1] == '\n') {
@@ -105,6 +106,10 @@ qvt_status haproxy_ask(struct haproxy_socket *socket, qvt_error *error, const ch
 {
     const int64_t end_ms = session_now_ms() + socket->timeout_ms;
     va_list arguments;
+    if (socket->is_answer_due) {
+        QVT_TRY(receive_answer(socket, end_ms, error));
+    }
+    buf_clear(&socket->received);
     va_start(arguments, format);
     const int len = vsnprintf(socket->command, sizeof socket->command - 1, format, arguments);
     va_end(arguments);

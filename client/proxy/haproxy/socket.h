@@ -15,6 +15,7 @@ struct haproxy_socket {
     const char *path;
     uint32_t timeout_ms; /* how long each command may take */
     int fd;
+    bool is_answer_due; /* the last command has timed out, so its answer must be skipped */
     char command[HAPROXY_COMMAND_MAX];
     struct buf received;
     char *answer; /* the last answer, without line ends around it; points into `received` */

@@ -11,11 +11,14 @@
 #include "base/check.h"
 #include "client/cli/command.h"
 
+enum { LONG_REQUEST_S = 2 };
+
 /* An open request of the backend. */
 struct session_line {
     const char *id;
     const char *client; /* ADDRESS:PORT */
     const char *server;
+    enum { FATE_STAYS, FATE_ENDS_IF_DOOMED, FATE_ENDS } fate;
 };
 
 struct survey {
@@ -28,7 +31,8 @@ struct survey {
     struct buf lines;              /* the memory of `sessions` */
     struct session_line *sessions; /* in the order of their clients */
     size_t count;
-    struct buf doomed; /* the ids of the sessions to close, as const char * */
+    struct buf doomed; /* the request numbers of the streams to close, as uint32_t */
+    bool is_busy;
 };
 
 static void append(struct buf *list, const void *item, size_t size)
@@ -66,19 +70,36 @@ static int compare_clients(const void *a, const void *b)
     return strcmp(((const struct session_line *)a)->client, ((const struct session_line *)b)->client);
 }
 
+/* The age is as in 7s or 2m3s. */
+static bool must_cut(const struct plan *plan, const struct roster_entry *entry, const char *age)
+{
+    char *unit;
+    if (!entry->cuts_requests || age == NULL || (strtol(age, &unit, 10) < LONG_REQUEST_S && *unit == 's')) {
+        return false;
+    }
+    for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
+        if (slot->is_held && slot->count > 0 && strcmp(plan->servers[slot->servers[0]].name, entry->server) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A line is: 0x55e1c8: proto=tcpv4 src=10.0.0.1:5000 fe=NAME be=NAME srv=NAME, and more. */
 static void read_session(struct survey *survey, char *line)
 {
     char *rest = line;
     const char *client = cut_value(&rest, "src="), *backend = cut_value(&rest, "be=");
-    const struct session_line session = {line, client != NULL ? client : "", cut_value(&rest, "srv=")};
+    struct session_line session = {line, client != NULL ? client : "", cut_value(&rest, "srv="), FATE_STAYS};
+    survey->is_busy |= backend != NULL && strcmp(backend, "<NONE>") != 0;
     if (backend != NULL && session.server != NULL && strcmp(backend, survey->backend) == 0) {
         struct roster_entry *entry = roster_find(survey->roster, session.server);
         line[strcspn(line, ":")] = '\0';
-        append(&survey->lines, &session, sizeof session);
         if (entry != NULL) {
             entry->open++;
+            session.fate = must_cut(survey->plan, entry, cut_value(&rest, " age=")) ? FATE_ENDS : FATE_STAYS;
         }
+        append(&survey->lines, &session, sizeof session);
     }
 }
 
@@ -121,18 +142,22 @@ static void take_slot(struct survey *survey, char *key, long requests)
     survey->roster->is_quiet[strtoul(key, NULL, 10) % QVT_ROUTES_SLOTS] = false;
 }
 
-/* A stream that had to wait or was refused shows one of HAProxy's own servers. */
-static void doom_sessions(struct survey *survey, const char *client, const char *server)
+/* With HTTP/2, a client has many requests on one connection, so the request's number tells which one is the stream. A configuration
+ * of 0.3.0 gives no number, and shows one of HAProxy's own servers for a stream that had to wait or was refused. */
+static void doom_sessions(struct survey *survey, const char *client, const char *server, const char *number)
 {
     const struct session_line wanted = {.client = client}, *const end = survey->sessions + survey->count;
-    const struct session_line *each = bsearch(&wanted, survey->sessions, survey->count, sizeof wanted, compare_clients);
+    struct session_line *each = bsearch(&wanted, survey->sessions, survey->count, sizeof wanted, compare_clients);
     while (each != NULL && each > survey->sessions && compare_clients(each - 1, &wanted) == 0) {
         each--;
     }
     for (; each != NULL && each < end && compare_clients(each, &wanted) == 0; each++) {
         if (strcmp(each->server, server) == 0 || haproxy_is_own_server(each->server)) {
-            append(&survey->doomed, &each->id, sizeof each->id);
+            each->fate = number == NULL || each->fate == FATE_ENDS ? FATE_ENDS : FATE_ENDS_IF_DOOMED;
         }
+    }
+    if (number != NULL) {
+        append(&survey->doomed, &(uint32_t){(uint32_t)strtoul(number, NULL, 10)}, sizeof(uint32_t));
     }
 }
 
@@ -148,18 +173,38 @@ static void take_stream(struct survey *survey, char *key, long requests)
     const struct plan_slot *slot = &survey->plan->slots[strtoul(number, NULL, 10) % QVT_ROUTES_SLOTS];
     const bool has_left = slot->count == 0 || strcmp(survey->plan->servers[slot->servers[0]].name, server) != 0;
     if (slot->is_held || (has_left && entry != NULL && entry->is_rolled_back)) {
-        doom_sessions(survey, client, server);
+        doom_sessions(survey, client, server, strtok_r(NULL, "/", &rest));
     } else if (entry != NULL) {
         entry->open -= requests;
     }
 }
 
+static bool is_doomed(const struct survey *survey, char *details)
+{
+    const char *text = cut_value(&details, " id=");
+    const uint32_t *numbers = (const void *)survey->doomed.data,
+                   number = text == NULL ? 0 : (uint32_t)strtoul(text, NULL, 10);
+    for (size_t i = 0; text != NULL && i < survey->doomed.len / sizeof *numbers; i++) {
+        if (numbers[i] == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The answers do not matter, because the next survey tries again. */
 static qvt_status close_doomed(struct survey *survey)
 {
-    const char *const *ids = (const void *)survey->doomed.data;
-    for (size_t i = 0; i < survey->doomed.len / sizeof *ids; i++) {
-        QVT_TRY(haproxy_ask(survey->socket, survey->error, "shutdown session %.100s", ids[i]));
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct session_line *session = &survey->sessions[i];
+        bool ends = session->fate == FATE_ENDS;
+        if (session->fate == FATE_ENDS_IF_DOOMED) {
+            QVT_TRY(haproxy_ask(survey->socket, survey->error, "show sess %.100s", session->id));
+            ends = is_doomed(survey, survey->socket->answer);
+        }
+        if (ends) {
+            QVT_TRY(haproxy_ask(survey->socket, survey->error, "shutdown session %.100s", session->id));
+        }
     }
     return QVT_OK;
 }
@@ -179,48 +224,51 @@ static qvt_status delete_unused(struct survey *survey, const struct buf *servers
     return QVT_OK;
 }
 
-static qvt_status run_survey(struct survey *survey, const struct backend_state *state)
+static qvt_status run_survey(struct survey *survey, const struct worker *worker)
 {
-    struct roster *roster = survey->roster;
-    for (size_t i = 0; i < roster->count; i++) {
-        roster->entries[i]->open = 0;
-    }
-    for (size_t i = 0; i < QVT_ROUTES_SLOTS; i++) {
-        roster->is_quiet[i] = survey->plan->slots[i].is_held || survey->plan->slots[i].count == 0;
-    }
     QVT_TRY(read_sessions(survey));
-    if (state->is_current) {
+    if (worker->printed_by != PRINTED_BY_0_2) {
         QVT_TRY(read_table(survey, "", take_slot));
         QVT_TRY(read_table(survey, HAPROXY_STREAMS, take_stream));
         QVT_TRY(close_doomed(survey));
     }
+    return delete_unused(survey, &worker->others);
+}
+
+qvt_status usage_survey(struct worker *newest, const struct plan *plan, struct roster *roster, bool *is_busy,
+                        qvt_error *error)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->open = 0;
+    }
+    for (size_t i = 0; i < QVT_ROUTES_SLOTS; i++) {
+        roster->is_quiet[i] = plan->slots[i].is_held || plan->slots[i].count == 0;
+    }
+    for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
+        struct survey survey = {.socket = &worker->socket,
+                                .backend = worker->config->backend,
+                                .plan = plan,
+                                .roster = roster,
+                                .error = error};
+        const qvt_status status = run_survey(&survey, worker);
+        buf_deinit(&survey.text);
+        buf_deinit(&survey.lines);
+        buf_deinit(&survey.doomed);
+        QVT_TRY(status);
+        *is_busy |= survey.is_busy;
+    }
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->is_idle = roster->entries[i]->open <= 0;
     }
-    return delete_unused(survey, &state->others);
+    return QVT_OK;
 }
 
-qvt_status usage_survey(struct haproxy_socket *socket, const struct haproxy_config *config, const struct plan *plan,
-                        const struct backend_state *state, struct roster *roster, qvt_error *error)
+/* The roster has more entries than the plan while a silo that has left the plan may have requests. */
+bool usage_is_wanted(const struct worker *newest, const struct plan *plan, const struct roster *roster)
 {
-    struct survey survey = {
-        .socket = socket, .backend = config->backend, .plan = plan, .roster = roster, .error = error};
-    const qvt_status status = run_survey(&survey, state);
-    if (status != QVT_OK) {
-        roster_forget_usage(roster);
-    }
-    buf_deinit(&survey.text);
-    buf_deinit(&survey.lines);
-    buf_deinit(&survey.doomed);
-    return status;
-}
-
-bool usage_is_wanted(const struct roster *roster, const struct plan *plan, const struct backend_state *state)
-{
-    bool is_wanted = state->others.len > 0;
+    bool is_wanted = newest->others.len > 0 || roster->count > plan->server_count;
     for (size_t i = 0; i < roster->count; i++) {
-        const struct roster_entry *entry = roster->entries[i];
-        is_wanted |= !entry->is_routed || entry->is_draining || entry->is_rolled_back;
+        is_wanted |= roster->entries[i]->is_draining || roster->entries[i]->is_rolled_back;
     }
     for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         is_wanted |= slot->is_held || (slot->move != 0 && slot->count == 0);

@@ -43,6 +43,9 @@ qvt_script_test(integration_qvtctl_route
 qvt_script_test(integration_qvtctl_proxy
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_proxy.py"
     LABELS integration slow)
+qvt_script_test(integration_qvtctl_proxy_run
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_proxy_run.py"
+    LABELS integration slow)
 qvt_script_test(integration_qvtctl_run
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_run.py"
     LABELS integration)

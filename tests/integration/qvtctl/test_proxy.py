@@ -22,6 +22,7 @@ from haproxy import Caller, WebSocket
 from harness import PATIENCE_S, until
 
 KEYS = IDS[-40:]
+EARLIER_MAP = "/dev/./././././///////././/.//./././//.//././//././/./null"  # of the backend qvt.Order
 
 
 def slot_of(key):
@@ -50,7 +51,7 @@ class ProxyCase(RouteCase):
         return service
 
     def map_name(self):
-        return re.findall(r"map_int\((.*?)\)", self.haproxy.config.read_text())[0]
+        return f"{self.folder}/qvt.Order.map"
 
     def start_rollout(self):
         self.ctl("policy", "set", "Order", "--mode=major", "--min-ready=1")
@@ -178,7 +179,7 @@ class Requests(ProxyCase):
         self.haproxy.config.write_text(
             f"global\n  stats socket {self.haproxy.socket} level admin\n"
             f"listen qvt.Order\n  bind 127.0.0.1:{self.port}\n  mode http\n  balance roundrobin\n"
-            f"  use-server %[rand(1024),map_int({self.map_name()},-)] if TRUE\n")
+            f"  use-server %[rand(1024),map_int({EARLIER_MAP},-)] if TRUE\n")
         self.haproxy.start()
         self.add("a")
         router = self.route()
@@ -197,7 +198,7 @@ class Requests(ProxyCase):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(files.certificate, files.key)
         service.get_request = lambda: (context.wrap_socket(service.socket.accept()[0], server_side=True), ("", 0))
-        self.route("Order", options).until_says("silos 1,")
+        self.route().until_says("silos 1,")
         self.assertEqual("a", self.get("x"))
 
     def test_a_rollback_closes_only_the_websockets_of_its_version(self):
@@ -223,6 +224,22 @@ class Requests(ProxyCase):
         until(lambda: new.who() == "")
         self.assertEqual("old", old.who())
 
+    def test_closing_a_stream_spares_the_other_requests_of_its_http2_connection(self):
+        self.begin()
+        self.add("old")
+        self.start_rollout()
+        new = self.add("new", version="2.0.0")
+        self.route().until_says("silos 2,")
+        key = self.key_on("new")
+        urls = [f"http://127.0.0.1:{self.port}{path}" for path in ("/stall/event-stream", "/slow")]
+        client = self.enterContext(subprocess.Popen(["nghttp", "-H", f"qvt-actor: {key}", *urls], stdout=subprocess.PIPE))
+        self.addCleanup(client.kill)
+        until(lambda: new.has_slow_request.is_set() and "conn_cur=1" in self.haproxy.ask("show table qvt.Order:streams"))
+        self.ctl("rollout", "rollback", "Order")
+        until(lambda: "conn_cur=1" not in self.haproxy.ask("show table qvt.Order:streams"))
+        new.may_answer.set()
+        self.assertEqual(b"new", client.communicate(timeout=PATIENCE_S)[0])
+
     def test_a_stop_waits_for_an_open_request_but_not_for_a_websocket(self):
         self.begin("--cache-ttl=100ms")
         service = self.run_silo("a", "--on-drain", "touch saved")
@@ -230,6 +247,7 @@ class Requests(ProxyCase):
         key = self.key_on("a")
         websocket = self.enterContext(WebSocket(self.port, key))
         answer = self.begin_slow(service, key)
+        self.haproxy.reload()  # the request stays in the old process
         service.wrapper.terminate()
         until(lambda: self.get(key) == 503)
         self.until_drain(self.server, "a", "EMPTYING")
@@ -323,12 +341,30 @@ class State(ProxyCase):
         self.ctl("actor", "move", "Order", key, "--to=new")
         until(lambda: f" {slot_of(key)} qvt:wait" in self.haproxy.ask(f"show map {self.map_name()}"))
         held = self.enterContext(ThreadPoolExecutor()).submit(self.get, key, "/count")
-        until(lambda: "srv=qvt:wait" in self.haproxy.ask("show sess"))
+        until(lambda: "be=qvt.Order srv=<none>" in self.haproxy.ask("show sess"))
         old.may_answer.set()
         self.assertEqual(("1", "2", "old"), (answer.result(), held.result(), self.get(key)))
         Path(self.folder, "mended").touch()
         self.ctl("actor", "move", "Order", key, "--to=new", "--wait")
         self.assertEqual(("3", "new"), (self.get(key, "/count"), self.get(key)))
+
+    def test_waiting_requests_take_at_most_half_of_the_connections(self):
+        old = self.run_keeper("old")
+        self.key_on("old")
+        self.run_keeper("new")
+        until(lambda: self.shares() == {"old": 512, "new": 512})
+        key = until(lambda: next((key for key in KEYS if self.found(key) == ["old"]), None))
+        bystander = self.key_on("new")
+        self.haproxy.ask("set maxconn global 10")
+        self.begin_slow(old, key)
+        self.ctl("actor", "move", "Order", key, "--to=new")
+        until(lambda: f" {slot_of(key)} qvt:wait" in self.haproxy.ask(f"show map {self.map_name()}"))
+        threads = self.enterContext(ThreadPoolExecutor(12))
+        answers = [threads.submit(self.get, key) for _ in range(12)]
+        until(lambda: sum(answer.done() for answer in answers) >= 7)
+        self.assertEqual("new", self.get(bystander))
+        old.may_answer.set()
+        self.assertCountEqual([503] * 7 + ["new"] * 5, [answer.result() for answer in answers])
 
     def test_the_status_counts_the_slots_that_cannot_follow_a_rollback(self):
         self.run_keeper("old")

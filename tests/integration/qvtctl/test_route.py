@@ -21,7 +21,7 @@ import certificates
 import homes_case
 from drain_case import DrainCase
 from example_routes import silos_of
-from haproxy import Caller, Haproxy, Router, Service
+from haproxy import Caller, Haproxy, Router, Service, is_open
 from harness import PATIENCE_S, until
 
 pb = harness.messages()
@@ -142,7 +142,7 @@ class Routing(RouteCase):
             self.offer(name, service.add_insecure_port("127.0.0.1:0"))
             service.start()
             self.addCleanup(service.stop, 0)
-        router = self.route("Order", "--grpc")
+        router = self.route()
         router.until_says("silos 2,")
         who = self.enterContext(grpc.insecure_channel(f"127.0.0.1:{self.port}")).unary_unary("/S/Who")
         routes = self.server.stub().GetRoutes(pb.GetRoutesRequest(actor_type="Order"))
@@ -252,6 +252,20 @@ class Failures(RouteCase):
         self.assertEqual(503, self.get("x"))
         self.assertGreater(time.monotonic() - began, 0.9)
 
+    def test_without_qvtctl_an_empty_haproxy_uses_the_fallback(self):
+        self.port = self.haproxy.configure("Order", f"--fallback=127.0.0.1:{self.service('fallback').port}")
+        self.haproxy.start()
+        self.assertEqual("fallback", self.get("x"))
+
+    def test_the_port_is_closed_while_there_are_no_routes(self):
+        self.begin()
+        self.server.kill()
+        self.route()
+        until(lambda: not is_open(self.port))
+        self.server.restart(crash=True, same_ports=True)
+        self.add("a")
+        until(lambda: is_open(self.port) and self.get("x") == "a")
+
     def test_wrong_flags_and_wrong_sockets_get_clear_errors(self):
         def fails(expected, words, *flags, actor_type="Order", path=self.haproxy.socket):
             code, out, err = qvtctl("route", "haproxy", actor_type, "--socket", path, "--endpoint", self.server.grpc, *flags)
@@ -275,7 +289,9 @@ class Failures(RouteCase):
             config.write("backend bare\n    timeout connect 1s\n    timeout server 1s\n")
         self.begin()
         for flag in ("--header=a)", "--cookie=a b", "--backend=a;b", "--listen=a\nb:1", "--listen=80", "--path-segment=101",
-                     "--server-options=ssl; shutdown frontend a", "--run"):
+                     "--server-options=ssl; shutdown frontend a", "--run", "--fallback=shop", "--check-path=health",
+                     "--check-path=/a b", "--status-listen=80", "--listen-options=a#", "--access-log=file",
+                     "--config-dir=/a'b", "--server-timeout=600h"):
             fails(USAGE, flag.split("=")[0], flag, "--print-config")
         fails(USAGE, "--backend", actor_type="x" * 1000)
         fails(USAGE, "version", "--version=x")

@@ -1,0 +1,115 @@
+#include "client/proxy/haproxy/files.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/output/report.h"
+
+enum { INCLUDE_BYTES_MAX = 1 << 20 };
+
+/* HAProxy may end the action without notice if the client gives up. So waiting requests are counted by their deadlines. */
+static const char WAIT_ACTION[] =
+    "local waiting = {} -- for each second: how many requests wait until then\n"
+    "\n"
+    "-- Waiting requests may take half of the frontend's maxconn, or of the global one if that is 0.\n"
+    "local function has_room(maxconn)\n"
+    "  local count, now = 0, core.now().sec\n"
+    "  for deadline, requests in pairs(waiting) do\n"
+    "    if deadline < now then waiting[deadline] = nil else count = count + requests end\n"
+    "  end\n"
+    "  return count < (maxconn > 0 and maxconn or core.get_info().Maxconn) // 2\n"
+    "end\n"
+    "\n"
+    "local function find_server(txn)\n"
+    "  local key = txn:get_var('txn.qvt_slot') .. (txn:get_var('txn.qvt_hops') or '')\n"
+    "  local method = txn.sf:method()\n"
+    "  local reads = (method == 'GET' or method == 'HEAD') and not txn.f:req_hdr('upgrade')\n"
+    "  return reads and map:lookup(key .. '" HAPROXY_READS "') or map:lookup(key) or '" HAPROXY_NO_SERVER "'\n"
+    "end\n"
+    "\n"
+    "-- Waits 3 s for qvtctl to fill the map, and 20 s for a slot that moves.\n"
+    "core.register_action(name, { 'http-req' }, function(txn, maxconn, without_map)\n"
+    "  for _ = 1, 150 do\n"
+    "    if map:lookup('" HAPROXY_DIGEST_KEY "') then break end\n"
+    "    core.msleep(20)\n"
+    "  end\n"
+    "  local server = map:lookup('" HAPROXY_DIGEST_KEY "') and find_server(txn) or without_map\n"
+    "  if server == '" HAPROXY_WAIT "' and has_room(tonumber(maxconn)) then\n"
+    "    local deadline = core.now().sec + 21\n"
+    "    waiting[deadline] = (waiting[deadline] or 0) + 1\n"
+    "    repeat\n"
+    "      core.msleep(100)\n"
+    "      server = find_server(txn)\n"
+    "    until server ~= '" HAPROXY_WAIT "' or core.now().sec >= deadline\n"
+    "    waiting[deadline] = (waiting[deadline] or 1) - 1\n"
+    "  end\n"
+    "  txn:set_var('txn.qvt_server', server)\n"
+    "end, 2)\n";
+
+static bool read_own_lines(struct buf *lines, const char *path)
+{
+    if (buf_reserve(lines, INCLUDE_BYTES_MAX + 1) != QVT_OK) {
+        command_end_without_memory();
+    }
+    FILE *file = fopen(path, "re");
+    lines->len = file == NULL ? 0 : fread(lines->data, 1, INCLUDE_BYTES_MAX + 1, file);
+    const char *fault = file == NULL || ferror(file)                    ? strerror(errno)
+                        : lines->len > INCLUDE_BYTES_MAX                ? "it is larger than 1 MiB"
+                        : memchr(lines->data, '\0', lines->len) != NULL ? "it is not text in UTF-8"
+                                                                        : NULL;
+    if (fault != NULL) {
+        (void)report(EXIT_REFUSED, "--include: cannot read %s: %s", path, fault);
+    } else if (lines->len >= 3 && memcmp(lines->data, "\xEF\xBB\xBF", 3) == 0) {
+        buf_drop_front(lines, 3);
+    }
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    return fault == NULL;
+}
+
+bool files_print_config(FILE *out, const struct haproxy_config *config)
+{
+    struct buf lines = BUF_INIT;
+    const bool is_read = config->include == NULL || read_own_lines(&lines, config->include);
+    if (is_read) {
+        haproxy_config_print(out, config, buf_slice(&lines));
+    }
+    buf_deinit(&lines);
+    return is_read;
+}
+
+/* The new file replaces the old one in one step. So HAProxy never reads half of it, and qvtctl follows no link. */
+static bool write_file(const char *path, const char *head, const char *body)
+{
+    char draft[PATH_MAX + sizeof ".XXXXXX"];
+    snprintf(draft, sizeof draft, "%s.XXXXXX", path);
+    const int file = mkstemp(draft);
+    const bool is_written =
+        file >= 0 && fchmod(file, 0644) == 0 && dprintf(file, "%s%s", head, body) > 0 && rename(draft, path) == 0;
+    if (!is_written) {
+        (void)report(EXIT_DONE, "warning: cannot write %s: %s; HAProxy does not start without it", path,
+                     strerror(errno));
+    }
+    if (file >= 0) {
+        (void)unlink(draft);
+        (void)close(file);
+    }
+    return is_written;
+}
+
+bool files_write(const struct haproxy_config *config)
+{
+    const struct haproxy_names names = haproxy_names_of(config->backend);
+    char map[PATH_MAX], lua[PATH_MAX], head[2 * PATH_MAX];
+    snprintf(map, sizeof map, "%s/%s.map", config->folder, names.file);
+    snprintf(lua, sizeof lua, "%s/%s.lua", config->folder, names.file);
+    snprintf(head, sizeof head, "local name, map = '%s.wait', Map.new('%s', Map._str)\n", names.file, map);
+    return write_file(map, "",
+                      "# This file stays empty. `qvtctl route haproxy` fills the map in HAProxy's memory.\n") &&
+           write_file(lua, head, WAIT_ACTION);
+}
