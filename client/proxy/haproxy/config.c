@@ -100,7 +100,7 @@ static void print_frontend_end(const struct printing *printing)
 }
 
 /* With idle-close-on-response, a reload closes no connection on which a client may just be sending a request. */
-static void print_frontend(const struct printing *printing, qvt_slice own_lines)
+static void print_frontend(const struct printing *printing)
 {
     const struct haproxy_config *config = printing->config;
     FILE *out = printing->out;
@@ -123,9 +123,6 @@ static void print_frontend(const struct printing *printing, qvt_slice own_lines)
     print_timeout(out, "http-keep-alive", config->client_timeout, printing->idle_ms);
     fputs("    timeout client-fin 30s\n", out);
     print_frontend_end(printing);
-    if (own_lines.len > 0) {
-        fprintf(out, "%.*s\n", (int)own_lines.len, (const char *)own_lines.data);
-    }
 }
 
 static void print_second_frontend(const struct printing *printing)
@@ -354,6 +351,25 @@ static void place_second_frontend(struct printing *printing)
     snprintf(printing->again, sizeof printing->again, "%s:%d", printing->again_ip, AGAIN_PORT);
 }
 
+static void print_own_lines(FILE *out, qvt_slice lines, size_t from, size_t to)
+{
+    if (from < to) {
+        fprintf(out, "%.*s\n", (int)(to - from), (const char *)lines.data + from);
+    }
+}
+
+/* HAProxy wants some global settings before the first frontend. */
+static size_t find_global(qvt_slice lines)
+{
+    static const char WORD[] = "global";
+    for (size_t at = 0; at + strlen(WORD) <= lines.len; at++) {
+        if ((at == 0 || lines.data[at - 1] == '\n') && memcmp(lines.data + at, WORD, strlen(WORD)) == 0) {
+            return at;
+        }
+    }
+    return lines.len;
+}
+
 /* gRPC streams may be quiet for long. */
 void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_slice own_lines)
 {
@@ -363,7 +379,9 @@ void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_sl
                                 .idle_ms = config->is_grpc ? 3600000 : 60000};
     place_second_frontend(&printing);
     print_global(&printing);
-    print_frontend(&printing, own_lines);
+    print_own_lines(out, own_lines, find_global(own_lines), own_lines.len);
+    print_frontend(&printing);
+    print_own_lines(out, own_lines, 0, find_global(own_lines));
     print_second_frontend(&printing);
     if (config->status_listen != NULL) {
         print_status_frontend(&printing);

@@ -34,7 +34,7 @@ struct haproxy_config {
     Google__Protobuf__Duration *connect_timeout, *client_timeout, *server_timeout, *header_timeout;
 };
 
-/* own_lines go to the end of the frontend. */
+/* own_lines go to the end of the frontend. From a line `global` on, they go before it. */
 void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_slice own_lines);
 
 #endif
