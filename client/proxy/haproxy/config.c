@@ -76,7 +76,6 @@ static void print_global(const struct printing *printing)
             names->variable, command_or_empty(config->fallback), config->is_grpc ? "proto h2 " : "",
             config->server_options);
     }
-    fprintf(out, "\nring %s\n    format raw\n    size 4194304\n\n", names->ring);
 }
 
 /* ---- frontends ---- */
@@ -280,7 +279,7 @@ static void print_servers(const struct printing *printing)
           out);
     for (int number = 1; number <= 2; number++) {
         fprintf(out, "    server " HAPROXY_NEXT_SERVER "%d %s%s%s no-ssl no-check%s max-reuse 0 pool-max-conn 0\n",
-                number, printing->again, config->is_run ? "" : " source ", printing->again_ip, protocol);
+                number, printing->again, printing->again_ip[0] == '\0' ? "" : " source ", printing->again_ip, protocol);
     }
     if (has_rescue(config)) {
         fprintf(out, "    server " HAPROXY_RESCUE_SERVER " %s init-addr libc,none%s %s weight 0\n", config->fallback,
@@ -326,7 +325,7 @@ static void print_backend(const struct printing *printing)
             "    option abortonclose\n"
             "    acl again fe_name -m str %s" HAPROXY_AGAIN "\n\n"
             "    # The actor's id decides the slot. A request without an id gets any slot.\n",
-            config->is_run ? "" : " except ", printing->again_ip, config->backend);
+            printing->again_ip[0] == '\0' ? "" : " except ", printing->again_ip, config->backend);
     print_id_rules(out, config);
     print_slot_rules(out, config->actor_type);
     print_server_rules(printing);
@@ -335,14 +334,14 @@ static void print_backend(const struct printing *printing)
     print_servers(printing);
 }
 
-/* The user's own HAProxy may run in a chroot, as Debian's does, and then cannot reach a Unix socket. An abstract socket makes
- * HAProxy 2.6 crash in a reload. So each printed configuration gets a loopback address of its own. */
-static void place_second_frontend(struct printing *printing)
+/* The user's global lines may have `chroot` or `user`, as Debian's have. HAProxy then cannot reach a Unix socket. An abstract
+ * socket makes HAProxy 2.6 crash in a reload. So such a configuration gets a loopback address of its own. */
+static void place_second_frontend(struct printing *printing, bool may_use_file)
 {
     const struct haproxy_config *config = printing->config;
     const uint32_t hash =
         (uint32_t)(haproxy_hash(config->socket, config->backend) ^ haproxy_hash("listen", config->listen));
-    if (config->is_run) {
+    if (may_use_file) {
         snprintf(printing->again, sizeof printing->again, "unix@%s/again.sock", config->folder);
         return;
     }
@@ -377,11 +376,13 @@ void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_sl
                                 .config = config,
                                 .names = haproxy_names_of(config->backend),
                                 .idle_ms = config->is_grpc ? 3600000 : 60000};
-    place_second_frontend(&printing);
+    const size_t global_at = find_global(own_lines);
+    place_second_frontend(&printing, config->is_run && global_at == own_lines.len);
     print_global(&printing);
-    print_own_lines(out, own_lines, find_global(own_lines), own_lines.len);
+    print_own_lines(out, own_lines, global_at, own_lines.len);
+    fprintf(out, "\nring %s\n    format raw\n    size 4194304\n\n", printing.names.ring);
     print_frontend(&printing);
-    print_own_lines(out, own_lines, 0, find_global(own_lines));
+    print_own_lines(out, own_lines, 0, global_at);
     print_second_frontend(&printing);
     if (config->status_listen != NULL) {
         print_status_frontend(&printing);
