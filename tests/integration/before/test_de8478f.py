@@ -154,10 +154,11 @@ class WebServices(Case):
     def roll_back_behind_a_proxy(self, tool, tracker):
         server = self.run_tracker(tracker, "memory")
         set_policy(server)
-        haproxy = Haproxy(self.folder, tool / "bin/qvtctl")
+        haproxy = Haproxy(self.folder, BEFORE / "bin/qvtctl")  # both tools must steer the earlier configuration
         self.addCleanup(haproxy.kill)
         port = haproxy.configure("orders")
         haproxy.start()
+        haproxy.qvtctl = str(tool / "bin/qvtctl")
         router = Router(haproxy, server.grpc, "orders")
         self.addCleanup(lambda: self.assertEqual(0, router.stop()))
 
