@@ -9,6 +9,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "rules/address.h"
 #include "server/propose/audit.h"
 
 static bool has_name(const void *item, const void *key)
@@ -157,6 +158,23 @@ size_t batch_neighbours(const struct batch *batch, const struct caller *caller, 
         }
     }
     return count;
+}
+
+const struct registry_silo *batch_expired_neighbour(const struct batch *batch, const struct caller *caller,
+                                                    const struct registry_silo *at)
+{
+    enum { LOOKS_MAX = 1024 };
+    const struct list *dead = &batch->registry->dead;
+    struct list *node = dead->prev;
+    for (int looks = 0; node != dead && looks < LOOKS_MAX; node = node->prev, looks++) {
+        const struct registry_silo *silo = &LIST_ENTRY(node, struct silo, dead_link)->view;
+        if (silo->suspect && address_is_open(SILO_STATUS_ACTIVE, silo->scheduling) && silos_share_address(silo, at) &&
+            registry_silo_homed(silo) == HOMED_NOT && is_other_of_caller(silo, at, caller) &&
+            !batch_has_overlay(batch, RECORD_KIND_SILO, silo->id)) {
+            return silo;
+        }
+    }
+    return NULL;
 }
 
 /* Updates the batch's counts for a silo's new overlay. `before` is its overlay until now, or NULL. */

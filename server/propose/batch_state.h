@@ -73,6 +73,11 @@ bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slic
 size_t batch_neighbours(const struct batch *batch, const struct caller *caller, const struct registry_silo *at,
                         const struct registry_silo **first);
 
+/* Another silo at the address of `at` whose lease has expired, and that proxies still try; or NULL. It looks only at the 1,024 silos
+ * that died last. The arguments are those of batch_neighbours. */
+const struct registry_silo *batch_expired_neighbour(const struct batch *batch, const struct caller *caller,
+                                                    const struct registry_silo *at);
+
 /* Appends the change, takes a reference to it, and makes it the batch's head. Takes over the overlays: one for each
  * put and each deletion, newest first. NO_MEMORY: the batch is as before. */
 QVT_MUST_CHECK qvt_status batch_add(struct batch *batch, struct change *change, struct overlay **overlays);

@@ -381,6 +381,8 @@ qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *sil
         full.scheduling = silo->scheduling;
     }
     if ((patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == SILO_STATUS_DEAD) {
+        /* A DEAD silo is suspect only if its lease has expired. Proxies then still try it. */
+        full.fields |= SILO_PATCH_SUSPECT;
         full.dead_since_us = draft->now_us;
         if (full.scheduling == SCHEDULING_DRAINING && silo->operator_scheduling != SCHEDULING_UNSPECIFIED) {
             /* The drain ends with the incarnation, and what operators had set holds again. */

@@ -35,11 +35,12 @@ static qvt_status set_conditions(struct draft *draft, const struct silo_conditio
     for (size_t i = 0; i < conditions->count; i++) {
         const struct silo_condition *condition = &conditions->silos[i];
         const struct registry_silo *silo = batch_silo(draft->batch, condition->silo_id);
-        bool ends_homes = field == SILO_PATCH_STATUS && condition->value && registry_silo_homed(silo) != HOMED_NOT;
+        const bool expires = field == SILO_PATCH_STATUS;
+        bool ends_homes = expires && condition->value && registry_silo_homed(silo) != HOMED_NOT;
         const struct silo_patch patch = {
             .fields = field | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
             .status = SILO_STATUS_DEAD,
-            .suspect = condition->value,
+            .suspect = expires || condition->value,
             .unhealthy = condition->value,
         };
         if (!changes_record(silo, condition, field)) {

@@ -33,6 +33,9 @@ qvt_status draft_displace(struct draft *draft, const struct registry_silo *arriv
     };
     const struct registry_silo *silo;
     size_t open = batch_neighbours(draft->batch, draft->caller, arrival, &silo);
+    if (open == 0 && (silo = batch_expired_neighbour(draft->batch, draft->caller, arrival)) != NULL) {
+        return draft_patch_silo(draft, silo, &(struct silo_patch){.fields = SILO_PATCH_SUSPECT, .suspect = false});
+    }
     return address_displaces(open) ? draft_patch_silo(draft, silo, &patch) : QVT_OK;
 }
 
@@ -473,7 +476,8 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
     }
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, false, draft->error));
     bool ends_homes = request->homes_ended && registry_silo_homed(silo) != HOMED_NOT && draft_speaks_for(draft, silo);
-    struct silo_patch patch = {.fields = ends_homes ? SILO_PATCH_LEASE_OVER : 0u, .status = SILO_STATUS_DEAD};
+    struct silo_patch patch = {.fields = SILO_PATCH_SUSPECT | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
+                               .status = SILO_STATUS_DEAD};
     if (silo->status != SILO_STATUS_DEAD) {
         QVT_TRY(draft_match(draft, silo->etag));
         patch.fields |= SILO_PATCH_STATUS;
