@@ -16,6 +16,7 @@
 
 struct mirror_policy {
     struct placement_rules rules;
+    double max_load;
     char texts[]; /* actor type, range, target of the ramp */
 };
 
@@ -70,6 +71,7 @@ void mirror_deinit(struct mirror *mirror)
 {
     table_release_all(&mirror->silos, free_silo);
     table_release_all(&mirror->policies, free);
+    table_release_all(&mirror->one_way, free);
     table_release_all(&mirror->services, free_service);
     table_release_all(&mirror->types, free_type);
     version_pool_deinit(&mirror->pool);
@@ -244,6 +246,7 @@ static qvt_status put_policy(struct mirror *mirror, const qvt_policy *policy)
         .has_no_older = policy->has_no_older,
         .no_older = policy->no_older,
     };
+    copy->max_load = policy->max_load;
     rules_copy_texts(&copy->rules, copy->texts + type_size);
     remove_policy(mirror, policy->actor_type);
     if (table_add_named(&mirror->policies, copy->texts, copy) != QVT_OK) {
@@ -364,6 +367,57 @@ static qvt_status put_service(struct mirror *mirror, const struct told_state *to
     return QVT_OK;
 }
 
+/* ---- what proxies need of rollouts ---- */
+
+static bool is_number(const void *item, const void *number)
+{
+    return *(const uint64_t *)item == *(const uint64_t *)number;
+}
+
+static uint64_t *find_one_way(const struct mirror *mirror, uint64_t number)
+{
+    return table_find(&mirror->one_way, number, is_number, &number);
+}
+
+static qvt_status put_rollout(struct mirror *mirror, const struct told_state *told)
+{
+    uint64_t *number = find_one_way(mirror, told->rollout);
+    if (told->is_one_way == (number != NULL)) {
+        return QVT_OK;
+    }
+    set_governed_dirty(mirror, "");
+    if (number != NULL) {
+        table_remove(&mirror->one_way, *number, number);
+        free(number);
+        return QVT_OK;
+    }
+    if (table_reserve(&mirror->one_way, 1) != QVT_OK || (number = malloc(sizeof *number)) == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    *number = told->rollout;
+    table_add(&mirror->one_way, *number, number);
+    return QVT_OK;
+}
+
+static double max_load_of(const struct mirror *mirror, const char *name)
+{
+    const struct mirror_policy *policy = table_find_named(&mirror->policies, policy_name, name);
+    return policy == NULL ? 0 : policy->max_load;
+}
+
+static void add_rollouts(const struct mirror *mirror, struct type_table *table)
+{
+    const struct placement_state *state = rollout_state_placement(table->state);
+    const double own = max_load_of(mirror, table->actor_type);
+    table->max_load = own > 0 ? own : max_load_of(mirror, "");
+    table->is_one_way = placement_has_rollout(state) && find_one_way(mirror, state->rollout) != NULL;
+    for (uint32_t i = 0; mirror->one_way.count > 0 && i < table->count; i++) {
+        const struct placement_build *build = table->candidates[i].build;
+        const struct cached_service *service = build == NULL ? NULL : build->service;
+        table->is_one_way |= service != NULL && find_one_way(mirror, service->rollout) != NULL;
+    }
+}
+
 /* ---- records that the store has lost ---- */
 
 static void take_silo(struct mirror *mirror, void *item)
@@ -439,6 +493,9 @@ void mirror_take_lost(struct mirror *mirror, struct mirror *earlier)
 qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told)
 {
     struct rollout_state *state;
+    if (told->is_rollout) {
+        return put_rollout(mirror, told);
+    }
     if (told->service != NULL) {
         return put_service(mirror, told);
     }
@@ -489,6 +546,7 @@ qvt_status mirror_refresh(struct mirror *mirror, struct mirror_type *type, struc
     }
     QVT_TRY(type_table_new(&table, type->name, type->members, type->count, &rules));
     table->state = rollout_state_ref(type->state);
+    add_rollouts(mirror, table);
     if ((type->slots != NULL ? type_table_add_homes(table, type->slots) : type_table_add_groups(table)) != QVT_OK) {
         type_table_unref(table);
         return QVT_NO_MEMORY;

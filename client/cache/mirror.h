@@ -26,6 +26,7 @@ struct mirror {
     struct table silos;
     struct table policies;
     struct table services;
+    struct table one_way; /* the numbers of the one-way rollouts, each a uint64_t */
     struct list adopters; /* the services that count silos without a service as a build */
     struct table types;
     struct list dirty;
@@ -52,7 +53,7 @@ const char *mirror_type_name(const void *item);
 QVT_MUST_CHECK qvt_status mirror_put(struct mirror *mirror, const qvt_record *record);
 void mirror_remove(struct mirror *mirror, const qvt_record_key *key);
 
-/* Copies a service, the state of an actor type, or a block of its homes. Ignores types that are not watched. NO_MEMORY, as above. */
+/* Copies a service, a rollout, the state of an actor type, or a block of its homes. Ignores types that are not watched. NO_MEMORY, as above. */
 QVT_MUST_CHECK qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told);
 
 /* Moves the silos of `earlier` that the mirror lacks into it. If there are any, it also moves the policies, services, states

@@ -1,5 +1,5 @@
 /* qvt_client_routes and qvt_client_acknowledge. */
-#include "qvt/routes.h"
+#include "client/cache/routes.h"
 
 #include <stdlib.h>
 
@@ -8,17 +8,9 @@
 #include "client/core/client.h"
 #include "client/core/options.h"
 #include "client/core/watch.h"
-#include "rules/routes.h"
 #include "rules/validate.h"
 
 _Static_assert(QVT_ROUTES_SLOTS == ROLLOUT_SLOTS, "the header names the number of slots");
-
-struct qvt_routes {
-    qvt_answer answer;
-    struct type_table *table; /* with one reference; the silos borrow its texts */
-    struct routes *routes;
-    qvt_found_silo silos[]; /* as routes->silos */
-};
 
 static qvt_status route_table(struct routes **out, const struct type_table *table,
                               const struct placement_question *question)

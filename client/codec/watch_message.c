@@ -10,17 +10,43 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/wire.h"
 #include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "quark/version/v1/change.fields.h"
 #include "rules/placement_rules.h"
+#include "rules/routes.h"
 
 /* ---- records and changes ---- */
+
+static qvt_slice rest_of(const pb_istream_t *stream)
+{
+    return qvt_slice_make(((const struct decode_source *)stream->state)->next, stream->bytes_left);
+}
+
+/* Returns 0 if the encoded policy inherits its maxLoad. */
+static double read_max_load(qvt_slice encoded)
+{
+    struct wire_field policy[POLICY_FIELD_INHERITS + 1], rollout[ROLLOUT_POLICY_FIELD_ZERO_KEYS + 1], key;
+    double max_load;
+    if (!wire_read_fields(encoded, policy, POLICY_FIELD_INHERITS + 1) || policy[POLICY_FIELD_ROLLOUT].number == 0 ||
+        !wire_read_fields(policy[POLICY_FIELD_ROLLOUT].bytes, rollout, ROLLOUT_POLICY_FIELD_ZERO_KEYS + 1)) {
+        return 0;
+    }
+    bool inherits = policy[POLICY_FIELD_INHERITS].value != 0;
+    while (wire_next(&rollout[ROLLOUT_POLICY_FIELD_ZERO_KEYS].bytes, &key)) {
+        inherits = inherits && !qvt_slice_equal(key.bytes, qvt_slice_text("max_load"));
+    }
+    memcpy(&max_load, &rollout[ROLLOUT_POLICY_FIELD_MAX_LOAD].value, sizeof max_load);
+    return max_load > 0 || inherits ? max_load : ROUTES_MAX_LOAD_DEFAULT;
+}
 
 static bool decode_policy(pb_istream_t *stream, qvt_policy *out)
 {
     binder_clear(&policy_fields, out);
     out->min_ready = PLACEMENT_MIN_READY_DEFAULT;
+    out->max_load = read_max_load(rest_of(stream));
     return binder_merge(stream, &policy_fields, out);
 }
 
@@ -50,7 +76,7 @@ static bool decode_state(pb_istream_t *stream, struct told_state *out)
 
 static bool decode_homes(pb_istream_t *stream, struct told_state *out)
 {
-    const qvt_slice block = qvt_slice_make(((const struct decode_source *)stream->state)->next, stream->bytes_left);
+    const qvt_slice block = rest_of(stream);
     struct home_slot *slots = decode_alloc(stream, HOME_BLOCK_SLOTS * sizeof *slots);
     *out = (struct told_state){.slots = slots, .encoded = block};
     return slots != NULL && home_block_read(block, slots) && pb_read(stream, NULL, block.len);
@@ -61,6 +87,20 @@ static bool decode_service(pb_istream_t *stream, struct told_state *out)
     struct told_service *service = decode_alloc(stream, sizeof *service);
     *out = (struct told_state){.service = service};
     return service != NULL && binder_decode(stream, &service_fields, service);
+}
+
+/* nanopb skips the rollout of a record. */
+static bool read_rollout(qvt_slice encoded, struct told_state *out)
+{
+    struct wire_field record[RECORD_FIELD_ROLLOUT + 1], rollout[ROLLOUT_FIELD_ONE_WAY + 1];
+    if (!wire_read_fields(encoded, record, RECORD_FIELD_ROLLOUT + 1) ||
+        !wire_read_fields(record[RECORD_FIELD_ROLLOUT].bytes, rollout, ROLLOUT_FIELD_ONE_WAY + 1)) {
+        return false;
+    }
+    *out = (struct told_state){.is_rollout = true,
+                               .rollout = rollout[ROLLOUT_FIELD_NUMBER].value,
+                               .is_one_way = rollout[ROLLOUT_FIELD_ONE_WAY].value != 0};
+    return out->rollout != 0;
 }
 
 struct record_reader {
@@ -103,9 +143,10 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
     return !reader->has_state || decode_state(stream, &reader->state);
 }
 
-/* Appends to `states` if the record is a service, or the state or the homes of an actor type. */
+/* Appends to `states` if the record is a service, a rollout, or the state or the homes of an actor type. */
 static bool decode_record(pb_istream_t *stream, qvt_record *out, struct decode_list *states)
 {
+    const qvt_slice encoded = rest_of(stream);
     struct record_reader reader = {.record = out};
     quark_version_v1_Record record = quark_version_v1_Record_init_zero;
     *out = (qvt_record){.key = ""};
@@ -115,6 +156,7 @@ static bool decode_record(pb_istream_t *stream, qvt_record *out, struct decode_l
         return false;
     }
     out->kind = (qvt_record_kind)decode_enum((int)record.kind, QVT_RECORD_SERVICE);
+    reader.has_state |= out->kind == QVT_RECORD_ROLLOUT && read_rollout(encoded, &reader.state);
     qvt_slice actor_type = qvt_slice_text(out->key);
     if (reader.state.slots != NULL && !home_key_read(actor_type, &actor_type, &reader.state.block)) {
         return false;
@@ -295,8 +337,9 @@ static bool write_kinds(pb_ostream_t *stream, const pb_field_t *field, void *con
     return true;
 }
 
-qvt_status watch_encode_finds(struct buf *out)
+qvt_status watch_encode_finds(struct buf *out, bool wants_rollouts)
 {
+    QVT_TRY(wire_put_uint(out, WATCH_REQUEST_FIELD_RECORD_KINDS, wants_rollouts ? QVT_RECORD_ROLLOUT : 0));
     quark_version_v1_WatchRequest request = quark_version_v1_WatchRequest_init_zero;
     request.record_kinds = pack_with(write_kinds, NULL);
     request.answers_finds = true;

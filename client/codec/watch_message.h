@@ -25,7 +25,7 @@ struct told_service {
     uint64_t slot_order;
 };
 
-/* A Service, or a record about an actor type: one HomeBlock, or its ActorTypeState. Only the library uses these records. They are not
+/* A Service, a Rollout, or a record about an actor type: one HomeBlock, or its ActorTypeState. Only the library uses these records. They are not
  * part of qvt_record, because programs read arrays of that struct, so it cannot grow. All pointers are borrowed. */
 struct told_state {
     const char *actor_type;             /* or the name of the service */
@@ -41,6 +41,8 @@ struct told_state {
     uint32_t basis_points;
     uint32_t state_floor;
     bool overflows;
+    bool is_rollout; /* the record is a Rollout, and only `rollout` and is_one_way are set */
+    bool is_one_way;
 };
 
 /* One message of the tracker; texts and arrays are in the arena it was decoded into. */
@@ -76,7 +78,7 @@ bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *st
 /* Each appends a part of a WatchRequest. Parts that follow each other in a buffer are one request. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_watch_options *options);
 /* The watcher answers finds from what it gets, and therefore needs services, and the states and homes of actor types. */
-QVT_MUST_CHECK qvt_status watch_encode_finds(struct buf *out);
+QVT_MUST_CHECK qvt_status watch_encode_finds(struct buf *out, bool wants_rollouts);
 QVT_MUST_CHECK qvt_status watch_encode_resume(struct buf *out, const qvt_position *position);
 QVT_MUST_CHECK qvt_status watch_encode_acknowledged(struct buf *out, const qvt_position *position);
 /* Reports how often this caller has made this find. caller may be NULL. */

@@ -346,7 +346,8 @@ static void on_closing(struct job *job)
 static qvt_status encode_filter(struct qvt_watch *watch, const char *cluster)
 {
     QVT_TRY(watch_encode_filter(&watch->filter, cluster, &watch->options));
-    return watch->on_state == NULL ? QVT_OK : watch_encode_finds(&watch->filter);
+    return watch->on_state == NULL ? QVT_OK
+                                   : watch_encode_finds(&watch->filter, watch->client->options.on_snapshot != NULL);
 }
 
 static struct qvt_watch *new_watch(qvt_client *client, const qvt_watch_options *options, watch_on_state *on_state)
@@ -356,6 +357,7 @@ static struct qvt_watch *new_watch(qvt_client *client, const qvt_watch_options *
         return NULL;
     }
     watch->options = *options;
+    watch->client = client;
     watch->on_state = on_state;
     if (encode_filter(watch, client->cluster) != QVT_OK) {
         buf_deinit(&watch->filter);
@@ -364,7 +366,6 @@ static struct qvt_watch *new_watch(qvt_client *client, const qvt_watch_options *
     }
     arena_init(&watch->arena, DECODE_MEMORY_MAX);
     list_init(&watch->node);
-    watch->client = client;
     if (options->resume_after != NULL) {
         watch->position = *options->resume_after;
         memcpy(watch->store_id, watch->position.store_id, sizeof watch->store_id);

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#define MAX_LOAD_DEFAULT 2.0
+#include "rules/routes.h"
 
 /* ---- the list ---- */
 
@@ -14,7 +14,7 @@ void lineup_init(struct lineup *lineup, int64_t gone_after_us)
 {
     lineup->rollout = (struct lineup_rollout){.state = ROLLOUT_STATE_UNSPECIFIED};
     lineup->size = lineup->remembered_size = lineup->count = 0;
-    lineup->max_load = MAX_LOAD_DEFAULT;
+    lineup->max_load = ROUTES_MAX_LOAD_DEFAULT;
     lineup->keeps_current = lineup->is_settling = false;
     lineup->gone_after_us = gone_after_us;
 }

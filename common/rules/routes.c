@@ -21,15 +21,14 @@ struct routing {
 };
 
 /* Any fixed hash of the id would do. The text in front keeps it apart from the slots of actors. */
-static uint64_t key_of(qvt_slice silo_id)
+uint64_t routes_key(qvt_slice silo_id)
 {
     const struct slot_key key = slot_key_make(qvt_slice_text("silo"));
     return slot_hash(&key, silo_id);
 }
 
-/* The slot that the silo with this key asks for in this round. Each step maps the slots one to one, so the silo has asked
- * for every slot after ROLLOUT_SLOTS rounds. */
-static uint32_t wish_of(uint64_t key, uint32_t round)
+/* Each step maps the slots one to one. */
+uint32_t routes_wish(uint64_t key, uint32_t round)
 {
     uint32_t slot = round;
     for (int step = 0; step < 3; step++, key >>= 20) {
@@ -50,7 +49,7 @@ static uint32_t share_slots(struct routing *routing, uint32_t from, uint32_t to,
 {
     for (uint32_t round = 0; round < ROLLOUT_SLOTS && room > 0; round++) {
         for (uint32_t i = from; i < to; i++) {
-            const uint32_t slot = wish_of(routing->keys[i], round);
+            const uint32_t slot = routes_wish(routing->keys[i], round);
             if (routing->room[slot] > 0) {
                 add_silo(routing, slot, routing->order[i]);
                 routing->room[slot]--;
@@ -96,7 +95,7 @@ static void route_group(struct routing *routing, uint32_t first)
         has_several_services(routing, chosen) ? placement_is_tie_but_for_versions : placement_is_tie;
     for (uint32_t from = 0, to = 0; from < chosen && room > 0; from = to) {
         while (to < chosen && is_tie(&routing->question, &candidates[order[from]], &candidates[order[to]])) {
-            routing->keys[to] = key_of(candidates[order[to]].silo_id);
+            routing->keys[to] = routes_key(candidates[order[to]].silo_id);
             to++;
         }
         room = share_slots(routing, from, to, room);

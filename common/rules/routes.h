@@ -11,6 +11,7 @@
 #include "rules/rollout.h"
 
 #define ROUTE_SILOS_MAX 8u
+#define ROUTES_MAX_LOAD_DEFAULT 2.0 /* as RolloutPolicy.max_load */
 
 /* Where the actors of one slot are served. */
 struct route {
@@ -38,5 +39,10 @@ struct route_home {
 QVT_MUST_CHECK qvt_status routes_new(struct routes **out, const struct placement_question *question,
                                      const struct placement_candidate *candidates, uint32_t count,
                                      const struct route_home *homes);
+
+/* The slot that the silo with this key asks for in this round. After ROLLOUT_SLOTS rounds, it has asked for each slot once.
+ * A slot lists equally good silos in the order in which they ask. Within a round, they ask in the order of their ids. */
+uint32_t routes_wish(uint64_t key, uint32_t round);
+uint64_t routes_key(qvt_slice silo_id);
 
 #endif

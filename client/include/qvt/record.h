@@ -76,6 +76,7 @@ typedef struct qvt_policy {
     bool has_no_older;   /* false: not set; the cluster's default counts */
     bool no_older;       /* never offer a version that is older than the one that the request names */
     const char *service; /* not "": the policy is that of a service, and actor_type has the same name */
+    double max_load;     /* the maxLoad of rollouts. 0: not set; the cluster's default counts */
 } qvt_policy;
 
 /* A setting of the cluster that the tracker keeps for itself. */
