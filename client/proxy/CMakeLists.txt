@@ -1,7 +1,11 @@
 # The daemon behind `qvtctl route haproxy`.
 target_sources(qvtctl_commands PRIVATE
+    choice.c
     hosts.c
+    known.c
+    known_file.c
     plan.c
+    planner.c
     reporter.c
     roster.c
     router.c

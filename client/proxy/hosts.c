@@ -98,7 +98,7 @@ static bool read_ip(int family, const char *text, char ip[INET6_ADDRSTRLEN])
     return inet_pton(family, text, &bytes) == 1 && inet_ntop(family, &bytes, ip, INET6_ADDRSTRLEN) != NULL;
 }
 
-enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, char ip[INET6_ADDRSTRLEN])
+enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN])
 {
     char name[ADDRESS_TEXT_MAX + 1];
     name[address_normalize(qvt_slice_text(silo->address), name)] = '\0';
@@ -109,7 +109,7 @@ enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, char
     const bool is_known = host->ip[0] != '\0';
     const int64_t age_ms = session_now_ms() - host->asked_ms;
     host->is_used = true;
-    if (!host->is_asking && age_ms >= (is_known ? REFRESH_MS : RETRY_MS)) {
+    if (!host->is_asking && age_ms >= (is_known && !is_failing ? REFRESH_MS : RETRY_MS)) {
         look_up(host);
     }
     memcpy(ip, host->ip, sizeof host->ip);

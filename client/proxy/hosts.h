@@ -21,8 +21,9 @@ enum host_state {
 };
 
 /* Writes the silo's IP address if it is known. Never waits. It looks a name up for each new incarnation, and again from time to
- * time. If a later look-up fails, the last address stays. If a name has both kinds of addresses, it gets the one for IPv4. */
-enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, char ip[INET6_ADDRSTRLEN]);
+ * time, or soon if the silo is failing its checks.
+ * If a later look-up fails, the last address stays. If a name has both kinds of addresses, it gets the one for IPv4. */
+enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN]);
 
 /* Forgets the names that nobody has asked for since the last call. Names that are being looked up stay. */
 void hosts_forget_unused(struct hosts *hosts);

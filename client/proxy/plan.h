@@ -6,8 +6,8 @@
 #include "client/proxy/hosts.h"
 
 enum {
-    PLAN_PLACES = 3, /* how many silos of its route a request tries */
-    PLAN_SERVERS_MAX = PLAN_PLACES * QVT_ROUTES_SLOTS,
+    PLAN_PLACES = 6, /* how many servers a request tries */
+    PLAN_SERVERS_MAX = 3 * QVT_ROUTES_SLOTS,
     PLAN_NO_SERVER = UINT16_MAX
 };
 
@@ -15,9 +15,10 @@ enum {
 enum health { HEALTH_UNKNOWN, HEALTH_PASSING, HEALTH_FAILING };
 
 struct plan {
-    qvt_answer answer; /* names the snapshot that the routes came from */
+    qvt_answer answer;    /* names the snapshot that the routes came from */
+    bool is_from_tracker; /* false: there is no snapshot to acknowledge */
     uint32_t unserved_slots;
-    uint32_t serving_count; /* the servers with has_slots */
+    uint32_t serving_count; /* the silos with has_slots */
     bool has_homes;
     bool is_translated; /* the slots are unchanged since they were last written in the proxy's format */
     struct plan_slot {
@@ -33,16 +34,13 @@ struct plan {
     struct plan_server {
         char *name;
         char address[INET6_ADDRSTRLEN + sizeof "[]:65535"];
-        uint64_t incarnation;
-        bool has_slots; /* it is the first server of some slot */
+        uint64_t incarnation; /* 0: the fallback */
+        bool has_slots;       /* it is the first server of some slot */
     } servers[PLAN_SERVERS_MAX];
 };
 
 /* Returns the name that the silo's server has in the proxy. The plan frees it. */
 typedef char *plan_namer(const void *data, const qvt_found_silo *silo, const char *ip);
-
-/* Each slot gets the first silos of its route whose IP addresses are known. NULL: an address is pending, so try again soon. */
-struct plan *plan_new(const qvt_routes *routes, struct hosts *hosts, plan_namer *name_server, const void *data);
 
 void plan_free(struct plan *plan); /* NULL is fine */
 

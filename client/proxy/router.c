@@ -19,6 +19,7 @@
 #include "client/cli/library.h"
 #include "client/cli/output/report.h"
 #include "client/proxy/haproxy/driver.h"
+#include "client/proxy/planner.h"
 #include "client/proxy/reporter.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
@@ -37,7 +38,7 @@ struct router {
     const struct router_options *options;
     struct driver driver;
     qvt_client *client;
-    struct hosts hosts;
+    struct planner planner;
     struct plan *plan; /* NULL: the routes are not known yet */
     bool is_plan_due;
     bool is_log_due; /* the map has changed; while slots move, the log waits for the end */
@@ -70,6 +71,20 @@ static enum exit_code check_tracker(struct session *session, const struct invoca
                : ask_report(session);
 }
 
+/* A silent tracker must not delay a proxy that can start without it. */
+static enum exit_code check_tracker_in_time(const struct router *router, struct invocation invocation)
+{
+    struct settings settings = *invocation.settings;
+    Google__Protobuf__Duration timeout = *settings.timeout;
+    if (router->planner.known->count > 0 || router->driver.fallback[0] != '\0') {
+        timeout.seconds = 1;
+        timeout.nanos = 0;
+    }
+    settings.timeout = &timeout;
+    invocation.settings = &settings;
+    return session_run(&invocation, check_tracker);
+}
+
 /* ---- following the routes ---- */
 
 static void report_once(struct router *router, const qvt_error *error)
@@ -83,19 +98,16 @@ static void report_once(struct router *router, const qvt_error *error)
 /* If there is no new plan, the last one stays. */
 static void make_plan(struct router *router)
 {
-    qvt_routes *routes;
-    qvt_error error;
-    if (qvt_client_routes(&routes, router->client, &router->options->request, &error) != QVT_OK) {
-        router->is_plan_due = false;
-        (void)report(EXIT_DONE, "warning: %s", error.message);
-        return;
-    }
-    struct plan *plan = plan_new(routes, &router->hosts, backend_name_server, router->driver.config);
-    qvt_routes_free(routes);
+    const struct driver *driver = &router->driver;
+    const struct planner_proxy proxy = {.fallback = driver->fallback,
+                                        .has_checks =
+                                            driver->newest == NULL || driver->newest->printed_by == PRINTED_BY_0_4,
+                                        .has_routes = driver->has_routes};
+    struct plan *plan = planner_plan(&router->planner, router->client, proxy);
+    router->is_plan_due = false;
     if (plan != NULL) {
         plan_free(router->plan);
         router->plan = plan;
-        router->is_plan_due = false;
         roster_forget_usage(&router->roster);
     }
 }
@@ -174,7 +186,9 @@ static void follow_routes(struct router *router)
         reporter_tell(&router->reporter, &router->roster, plan, session_now_ms());
     }
     /* If memory is out, the next acknowledgement covers this one. */
-    (void)!qvt_client_acknowledge(router->client, &plan->answer);
+    if (plan->is_from_tracker) {
+        (void)!qvt_client_acknowledge(router->client, &plan->answer);
+    }
     log_routes(router, &news);
 }
 
@@ -252,18 +266,11 @@ static void on_timer(uv_timer_t *timer)
 /* ---- the loop ---- */
 
 /* The routes or the address of a silo may have changed. */
-static void on_routes_changed(void *data)
-{
-    struct router *router = data;
-    router->is_plan_due = true;
-    if (router->client != NULL) {
-        follow_routes(router);
-    }
-}
-
 static void on_woken(uv_async_t *snapshot)
 {
-    on_routes_changed(snapshot->data);
+    struct router *router = snapshot->data;
+    router->is_plan_due = true;
+    follow_routes(router);
 }
 
 /* This runs on libqvt's thread. */
@@ -320,8 +327,11 @@ static void open_loop(struct router *router)
         router->signals[i].data = router;
         (void)uv_signal_start(&router->signals[i], on_signal, numbers[i]);
     }
-    router->hosts = (struct hosts){.loop = &router->loop, .on_looked_up = on_routes_changed, .data = router};
-    list_init(&router->hosts.names);
+    router->planner = (struct planner){.request = &router->options->request,
+                                       .roster = &router->roster,
+                                       .name_server = backend_name_server,
+                                       .namer_data = router->driver.config,
+                                       .wake = &router->snapshot};
 }
 
 static void close_handle(uv_handle_t *handle, void *data)
@@ -336,7 +346,7 @@ static void close_loop(struct router *router)
     uv_walk(&router->loop, close_handle, NULL);
     (void)uv_run(&router->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&router->loop);
-    hosts_deinit(&router->hosts);
+    planner_deinit(&router->planner);
 }
 
 static enum exit_code follow_until_signal(struct router *router, qvt_client_options *options)
@@ -371,7 +381,8 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     }
     reporter_init(&router->reporter, invocation, options->actor_type);
     open_loop(router);
-    code = session_run(invocation, check_tracker);
+    code = planner_start(&router->planner, options->state, invocation->settings->cluster);
+    code = code == EXIT_DONE ? check_tracker_in_time(router, *invocation) : code;
     code = code == EXIT_DONE ? follow_until_signal(router, &client_options) : code;
     (void)driver_count(&router->driver, router->plan, &router->roster);
     plan_free(router->plan);

@@ -57,6 +57,7 @@ MAY_INCLUDE = {
     "client/cli": BELOW_CLI,
     "client/wrapper": BELOW_CLI + ["client/cli"],
     "client/proxy": BELOW_CLI + ["client/cli"],
+    "client/proxy/known.c": BELOW_CLI + ["client/cli", "client/proxy", "client/cache/routes.h"],
     "client/proxy/haproxy": BELOW_CLI + ["client/cli", "client/proxy", "client/wrapper/process.h"],
     # Only the router joins the general parts with those for HAProxy.
     "client/proxy/router.c": BELOW_CLI + ["client/cli", "client/proxy"],

@@ -90,7 +90,7 @@ class Calls(ProxyCase):
             self.assertRaises(TimeoutError, impatient.connection.getresponse)
         until(lambda: self.target_calls("new") == (calls + 3, 3))
         new.close()
-        self.assertEqual(503, self.get(key))  # the old version is not in the route
+        self.assertEqual("old", self.get(key))
         until(lambda: self.target_calls("new") == (calls + 4, 4))
 
     def test_the_wait_for_a_body_counts_unless_it_is_a_stream(self):
