@@ -2,6 +2,7 @@
 target_sources(qvtctl_commands PRIVATE
     choice.c
     hosts.c
+    keepers.c
     known.c
     known_file.c
     plan.c

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/entropy.h"
 #include "client/cli/output/report.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
@@ -15,7 +16,8 @@ enum { REPORT_EVERY_MS = 900, DENIED_PAUSE_MS = 10000 };
 
 void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type)
 {
-    *reporter = (struct reporter){.actor_type = actor_type};
+    *reporter = (struct reporter){.actor_type = actor_type, .keepers.actor_type = actor_type};
+    QVT_ASSERT(qvt_rpc_runtime_new(&reporter->keepers.runtime, NULL) == QVT_OK);
     async_call_init(&reporter->call, invocation);
     entropy_fill(entropy_system(), &reporter->proxy_id, sizeof reporter->proxy_id);
     reporter->proxy_id |= 1;
@@ -92,7 +94,9 @@ static void send_question(struct reporter *reporter, const struct roster *roster
     request->actor_type = reporter->actor_type;
     request->incarnations = command_alloc(memory, (roster->count + 1) * sizeof *request->incarnations);
     for (size_t i = 0; i < roster->count; i++) {
-        request->incarnations[request->n_incarnations++] = roster->entries[i]->incarnation;
+        if (roster->entries[i]->incarnation != 0) {
+            request->incarnations[request->n_incarnations++] = roster->entries[i]->incarnation;
+        }
     }
     async_call_send(&reporter->call, METHOD(GET_PROXIES), &request->base,
                     &quark__version__v1__get_proxies_response__descriptor);
@@ -118,14 +122,16 @@ static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
     return digest;
 }
 
-void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct plan *plan, int64_t now_ms)
+void reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms)
 {
     const uint64_t digest = digest_of(roster, plan);
+    keepers_ask(&reporter->keepers, roster, plan, now_ms);
     if (reporter->call.is_running || (digest == reporter->digest && now_ms - reporter->sent_ms < REPORT_EVERY_MS)) {
         return;
     }
     reporter->digest = digest;
     reporter->sent_ms = now_ms;
+    roster->unanswered_ms = roster->unanswered_ms != 0 ? roster->unanswered_ms : now_ms;
     if (reporter->denied_ms != 0 && now_ms - reporter->denied_ms < DENIED_PAUSE_MS) {
         send_question(reporter, roster);
     } else {
@@ -136,10 +142,11 @@ void reporter_tell(struct reporter *reporter, const struct roster *roster, const
 void reporter_deinit(struct reporter *reporter, struct roster *roster)
 {
     (void)async_call_take(&reporter->call, true);
-    if (reporter->call.answer != NULL && reporter->denied_ms == 0) {
+    if (reporter->number > 0) {
         send_report(reporter, roster, NULL, session_now_ms());
     }
     async_call_deinit(&reporter->call);
+    keepers_deinit(&reporter->keepers);
 }
 
 /* ---- hearing ---- */
@@ -159,6 +166,14 @@ static void note_failure(struct reporter *reporter, const qvt_error *error)
     }
 }
 
+/* True: this is the first answer. */
+static bool note_known(struct roster *roster)
+{
+    const bool is_first = roster->known_ms == 0;
+    roster->known_ms = is_first ? session_now_ms() : roster->known_ms;
+    return is_first;
+}
+
 static bool take_silo(struct roster_entry *entry, const proxied_silo *silo)
 {
     const bool is_same = entry->is_draining == silo->draining && entry->is_rolled_back == silo->rolled_back &&
@@ -170,10 +185,12 @@ static bool take_silo(struct roster_entry *entry, const proxied_silo *silo)
     return !is_same;
 }
 
-static bool take_silos(struct roster *roster, proxied_silo *const *silos, size_t count)
+static bool take_silos(struct reporter *reporter, struct roster *roster, proxied_silo *const *silos, size_t count)
 {
-    bool is_changed = false;
+    bool is_changed = note_known(roster) || roster->is_cut_off;
+    roster->unanswered_ms = 0;
     for (size_t i = 0; i < count; i++) {
+        keepers_add(&reporter->keepers, silos[i]->incarnation, silos[i]->peer_port, silos[i]->peer_certificate);
         for (size_t j = 0; j < roster->count; j++) {
             if (roster->entries[j]->incarnation == silos[i]->incarnation) {
                 is_changed |= take_silo(roster->entries[j], silos[i]);
@@ -191,14 +208,18 @@ bool reporter_hear(struct reporter *reporter, struct roster *roster)
     }
     if (call->answer == NULL) {
         note_failure(reporter, &call->error);
-        return false;
+        if (call->error.status == QVT_PERMISSION_DENIED && call->method == METHOD(REPORT_PROXY)) {
+            reporter->sent_ms = 0; /* the question follows at once */
+            return true;
+        }
+        return !session_is_away(call->error.status) && note_known(roster);
     }
     if (call->method == METHOD(GET_PROXIES)) {
         const Quark__Version__V1__GetProxiesResponse *answer = (const void *)call->answer;
-        return take_silos(roster, answer->silos, answer->n_silos);
+        return take_silos(reporter, roster, answer->silos, answer->n_silos);
     }
     const Quark__Version__V1__ReportProxyResponse *answer = (const void *)call->answer;
     reporter->denied_ms = 0;
     reporter->warned = QVT_OK;
-    return take_silos(roster, answer->silos, answer->n_silos);
+    return take_silos(reporter, roster, answer->silos, answer->n_silos);
 }

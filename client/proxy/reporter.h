@@ -3,10 +3,11 @@
 #define QVT_CLIENT_PROXY_REPORTER_H
 
 #include "client/cli/async_call.h"
-#include "client/proxy/roster.h"
+#include "client/proxy/keepers.h"
 
 struct reporter {
     struct async_call call;
+    struct keepers keepers;
     char *actor_type;
     uint64_t proxy_id;
     uint64_t number;   /* the sequence number of the last report */
@@ -26,7 +27,7 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster);
 bool reporter_hear(struct reporter *reporter, struct roster *roster);
 
 /* Call this when the proxy has the plan. It begins a report if a second has passed, or if something has changed
- * that a silo may wait for. */
-void reporter_tell(struct reporter *reporter, const struct roster *roster, const struct plan *plan, int64_t now_ms);
+ * that a silo may wait for. It also asks the wrappers. */
+void reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms);
 
 #endif

@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "client/cli/command.h"
+#include "rules/home.h"
 
 enum {
-    KEPT_MS = 3000,      /* an entry that is not needed stays so long, so that its last calls are reported */
-    DRAIN_GAP_MS = 2000, /* the slots of a drain leave in waves, and all are held in between too */
+    KEPT_MS = 3000, /* an entry that is not needed stays so long, so that its last calls are reported */
+    NEW_MS = 1000,  /* within this time, all trackers know of a report, and the routes show the moves from before it */
+    CUT_OFF_MS = 3000, /* much less than the time for which a tracker remembers a silent proxy */
     BUSY_S = 60
 };
 
@@ -49,7 +51,8 @@ static struct roster_entry *add_entry(struct roster *roster, const char *server)
     return entry;
 }
 
-/* The tracker compares the totals of an incarnation with the last ones. So they go along if the silo gets a new server. */
+/* The tracker compares the totals of an incarnation with the last ones. So they go along if the silo gets a new server. The
+ * members before the totals describe the server, and stay with it. */
 static struct roster_entry *enter_server(struct roster *roster, const struct plan_server *server)
 {
     struct roster_entry *entry = roster_find(roster, server->name);
@@ -57,10 +60,11 @@ static struct roster_entry *enter_server(struct roster *roster, const struct pla
     if (entry->incarnation == server->incarnation) {
         return entry;
     }
-    memset(entry, 0, offsetof(struct roster_entry, server));
-    for (size_t i = 0; i < roster->count; i++) {
+    const size_t from = offsetof(struct roster_entry, totals), size = offsetof(struct roster_entry, server) - from;
+    memset((char *)entry + from, 0, size);
+    for (size_t i = 0; i < roster->count && server->incarnation != 0; i++) {
         if (roster->entries[i]->incarnation == server->incarnation) {
-            memcpy(entry, roster->entries[i], offsetof(struct roster_entry, server));
+            memcpy((char *)entry + from, (char *)roster->entries[i] + from, size);
             roster->entries[i]->incarnation = 0;
         }
     }
@@ -83,23 +87,43 @@ static void forget_needless(struct roster *roster, int64_t now_ms)
     roster->count = kept;
 }
 
-static bool must_hold(const struct roster_entry *holder, const struct plan_slot *slot, int64_t now_ms)
+static bool must_hold(const struct roster *roster, const struct roster_entry *holder, const struct plan *plan,
+                      uint32_t slot, int64_t now_ms)
 {
+    const struct roster_word *word = &holder->word;
+    if (roster->is_new && (roster->known_ms == 0 || holder->holds_moves || holder->holds_drain)) {
+        return true;
+    }
+    if (word->until_ms != 0 && !word->kept[slot]) {
+        return true;
+    }
+    if (roster->is_cut_off && word->is_promise && now_ms < word->until_ms) {
+        return false;
+    }
     const bool is_moving_out =
-        holder->is_draining && holder->moving_ms != 0 && now_ms - holder->moving_ms < DRAIN_GAP_MS;
-    return (holder->holds_moves && slot->move != 0) || (holder->holds_drain && is_moving_out);
+        holder->is_draining && holder->moving_ms != 0 && now_ms - holder->moving_ms < HOME_DRAIN_GAP_MS;
+    return (holder->holds_moves && plan->slots[slot].move != 0) || (holder->holds_drain && is_moving_out);
 }
 
 void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms)
 {
     struct roster_entry *entries[PLAN_SERVERS_MAX];
+    if (roster->is_new && !plan->is_from_tracker) {
+        roster->known_ms = 0; /* saved routes may name a silo that has given its slots away */
+    }
+    roster->is_new = plan->has_homes && (roster->known_ms == 0 || now_ms - roster->known_ms < NEW_MS);
+    roster->is_cut_off = roster->unanswered_ms != 0 && now_ms - roster->unanswered_ms >= CUT_OFF_MS;
     for (size_t i = 0; i < plan->server_count; i++) {
         entries[i] = enter_server(roster, &plan->servers[i]);
         entries[i]->needed_ms = now_ms;
     }
     forget_needless(roster, now_ms);
     for (size_t i = 0; i < roster->count; i++) {
-        roster->entries[i]->is_routed = false;
+        struct roster_entry *entry = roster->entries[i];
+        const bool is_fresh = now_ms < entry->word.until_ms;
+        entry->is_routed = false;
+        entry->cuts_requests &= is_fresh;
+        entry->word.until_ms = is_fresh || roster->is_cut_off ? entry->word.until_ms : 0;
     }
     for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         if (slot->move != 0 && slot->count > 0) {
@@ -107,8 +131,16 @@ void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int6
         }
     }
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
-        const struct plan_slot *slot = &plan->slots[number];
-        plan_hold(plan, number, may_hold && slot->count > 0 && must_hold(entries[slot->servers[0]], slot, now_ms));
+        struct plan_slot *slot = &plan->slots[number];
+        const struct roster_entry *holder = may_hold && slot->count > 0 ? entries[slot->servers[0]] : NULL;
+        plan_hold(plan, number, holder != NULL && must_hold(roster, holder, plan, number, now_ms));
+        roster->is_quiet[number] &= slot->is_held || slot->count == 0;
+        roster->may_write[number] = !slot->is_held || (roster->may_write[number] && !roster->is_quiet[number]);
+        /* While a wrapper waits for the last write, reads would hide its end. */
+        const bool is_awaited = holder != NULL && roster->may_write[number] && now_ms < holder->word.until_ms;
+        const bool passes_reads = slot->is_held && roster->is_cut_off && !is_awaited;
+        plan->is_translated &= slot->passes_reads == passes_reads;
+        slot->passes_reads = passes_reads;
         for (size_t place = 0; place < slot->count && !slot->is_held; place++) {
             entries[slot->servers[place]]->is_routed = true;
         }

@@ -21,16 +21,26 @@ struct roster_entry {
     bool is_routed;    /* the plan sends requests to it */
     bool is_idle;      /* it was seen without open requests since the plan last changed */
     int64_t open;      /* its open requests; valid only while they are being counted */
-    int64_t moving_ms; /* when a slot was last seen moving away from it; 0: never */
-    int64_t needed_ms; /* when it was last in the plan, or not idle */
-    char server[];     /* the server's name */
+    int64_t moving_ms;    /* when a slot was last seen moving away from it; 0: never */
+    int64_t needed_ms;    /* when it was last in the plan, or not idle */
+    struct roster_word {  /* the last answer of its wrapper to KeepSlots */
+        int64_t until_ms; /* it is fresh until then; 0: there is none */
+        bool is_promise;  /* the proxy has asked as one that is cut off */
+        uint8_t kept[QVT_ROUTES_SLOTS];
+    } word;
+    char server[]; /* the server's name */
 };
 
 /* Starts zeroed. */
 struct roster {
     struct roster_entry **entries; /* in the order of their names */
     size_t count;
-    bool is_quiet[QVT_ROUTES_SLOTS]; /* the slot gets no requests, and was seen without one in flight */
+    bool is_quiet[QVT_ROUTES_SLOTS];  /* the slot gets no requests, and was seen without one in flight */
+    bool may_write[QVT_ROUTES_SLOTS]; /* the slot was not seen quiet since it last got all requests */
+    int64_t known_ms;                 /* when a tracker first answered the proxy; 0: never */
+    int64_t unanswered_ms;            /* since when no tracker has answered; 0: the last call got an answer */
+    bool is_new;     /* the trackers may not know the proxy yet, so it holds slots that do not move too */
+    bool is_cut_off; /* no tracker has answered for some seconds */
 };
 
 void roster_deinit(struct roster *roster);
@@ -38,8 +48,8 @@ void roster_deinit(struct roster *roster);
 /* NULL: the server was in no recent plan. */
 struct roster_entry *roster_find(const struct roster *roster, const char *server);
 
-/* Adds the plan's servers, and forgets those that have not been needed for a while. Then it holds the plan's slots for which
- * the silos ask that, if may_hold. Call it each time before the proxy gets the plan. */
+/* Adds the plan's servers, and forgets those that have not been needed for a while. Then it holds the plan's slots whose
+ * state may be moving, if may_hold. Call it each time before the proxy gets the plan. */
 void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms);
 
 /* Forgets which servers are idle, and which slots are quiet. */

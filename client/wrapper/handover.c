@@ -89,7 +89,7 @@ static struct transfer *transfers_of(const struct handover *handover, const char
 static void clear_transfer(struct transfer *transfer)
 {
     buf_deinit(&transfer->bytes);
-    *transfer = (struct transfer){.was_here = transfer->was_here};
+    *transfer = (struct transfer){.was_here = transfer->was_here, .kept_until_ms = transfer->kept_until_ms};
 }
 
 static void finish(struct transfer *transfer, qvt_status result)
@@ -172,6 +172,21 @@ void handover_on_held(struct handover *handover, const qvt_held_slots *held)
     pthread_mutex_unlock(&handover->lock);
 }
 
+bool handover_keep_slots(struct handover *handover, const char *actor_type, const uint8_t *busy, uint8_t *kept)
+{
+    struct transfer *transfers = transfers_of(handover, actor_type);
+    pthread_mutex_lock(&handover->lock);
+    const int64_t now_ms = session_now_ms();
+    for (size_t slot = 0; busy != NULL && slot < HOME_SLOTS; slot++) {
+        kept[slot] = kept[slot] && now_ms >= handover->leaving_until_ms;
+        if (kept[slot] || busy[slot]) {
+            handover->kept_until_ms = transfers[slot].kept_until_ms = now_ms + HOME_KEEP_MS;
+        }
+    }
+    pthread_mutex_unlock(&handover->lock);
+    return handover->is_late;
+}
+
 /* --- on the wrapper's thread --- */
 
 /* False: it is too soon after the last complaint. */
@@ -182,12 +197,13 @@ static bool may_complain(struct handover *handover, int64_t now_ms)
     return may;
 }
 
-/* The tracker's answer about the proxies counts only if the wrapper asked after the move began. */
+/* The tracker's answer about the proxies counts only if the wrapper asked after the move began, and after its
+ * last promise to keep the slot had ended. */
 static void follow_waiting(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
 {
     const size_t index = (size_t)(transfer - handover->transfers), slot = index % HOME_SLOTS;
     const struct proxies_view *view = &facts->lookout->views[index / HOME_SLOTS];
-    const bool is_known = view->asked_ms > transfer->since_ms;
+    const bool is_known = view->asked_ms > transfer->since_ms && view->asked_ms > transfer->kept_until_ms;
     const bool awaits_save = facts->save != SAVE_NEEDLESS && (facts->is_draining || view->is_draining);
     const bool is_quiet = view->is_complete && (!view->has_proxies || view->quiet_moves[slot] == transfer->term);
     if (awaits_save && facts->save == SAVE_FAILED) {
@@ -313,6 +329,9 @@ static void follow_transfer(struct handover *handover, struct transfer *transfer
         return;
     }
     handover->is_busy = true;
+    if (facts->is_draining && transfer->is_leaving) {
+        handover->leaving_until_ms = facts->now_ms + HOME_DRAIN_GAP_MS;
+    }
     if (facts->is_program_down) {
         finish(transfer, transfer->is_leaving ? QVT_OK : QVT_FAILED_PRECONDITION);
     } else if (transfer->stage == STAGE_WAITING) {

@@ -18,6 +18,7 @@ struct transfer {
     bool was_here;     /* the program may have a state of this slot */
     qvt_status result; /* how the transfer has ended, once it is DONE */
     int64_t since_ms;
+    int64_t kept_until_ms; /* until then, a proxy without a tracker may write to the slot */
     struct buf bytes;
 };
 
@@ -36,6 +37,9 @@ struct handover {
         int file; /* a file in memory: the input of --take, or the output of --give */
         char slot[8];
     } runners[HANDOVER_RUNNERS];
+    _Atomic int64_t kept_until_ms;    /* the latest of all transfers */
+    _Atomic int64_t leaving_until_ms; /* until then, the slots of a drain leave, so the silo promises to keep none */
+    atomic_bool is_late;              /* the wrapper sets it when a stop is short of time */
     int64_t complained_ms;
     bool has_waiting; /* a transfer is WAITING */
     bool is_busy;     /* handover_advance must be called again soon */
@@ -55,6 +59,9 @@ qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, q
 qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, qvt_slice state);
 void handover_on_move(struct handover *handover, const qvt_move *move);
 void handover_on_held(struct handover *handover, const qvt_held_slots *held);
+
+/* As keep_slots of qvt_homes_options. */
+bool handover_keep_slots(struct handover *handover, const char *actor_type, const uint8_t *busy, uint8_t *kept);
 
 /* What --on-drain means for the slots of a silo that drains. */
 enum handover_save { SAVE_NEEDLESS, SAVE_DUE, SAVE_RUNNING, SAVE_FAILED };

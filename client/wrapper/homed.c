@@ -53,6 +53,11 @@ static qvt_status take_slot(void *data, const qvt_move *move, qvt_slice state)
     return handover_take_slot(((struct homed *)data)->handover, move, state);
 }
 
+static bool keep_slots(void *data, const char *actor_type, const uint8_t *busy, uint8_t *kept)
+{
+    return handover_keep_slots(((struct homed *)data)->handover, actor_type, busy, kept);
+}
+
 qvt_homes_options homed_options(struct arena *memory, const qvt_silo_options *silo, struct homed *homed)
 {
     /* Only a program that reads the file stops with the lease. */
@@ -69,9 +74,10 @@ qvt_homes_options homed_options(struct arena *memory, const qvt_silo_options *si
     if (homed->handover != NULL) {
         options.on_move = on_move;
         options.give_slot = give_slot;
+        options.keep_slots = keep_slots;
         options.take_slot = homed->handover->take != NULL ? take_slot : NULL;
     }
-    /* A slot without a state moves without a call to its target. */
-    options.peer_listen = options.take_slot != NULL ? NULL : "127.0.0.1:0";
+    /* Nobody calls a silo whose slots have no state. */
+    options.peer_listen = homed->handover != NULL ? NULL : "127.0.0.1:0";
     return options;
 }

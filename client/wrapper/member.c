@@ -5,13 +5,22 @@
 #include <unistd.h>
 
 #include "client/cli/output/report.h"
+#include "client/cli/session.h"
 
 /* A silo that leaves has no actors to save. But if the program still runs, half of this time is for the state of its slots. */
 enum { HANDOVER_DEADLINE_MS = 30000 };
 
 /* --- on the threads of libqvt --- */
 
-enum event_kind { EVENT_GATE, EVENT_DRAIN, EVENT_LEASE, EVENT_ANNOUNCED, EVENT_SUPERSEDED, EVENT_LEFT };
+enum event_kind {
+    EVENT_GATE,
+    EVENT_DRAIN,
+    EVENT_DRAIN_TIME,
+    EVENT_LEASE,
+    EVENT_ANNOUNCED,
+    EVENT_SUPERSEDED,
+    EVENT_LEFT
+};
 
 struct event {
     enum event_kind kind;
@@ -51,8 +60,8 @@ static void on_end(void *data, const qvt_silo_report *report)
 
 static void on_drain(void *data, qvt_drain_phase phase, uint32_t left_ms)
 {
-    (void)left_ms;
     send_event(data, EVENT_DRAIN, (int)phase);
+    send_event(data, EVENT_DRAIN_TIME, left_ms < INT32_MAX ? (int)left_ms : INT32_MAX);
 }
 
 static void on_lease_held(void *data)
@@ -169,6 +178,11 @@ static void take_event(struct member *member, struct event event)
             announce_drain(member);
         }
         break;
+    case EVENT_DRAIN_TIME:
+        if (!state->wants_drain && !state->is_leaving) {
+            state->drain_due_ms = state->drain >= QVT_DRAIN_ANNOUNCED ? session_now_ms() + event.value : 0;
+        }
+        break;
     case EVENT_ANNOUNCED:
         state->is_unheard = !event.value;
         qvt_client_heartbeat(qvt_silo_client(member->silo)); /* only its answer has the phase of the drain */
@@ -206,6 +220,7 @@ void member_let_pass(struct member *member)
 void member_leave(struct member *member, bool has_crashed)
 {
     member->state.is_leaving = true;
+    member->state.drain_due_ms = session_now_ms() + HANDOVER_DEADLINE_MS / 2;
     /* When the silo unregisters, other silos get its slots at once. */
     slots_file_freeze(member->slots_file, true);
     slots_file_clear(member->slots_file);
@@ -248,7 +263,7 @@ struct member_slots member_slots(const struct member *member)
     if (member->silo != NULL) {
         (void)!qvt_silo_read_homes(member->silo, &homes);
     }
-    return (struct member_slots){.has_some = homes.slots > 0, .can_leave = homes.has_taker || homes.moving_slots > 0};
+    return (struct member_slots){.count = homes.slots, .can_leave = homes.has_taker || homes.moving_slots > 0};
 }
 
 void member_ask_tracker(struct member *member)

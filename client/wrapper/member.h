@@ -26,7 +26,9 @@ enum member_gate {
 struct member_state {
     enum member_gate gate;
     qvt_drain_phase drain;
-    bool is_offered; /* it has passed GATE_OFFER, so callers may know it */
+    int64_t
+        drain_due_ms; /* when the time for an operator's drain or for leaving is over, by session_now_ms; 0: never */
+    bool is_offered;  /* it has passed GATE_OFFER, so callers may know it */
     bool has_lease;
     uint32_t renewals; /* how often the lease had been renewed at the last member_ask_tracker */
     bool wants_drain;  /* the wrapper has asked for a drain */
@@ -79,7 +81,7 @@ void member_set_unhealthy(struct member *member, bool is_unhealthy);
 uint64_t member_incarnation(const struct member *member);
 
 struct member_slots {
-    bool has_some;
+    uint32_t count;
     bool can_leave; /* some are moving, or another silo could take them */
 };
 

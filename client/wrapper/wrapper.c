@@ -37,6 +37,7 @@ enum {
     FAILURES_AMONG_OTHERS = 4, /* by then, other silos with the same trouble have said so */
     ZEROS_TO_WARN = 30,        /* the wrapper warns after so many readings of --calls without a call */
     PORT_PAUSE_MS = 100,
+    CUT_MS = 5000,            /* the time to begin a move again, and to cut its requests */
     LOOK_EVERY_MS = 50,       /* how often the wrapper looks for something that does not wake it */
     START_PATIENCE_MS = 3000, /* for so long, the log does not mention that a new program is not ready */
     EXIT_CANNOT_RUN = 126,    /* a shell uses the same two exit codes */
@@ -263,10 +264,11 @@ static struct drain_view view_leaving_slots(const struct wrapper *wrapper)
     const struct handover *handover = wrapper->options->handover;
     const struct proxies_summary proxies = lookout_summary(wrapper->options->lookout, wrapper->drain_since_ms);
     const bool has_begun = wrapper->commands[SAVE].process.pid != 0;
-    const bool is_held = proxies.is_known && !proxies.is_routed && !proxies.is_busy;
+    const bool is_routed = proxies.is_routed || (handover != NULL && wrapper->now_ms < handover->kept_until_ms);
+    const bool is_held = proxies.is_known && !is_routed && !proxies.is_busy;
     return (struct drain_view){
-        .may_save = !proxies.is_routed && (has_begun || (is_held && handover != NULL && handover->has_waiting)),
-        .is_stale = proxies.is_routed,
+        .may_save = !is_routed && (has_begun || (is_held && handover != NULL && handover->has_waiting)),
+        .is_stale = is_routed,
     };
 }
 
@@ -294,15 +296,18 @@ static struct drain_view view_drain(struct wrapper *wrapper)
         handover != NULL && lookout_summary(wrapper->options->lookout, wrapper->now_ms - 1000).is_draining;
     const bool drains = wrapper->stage == DRAINING ||
                         (wrapper->stage == SERVING && (member->state.drain >= QVT_DRAIN_ANNOUNCED || is_told));
-    const struct member_slots slots = drains ? member_slots(member) : (struct member_slots){.has_some = false};
+    const struct member_slots slots = drains ? member_slots(member) : (struct member_slots){.count = 0};
     const bool has_leaving_slots = slots.can_leave && !is_without_drain(wrapper);
+    if (drains && is_told && wrapper->drain_since_ms == 0 && member->silo != NULL) {
+        member_ask_tracker(&wrapper->member); /* the answer has the drain's time */
+    }
     keep_since(&wrapper->drain_since_ms, drains, wrapper->now_ms);
     keep_since(&wrapper->alone_since_ms,
                drains && !has_leaving_slots && (member_is_unreachable(member) || is_without_drain(wrapper)),
                wrapper->now_ms);
     return !drains             ? (struct drain_view){.is_stale = true}
            : has_leaving_slots ? view_leaving_slots(wrapper)
-                               : view_callers(wrapper, slots.has_some);
+                               : view_callers(wrapper, slots.count > 0);
 }
 
 static enum handover_save follow_save(struct wrapper *wrapper, const struct drain_view *view)
@@ -320,6 +325,16 @@ static enum handover_save follow_save(struct wrapper *wrapper, const struct drai
     return !is_due || wrapper->is_saved ? SAVE_NEEDLESS : save->process.pid != 0 ? SAVE_RUNNING : SAVE_DUE;
 }
 
+/* Whether the slots need the rest of a time span to leave. A few slots need one --give and one --take. Many slots and --on-drain
+ * take an unknown time, so they get half of the span. */
+static bool is_short_of_time(const struct wrapper *wrapper, int64_t due_ms, int64_t span_ms)
+{
+    const struct wrapper_options *options = wrapper->options;
+    const bool is_one_run = options->on_drain == NULL && member_slots(&wrapper->member).count <= HANDOVER_RUNNERS;
+    const int64_t needed_ms = is_one_run ? CUT_MS + 2 * (int64_t)options->check_timeout_ms : INT64_MAX;
+    return due_ms - wrapper->now_ms <= shorter_of(needed_ms, span_ms / 2);
+}
+
 static void follow_moves(struct wrapper *wrapper, enum handover_save save)
 {
     struct handover *handover = wrapper->options->handover;
@@ -332,6 +347,11 @@ static void follow_moves(struct wrapper *wrapper, enum handover_save save)
         .client = wrapper->member.silo != NULL ? qvt_silo_client(wrapper->member.silo) : NULL,
         .now_ms = wrapper->now_ms,
     };
+    const int64_t due_ms = wrapper->member.state.drain_due_ms;
+    handover->is_late =
+        (wrapper->stage == DRAINING &&
+         is_short_of_time(wrapper, wrapper->deadline_ms, wrapper->options->drain_timeout_ms)) ||
+        (facts.is_draining && due_ms != 0 && is_short_of_time(wrapper, due_ms, due_ms - wrapper->drain_since_ms));
     handover_advance(handover, &facts);
     wrapper->is_waiting |= handover->is_busy;
 }

@@ -15,6 +15,10 @@
 #define HOME_LABEL_HOLD_MOVES "qvt/hold-moves"
 #define HOME_LABEL_HOLD_DRAIN "qvt/hold-drain"
 
+#define HOME_PEER_NAME "silo.invalid" /* the name in each peer certificate */
+#define HOME_KEEP_MS 3000             /* how long the promise of KeepSlots lasts */
+#define HOME_DRAIN_GAP_MS 2000        /* the slots of a drain leave in waves, and proxies hold them in between too */
+
 /* One slot of the contract's SlotGroup. All zero: the slot never had a holder. */
 struct home_slot {
     uint64_t holder; /* an incarnation; 0: nobody */

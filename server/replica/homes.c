@@ -28,6 +28,7 @@ struct move_time {
     struct home_slot seen;
     int64_t since_us; /* when the move or the rest began */
     int64_t rest_us;  /* the length of the last rest; 0: none */
+    bool is_stopping; /* the holder drains behind proxies */
 };
 
 /* How long the slots of one actor type have been moving, and how long they rest after a move that was given up. Each replica
@@ -64,6 +65,13 @@ static void note_slot(struct move_time *timed, const struct home_slot *slot, con
     } else if (slot->term != timed->seen.term) {
         timed->rest_us = next_rest_us(timed, scene);
     }
+    /* A stop has little time, and proxies cut a long request only while its slot moves. */
+    const struct home_silo *holder = home_scene_find(scene, slot->holder);
+    const bool is_stopping = holder != NULL && holder->role == HOME_LEAVES && holder->awaits_proxies;
+    if (is_stopping && (!timed->is_stopping || slot->failure == MOVE_FAILURE_CALL_TOO_LONG)) {
+        timed->rest_us = shorter_of(timed->rest_us, REST_FIRST_US);
+    }
+    timed->is_stopping = is_stopping;
     if (slot->term != timed->seen.term || slot->target_term != timed->seen.target_term) {
         timed->since_us = now_us;
     }

@@ -52,7 +52,8 @@ static const struct flag run_flags[] = {
     {"--give", "COMMAND", "with --homed: prints the state of the slot $QVT_SLOT, which is about to leave",
      RUN_OPTION(STRING, give)},
     {"--take", "COMMAND", "with --homed: reads that state from stdin on the new silo", RUN_OPTION(STRING, take)},
-    {"--peer-listen", "ADDR:PORT", "with --take: where states arrive (a free port on the silo's address)",
+    {"--peer-listen", "ADDR:PORT",
+     "with --take or --on-drain: where silos and proxies call (a free port on the silo's address)",
      RUN_OPTION(STRING, peer_listen)},
     {"--slots-file", "FILE", "with --homed: keep the slots that the silo holds in this JSON file; one for each silo",
      RUN_OPTION(STRING, slots_file)},
@@ -73,14 +74,15 @@ static const char *find_fault(const silo_info *silo, const struct run_options *g
     return silo->address[0] == '\0' ? "--address is missing: where callers reach the program"
            : silo->n_actor_type_versions == 0
                ? "--service or --type is missing: what the program serves, such as --service orders"
-           : is_blank(given->check)                            ? "--check is empty"
-           : is_blank(given->calls)                            ? "--calls is empty"
-           : is_blank(given->on_drain)                         ? "--on-drain is empty"
-           : is_blank(given->give)                             ? "--give is empty"
-           : is_blank(given->take)                             ? "--take is empty"
-           : (given->give == NULL) != (given->take == NULL)    ? "--give and --take need each other"
-           : given->give != NULL && !given->homed              ? "--give and --take need --homed"
-           : given->peer_listen != NULL && given->take == NULL ? "--peer-listen needs --give and --take"
+           : is_blank(given->check)                         ? "--check is empty"
+           : is_blank(given->calls)                         ? "--calls is empty"
+           : is_blank(given->on_drain)                      ? "--on-drain is empty"
+           : is_blank(given->give)                          ? "--give is empty"
+           : is_blank(given->take)                          ? "--take is empty"
+           : (given->give == NULL) != (given->take == NULL) ? "--give and --take need each other"
+           : given->give != NULL && !given->homed           ? "--give and --take need --homed"
+           : given->peer_listen != NULL && given->take == NULL && !(given->homed && given->on_drain != NULL)
+               ? "--peer-listen needs --give and --take, or --homed and --on-drain"
            : given->stop_signal != NULL && signals_find(given->stop_signal) == 0
                ? "--stop-signal is TERM, INT, QUIT, HUP, USR1, USR2, WINCH or KILL"
            : is_blank(given->slots_file)                ? "--slots-file is empty"

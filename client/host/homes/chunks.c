@@ -5,7 +5,8 @@
  * is, and with a checksum. The target checks both, passes the chunk to its host, and answers how many bytes it has.
  *
  * If the target answers FAILED_PRECONDITION, the holder's host gives the move up. After any other failure, it sends the
- * chunk again later. A ping only shows that the target answers, so it needs no proof. */
+ * chunk again later. A ping only shows that the target answers, so it needs no proof. A proxy's KeepSlots
+ * has an effect only if it names the silo's incarnation. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +27,7 @@ enum { CHUNK_FIELDS = CHUNK_FIELD_CHECKSUM + 1, TAKEN_FIELDS = CHUNK_TAKEN_FIELD
 
 #define SEND_CHUNK (&quark_peer_v1_silo_peer_methods[QUARK_PEER_V1_SILO_PEER_SEND_CHUNK])
 #define PING (&quark_peer_v1_silo_peer_methods[QUARK_PEER_V1_SILO_PEER_PING])
+#define KEEP_SLOTS (&quark_peer_v1_silo_peer_methods[QUARK_PEER_V1_SILO_PEER_KEEP_SLOTS])
 #define CHUNK_TIMEOUT_MS 20000
 #define RECONNECT_FIRST_MS 50
 #define IDLE_MS 60000
@@ -95,30 +97,55 @@ static qvt_status take_chunk(struct homes *homes, qvt_slice request, uint64_t *r
     return host_receive(homes->host, &chunk, received, error);
 }
 
+static void finish_with(qvt_rpc_server_call *call, const uint8_t *answer, const uint8_t *end)
+{
+    const qvt_slice message = qvt_slice_make(answer, (size_t)(end - answer));
+    qvt_error error;
+    (void)qvt_error_set(&error, QVT_UNAVAILABLE, NULL, "the silo cannot send its answer");
+    qvt_rpc_server_call_finish(call, qvt_rpc_server_call_send(call, &message, 1) == QVT_OK ? NULL : &error);
+}
+
 static void on_chunk(qvt_rpc_server_call *call, qvt_slice request, void *data)
 {
     uint8_t room[WIRE_HEAD_MAX];
     uint64_t received = 0;
     qvt_error error;
-    qvt_status status = take_chunk(data, request, &received, &error);
-    if (status == QVT_OK) {
-        const qvt_slice answer =
-            qvt_slice_make(room, (size_t)(wire_write_uint(room, CHUNK_TAKEN_FIELD_RECEIVED, received) - room));
-        if (qvt_rpc_server_call_send(call, &answer, 1) != QVT_OK) {
-            status = qvt_error_set(&error, QVT_UNAVAILABLE, NULL, "the target cannot send its answer");
-        }
+    if (take_chunk(data, request, &received, &error) == QVT_OK) {
+        finish_with(call, room, wire_write_uint(room, CHUNK_TAKEN_FIELD_RECEIVED, received));
+    } else {
+        qvt_rpc_server_call_finish(call, &error);
     }
-    qvt_rpc_server_call_finish(call, status == QVT_OK ? NULL : &error);
 }
 
 static void on_ping(qvt_rpc_server_call *call, qvt_slice request, void *data)
 {
-    const qvt_slice answer = qvt_slice_make("", 0);
-    qvt_error error;
-    (void)request;
-    (void)data;
-    (void)qvt_error_set(&error, QVT_UNAVAILABLE, NULL, "the target cannot send its answer");
-    qvt_rpc_server_call_finish(call, qvt_rpc_server_call_send(call, &answer, 1) == QVT_OK ? NULL : &error);
+    const uint8_t nothing = 0;
+    (void)request, (void)data;
+    finish_with(call, &nothing, &nothing);
+}
+
+/* Moves take their steps on this thread too, so none begins between the list and the promise. */
+static void on_keep(qvt_rpc_server_call *call, qvt_slice request, void *data)
+{
+    const struct homes *homes = data;
+    struct wire_field fields[KEEP_REQUEST_FIELD_BUSY + 1];
+    uint8_t room[2 * WIRE_HEAD_MAX + HOME_SLOTS], kept[HOME_SLOTS] = {0};
+    const qvt_slice *busy = &fields[KEEP_REQUEST_FIELD_BUSY].bytes;
+    bool is_late = false;
+    if (!wire_read_fields(request, fields, KEEP_REQUEST_FIELD_BUSY + 1) ||
+        (busy->len != 0 && busy->len != HOME_SLOTS)) {
+        qvt_error error;
+        (void)qvt_error_set(&error, QVT_INVALID_ARGUMENT, NULL, "the request is not a KeepRequest for 1024 slots");
+        qvt_rpc_server_call_finish(call, &error);
+        return;
+    }
+    const char *type = own_type_name(homes, fields[KEEP_REQUEST_FIELD_ACTOR_TYPE].bytes);
+    if (type != NULL && fields[KEEP_REQUEST_FIELD_INCARNATION].value == homes->client->registration.held.incarnation) {
+        host_list_kept(homes->host, type, kept);
+        is_late = homes->options.keep_slots(homes->options.data, type, busy->len > 0 ? busy->data : NULL, kept);
+    }
+    uint8_t *end = wire_write_bytes(room, KEPT_SLOTS_FIELD_KEPT, qvt_slice_make(kept, sizeof kept));
+    finish_with(call, room, wire_write_uint(end, KEPT_SLOTS_FIELD_LATE, is_late));
 }
 
 /* Other machines may resolve a name to any address of this one. */
@@ -138,6 +165,7 @@ static qvt_status listen_at_silo(qvt_rpc_server *server, const char *silo_addres
 qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_error *error)
 {
     static const qvt_rpc_handler handler = {.on_request = on_chunk}, ping_handler = {.on_request = on_ping};
+    static const qvt_rpc_handler keep_handler = {.on_request = on_keep};
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
     const char *wanted = homes->options.peer_listen;
     qvt_error why;
@@ -145,12 +173,18 @@ qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_erro
     qvt_status status = qvt_rpc_server_new(&homes->server, homes->client->runtime, &options);
     homes->open += status == QVT_OK;
     if (status != QVT_OK || qvt_rpc_server_add_method(homes->server, SEND_CHUNK, &handler, homes) != QVT_OK ||
-        qvt_rpc_server_add_method(homes->server, PING, &ping_handler, homes) != QVT_OK) {
+        qvt_rpc_server_add_method(homes->server, PING, &ping_handler, homes) != QVT_OK ||
+        (homes->options.keep_slots != NULL &&
+         qvt_rpc_server_add_method(homes->server, KEEP_SLOTS, &keep_handler, homes) != QVT_OK)) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the server that takes actors");
     }
     qvt_rpc_server_use_tls(homes->server, identity_server_tls(homes->identity));
     status = wanted != NULL ? qvt_rpc_server_listen(homes->server, wanted, &why)
                             : listen_at_silo(homes->server, silo_address, &why);
+    /* A silo behind NAT that takes no states can work without the calls of proxies. */
+    if (status != QVT_OK && wanted == NULL && homes->options.keep_slots != NULL && homes->options.take_slot == NULL) {
+        status = qvt_rpc_server_listen(homes->server, "127.0.0.1:0", &why);
+    }
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "other silos cannot send actors here (peer_listen): %s", why.message);
     }

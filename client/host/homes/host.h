@@ -95,6 +95,9 @@ void host_see_links(struct host *host, const char *store_id, const char *actor_t
 QVT_MUST_CHECK qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *received,
                                        qvt_error *error);
 
+/* Writes the contract's KeptSlots.kept. The type has homes here. */
+void host_list_kept(struct host *host, const char *actor_type, uint8_t kept[HOME_SLOTS]);
+
 void host_ping_ended(struct host *host, uint64_t target, bool is_answered);
 
 void host_chunk_taken(struct host *host, const struct move_name *move, uint64_t received);

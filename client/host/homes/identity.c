@@ -8,8 +8,8 @@
 #include <gnutls/x509.h>
 
 #include "base/secrets.h"
+#include "rules/home.h"
 
-#define NAME "silo.invalid"
 #define PEM_MAX 1024
 #define STATEMENT_MAX sizeof "qvt packets 18446744073709551615 18446744073709551615"
 
@@ -37,8 +37,8 @@ static int fill_certificate(struct identity *identity, gnutls_x509_crt_t certifi
     TRY_TLS(gnutls_x509_crt_set_version(certificate, 3));
     TRY_TLS(gnutls_x509_crt_set_serial(certificate, "\1", 1));
     TRY_TLS(gnutls_x509_crt_set_dn(certificate, "CN=silo", NULL));
-    TRY_TLS(
-        gnutls_x509_crt_set_subject_alt_name(certificate, GNUTLS_SAN_DNSNAME, NAME, sizeof NAME - 1, GNUTLS_FSAN_SET));
+    TRY_TLS(gnutls_x509_crt_set_subject_alt_name(certificate, GNUTLS_SAN_DNSNAME, HOME_PEER_NAME,
+                                                 sizeof HOME_PEER_NAME - 1, GNUTLS_FSAN_SET));
     TRY_TLS(gnutls_x509_crt_set_activation_time(certificate, 1));
     TRY_TLS(gnutls_x509_crt_set_expiration_time(certificate, (time_t)-1));
     TRY_TLS(gnutls_x509_crt_set_key(certificate, identity->key));
@@ -110,7 +110,7 @@ qvt_status identity_client_tls(qvt_rpc_tls **out, const char *certificate, qvt_e
 {
     qvt_rpc_tls_client_options options = QVT_RPC_TLS_CLIENT_OPTIONS_INIT;
     options.authority_pem = qvt_slice_text(certificate);
-    options.server_name = NAME;
+    options.server_name = HOME_PEER_NAME;
     return qvt_rpc_tls_new_client(out, &options, error);
 }
 

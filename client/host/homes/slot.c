@@ -449,6 +449,16 @@ void host_chunk_refused(struct host *host, const struct move_name *move)
     pthread_mutex_unlock(&host->lock);
 }
 
+void host_list_kept(struct host *host, const char *actor_type, uint8_t kept[HOME_SLOTS])
+{
+    pthread_mutex_lock(&host->lock);
+    const struct slot *slots = host_type_find(host, actor_type)->slots;
+    for (size_t i = 0; i < HOME_SLOTS; i++) {
+        kept[i] = slots[i].phase == SLOT_HELD || slots[i].phase == SLOT_DECLINING || slots[i].phase == SLOT_GIVING_UP;
+    }
+    pthread_mutex_unlock(&host->lock);
+}
+
 /* --- the target --- */
 
 /* One slot always fits, so that every move ends. */

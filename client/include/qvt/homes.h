@@ -179,12 +179,15 @@ typedef struct qvt_homes_options {
      * returns UNAVAILABLE, it is called again, for up to the holder's call_timeout_ms. After any other status but OK, the move is
      * given up. It may be called again after OK. NULL: the silo drops such a state, and sends none. Background thread. */
     qvt_status (*take_slot)(void *data, const qvt_move *move, qvt_slice state);
+    /* Answers a proxy's KeepSlots (silo_peer.proto), and returns `late`. Both arrays have a byte for each slot, and busy may be
+     * NULL. It may clear bytes of kept. It must not block. NULL: the silo does not serve that method. Background thread. */
+    bool (*keep_slots)(void *data, const char *actor_type, const uint8_t *busy, uint8_t *kept);
 } qvt_homes_options;
 
 #define QVT_HOMES_OPTIONS_INIT                                                                                         \
     {                                                                                                                  \
         sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30, 2000, NULL,  \
-            NULL, NULL, 1, NULL, NULL                                                                                  \
+            NULL, NULL, 1, NULL, NULL, NULL                                                                            \
     }
 
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of

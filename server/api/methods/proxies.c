@@ -1,5 +1,6 @@
 /* ReportProxy and GetProxies. Both are answered from the mirror, because the store does not keep reports. */
 #include "base/check.h"
+#include "base/wire.h"
 #include "rules/home.h"
 #include "server/mirror/drain.h"
 #include "server/mirror/homes.h"
@@ -53,10 +54,15 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
     encode_uint(encoder, PROXIED_SILO_FIELD_DRAINING, registry_silo_drains(silo));
     encode_uint(encoder, PROXIED_SILO_FIELD_ROLLED_BACK,
                 is_rolled_back(read->registry, silo, qvt_slice_text(actor_type)));
-    encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_MOVES,
-                registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_MOVES)));
-    encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_DRAIN,
-                registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_DRAIN)));
+    const bool holds_moves = registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_MOVES));
+    const bool holds_drain = registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_DRAIN));
+    encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_MOVES, holds_moves);
+    encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_DRAIN, holds_drain);
+    struct wire_field info[SILO_INFO_FIELD_PEER_CERTIFICATE + 1];
+    if ((holds_moves || holds_drain) && wire_read_fields(image_value(silo->image), info, sizeof info / sizeof *info)) {
+        encode_uint(encoder, PROXIED_SILO_FIELD_PEER_PORT, silo->peer_port);
+        encode_bytes(encoder, PROXIED_SILO_FIELD_PEER_CERTIFICATE, info[SILO_INFO_FIELD_PEER_CERTIFICATE].bytes);
+    }
     if (tells_use) {
         encode_use(read, actor_type, incarnation);
     }

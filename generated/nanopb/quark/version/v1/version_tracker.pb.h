@@ -2055,6 +2055,9 @@ typedef struct _quark_version_v1_ProxiedSilo {
     bool routed;
     /* Only in GetProxies: some proxy may have an open request on it. */
     bool busy;
+    /* With `holds_moves` or `holds_drain`: as in `SiloInfo`. Proxies need them for quark.peer.v1.SiloPeer/KeepSlots. */
+    uint32_t peer_port;
+    pb_callback_t peer_certificate;
 } quark_version_v1_ProxiedSilo;
 
 typedef struct _quark_version_v1_ReportProxyResponse {
@@ -2463,7 +2466,7 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
-#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0}
+#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
@@ -2599,7 +2602,7 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
-#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0}
+#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
@@ -3344,6 +3347,8 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_holds_drain_tag 5
 #define quark_version_v1_ProxiedSilo_routed_tag  6
 #define quark_version_v1_ProxiedSilo_busy_tag    7
+#define quark_version_v1_ProxiedSilo_peer_port_tag 8
+#define quark_version_v1_ProxiedSilo_peer_certificate_tag 9
 #define quark_version_v1_ReportProxyResponse_position_tag 1
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
 #define quark_version_v1_ReportProxyResponse_age_tag 3
@@ -4911,8 +4916,10 @@ X(a, STATIC,   SINGULAR, BOOL,     rolled_back,       3) \
 X(a, STATIC,   SINGULAR, BOOL,     holds_moves,       4) \
 X(a, STATIC,   SINGULAR, BOOL,     holds_drain,       5) \
 X(a, STATIC,   SINGULAR, BOOL,     routed,            6) \
-X(a, STATIC,   SINGULAR, BOOL,     busy,              7)
-#define quark_version_v1_ProxiedSilo_CALLBACK NULL
+X(a, STATIC,   SINGULAR, BOOL,     busy,              7) \
+X(a, STATIC,   SINGULAR, UINT32,   peer_port,         8) \
+X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,   9)
+#define quark_version_v1_ProxiedSilo_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedSilo_DEFAULT NULL
 
 #define quark_version_v1_ReportProxyResponse_FIELDLIST(X, a) \
@@ -5336,6 +5343,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_DemandCount_size depends on runtime parameters */
 /* quark_version_v1_WatchRequest_size depends on runtime parameters */
 /* quark_version_v1_ReportProxyRequest_size depends on runtime parameters */
+/* quark_version_v1_ProxiedSilo_size depends on runtime parameters */
 /* quark_version_v1_ReportProxyResponse_size depends on runtime parameters */
 /* quark_version_v1_GetProxiesRequest_size depends on runtime parameters */
 /* quark_version_v1_GetProxiesResponse_size depends on runtime parameters */
@@ -5368,7 +5376,6 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_WatchReset_size         (6 + quark_version_v1_Position_size)
 #endif
 #define quark_version_v1_ProblemCount_size       10
-#define quark_version_v1_ProxiedSilo_size        23
 #define quark_version_v1_QuietMove_size          17
 #define quark_version_v1_StatusCount_size        8
 #define quark_version_v1_TrafficPoint_size       36

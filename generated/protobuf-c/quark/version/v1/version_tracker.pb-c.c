@@ -18909,7 +18909,7 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   (ProtobufCMessageInit) quark__version__v1__report_proxy_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[9] =
 {
   {
     "incarnation",
@@ -18995,6 +18995,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "peer_port",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, peer_port),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "peer_certificate",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, peer_certificate),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] = {
   6,   /* field[6] = busy */
@@ -19002,13 +19026,15 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
   4,   /* field[4] = holds_drain */
   3,   /* field[3] = holds_moves */
   0,   /* field[0] = incarnation */
+  8,   /* field[8] = peer_certificate */
+  7,   /* field[7] = peer_port */
   2,   /* field[2] = rolled_back */
   5,   /* field[5] = routed */
 };
 static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
 {
@@ -19018,7 +19044,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   "Quark__Version__V1__ProxiedSilo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedSilo),
-  7,
+  9,
   quark__version__v1__proxied_silo__field_descriptors,
   quark__version__v1__proxied_silo__field_indices_by_name,
   1,  quark__version__v1__proxied_silo__number_ranges,

@@ -3794,10 +3794,15 @@ struct  Quark__Version__V1__ProxiedSilo
    * Only in GetProxies: some proxy may have an open request on it.
    */
   protobuf_c_boolean busy;
+  /*
+   * With `holds_moves` or `holds_drain`: as in `SiloInfo`. Proxies need them for quark.peer.v1.SiloPeer/KeepSlots.
+   */
+  uint32_t peer_port;
+  char *peer_certificate;
 };
 #define QUARK__VERSION__V1__PROXIED_SILO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_silo__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__ReportProxyResponse

@@ -7,6 +7,19 @@
 extern "C" {
 #endif
 
+/* quark.peer.v1.KeepRequest */
+enum {
+    KEEP_REQUEST_FIELD_ACTOR_TYPE = 1,
+    KEEP_REQUEST_FIELD_INCARNATION = 2,
+    KEEP_REQUEST_FIELD_BUSY = 3,
+};
+
+/* quark.peer.v1.KeptSlots */
+enum {
+    KEPT_SLOTS_FIELD_KEPT = 1,
+    KEPT_SLOTS_FIELD_LATE = 2,
+};
+
 /* quark.peer.v1.Chunk */
 enum {
     CHUNK_FIELD_ACTOR_TYPE = 1,

@@ -12,13 +12,14 @@ extern "C" {
  * `silo.invalid`. The sender trusts only this certificate. */
 extern const qvt_rpc_service quark_peer_v1_silo_peer;
 
-extern const qvt_rpc_method quark_peer_v1_silo_peer_methods[2];
+extern const qvt_rpc_method quark_peer_v1_silo_peer_methods[3];
 
 /* Where each method is in it. */
 enum {
     QUARK_PEER_V1_SILO_PEER_SEND_CHUNK = 0,
     QUARK_PEER_V1_SILO_PEER_PING = 1,
-    QUARK_PEER_V1_SILO_PEER_METHOD_COUNT = 2
+    QUARK_PEER_V1_SILO_PEER_KEEP_SLOTS = 2,
+    QUARK_PEER_V1_SILO_PEER_METHOD_COUNT = 3
 };
 
 #ifdef __cplusplus

@@ -1392,6 +1392,8 @@ static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"holdsDrain", ",\"holdsDrain\":", NULL, NULL},
     {"routed", ",\"routed\":", NULL, NULL},
     {"busy", ",\"busy\":", NULL, NULL},
+    {"peerPort", ",\"peerPort\":", NULL, NULL},
+    {"peerCertificate", ",\"peerCertificate\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_silo_json_type = {
     &quark__version__v1__proxied_silo__descriptor, quark_version_v1_proxied_silo_fields, false, NULL, NULL};
