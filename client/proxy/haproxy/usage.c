@@ -172,9 +172,9 @@ static void take_stream(struct survey *survey, char *key, long requests)
     }
     const struct plan_slot *slot = &survey->plan->slots[strtoul(number, NULL, 10) % QVT_ROUTES_SLOTS];
     const bool has_left = slot->count == 0 || strcmp(survey->plan->servers[slot->servers[0]].name, server) != 0;
-    if (slot->is_held || (has_left && entry != NULL && entry->is_rolled_back)) {
+    if ((slot->is_held && !survey->roster->is_new) || (has_left && entry != NULL && entry->is_rolled_back)) {
         doom_sessions(survey, client, server, strtok_r(NULL, "/", &rest));
-    } else if (entry != NULL) {
+    } else if (entry != NULL && !slot->is_held) {
         entry->open -= requests;
     }
 }
