@@ -42,12 +42,12 @@ class ProxyCase(RouteCase):
         self.addCleanup(process.kill)
         return process
 
-    def run_silo(self, name, *flags, version="1.0.0"):
+    def run_silo(self, name, *flags, version="1.0.0", stop_time="10m"):
         """The service runs in this process, so it goes on answering after the wrapper has stopped its program."""
         Path(self.folder, name).mkdir()
         service = self.service(name, folder=Path(self.folder, name))
         service.wrapper = self.spawn("silo", "run", name, f"--address=127.0.0.1:{service.port}", f"--type=Order={version}",
-                                     "--ttl=10m", "--timeout=1m", "--drain-timeout=10m", *flags, "--", "sleep", "600")
+                                     "--ttl=10m", "--timeout=1m", "--drain-timeout", stop_time, *flags, "--", "sleep", "600")
         return service
 
     def map_name(self):
