@@ -6,7 +6,7 @@
 #include "rules/comparison.h"
 
 struct roster_entry {
-    uint64_t incarnation; /* 0: the silo has another server now */
+    uint64_t incarnation; /* 0: the fallback, or the silo has another server now */
     enum health health;
     bool has_probe, fails_probe; /* the proxy probes it by HTTP, because requests have hung */
     int64_t answered_ms;         /* when it last answered a request, or had no open one */
@@ -16,16 +16,15 @@ struct roster_entry {
     bool is_draining, is_rolled_back;    /* what the tracker says of the silo */
     bool holds_moves;                    /* the proxy holds the requests of each slot that moves away from the silo */
     bool holds_drain;                    /* the proxy holds all its requests while it drains and its slots move */
-    bool
-        cuts_requests; /* its stop is short of time, so the proxy cuts the long requests that keep its slots from moving */
-    bool is_routed;    /* the plan sends requests to it */
-    bool is_idle;      /* it was seen without open requests since the plan last changed */
-    int64_t open;      /* its open requests; valid only while they are being counted */
-    int64_t moving_ms;    /* when a slot was last seen moving away from it; 0: never */
-    int64_t needed_ms;    /* when it was last in the plan, or not idle */
-    struct roster_word {  /* the last answer of its wrapper to KeepSlots */
-        int64_t until_ms; /* it is fresh until then; 0: there is none */
-        bool is_promise;  /* the proxy has asked as one that is cut off */
+    bool cuts_requests;                  /* its stop is short of time, so the proxy cuts its long requests */
+    bool is_routed;                      /* the plan sends requests to it */
+    bool is_idle;                        /* it was seen without open requests since the plan last changed */
+    int64_t open;                        /* its open requests; valid only while they are being counted */
+    int64_t moving_ms;                   /* when a slot was last seen moving away from it; 0: never */
+    int64_t needed_ms;                   /* when it was last in the plan, or not idle */
+    struct roster_word {                 /* the last answer of its wrapper to KeepSlots */
+        int64_t until_ms;                /* it is fresh until then; 0: there is none */
+        bool is_promise;                 /* the proxy has asked as one that is cut off */
         uint8_t kept[QVT_ROUTES_SLOTS];
     } word;
     char server[]; /* the server's name */

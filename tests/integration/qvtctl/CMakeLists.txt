@@ -49,6 +49,12 @@ qvt_script_test(integration_qvtctl_proxy
 qvt_script_test(integration_qvtctl_proxy_run
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_proxy_run.py"
     LABELS integration slow)
+qvt_script_test(integration_qvtctl_holds
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_holds.py" Quick
+    LABELS integration slow)
+qvt_script_test(integration_qvtctl_holds_slow
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_holds.py" Slow
+    LABELS integration soak)
 qvt_script_test(integration_qvtctl_run
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_run.py"
     LABELS integration)
