@@ -25,8 +25,8 @@ struct known_silo {
     struct state_schema schema; /* a silo that declares none reads all */
     bool is_target, is_unhealthy;
     bool was_heard; /* this proxy has known the silo before it expired */
-    bool
-        is_forgotten; /* it is lost, and has failed a check or lost its address. This ends if the tracker hears it again */
+    /* It is lost, and has failed a check or lost its address. This ends if the tracker hears it again. */
+    bool is_forgotten;
     char id[SILO_ID_MAX + 1];
     char address[ADDRESS_TEXT_MAX + 1];
 };
@@ -43,8 +43,8 @@ struct known {
         uint32_t owner;  /* the index of the first silo of its route, or KNOWN_NONE */
         uint32_t schema; /* a one-way target saves the slot's states in this schema; 0: none does */
     } slots[QVT_ROUTES_SLOTS];
-    struct known_silo
-        silos[]; /* in the order of their ids. Only those that a find could list if the tracker heard them */
+    /* The silos that a find could list if the tracker heard them, in the order of their ids. */
+    struct known_silo silos[];
 };
 
 static inline size_t known_size(size_t count)

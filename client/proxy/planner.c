@@ -167,14 +167,17 @@ static bool read_routes(struct planner *planner, qvt_client *client, qvt_answer 
     return true;
 }
 
-/* The routes that a running proxy has are better than saved ones, and than those of a tracker without any data. */
+/* The routes that a running proxy has are better than the fallback, and than those of a tracker without any data. Saved routes
+ * replace them, so that checks take effect, unless they would hold the writes of a type with homes. */
 static bool may_begin(struct planner *planner, const struct plan *plan, struct planner_proxy proxy)
 {
     if (!planner->has_waited && !plan->is_from_tracker) {
         plan_again(planner);
         return false;
     }
-    const bool keeps_routes = proxy.has_routes && (!plan->is_from_tracker || planner->known->revision == 0);
+    const bool has_saved = planner->known->count > 0 && !plan->has_homes;
+    const bool keeps_routes =
+        proxy.has_routes && !has_saved && (!plan->is_from_tracker || planner->known->revision == 0);
     if (keeps_routes && !planner->has_warned) {
         (void)report(EXIT_DONE, "warning: no tracker has told the routes, so the proxy keeps the routes that it has");
         planner->has_warned = true;

@@ -26,9 +26,8 @@ enum member_gate {
 struct member_state {
     enum member_gate gate;
     qvt_drain_phase drain;
-    int64_t
-        drain_due_ms; /* when the time for an operator's drain or for leaving is over, by session_now_ms; 0: never */
-    bool is_offered;  /* it has passed GATE_OFFER, so callers may know it */
+    int64_t drain_due_ms; /* when the time for an operator's drain or for leaving is over, or 0 */
+    bool is_offered;      /* it has passed GATE_OFFER, so callers may know it */
     bool has_lease;
     uint32_t renewals; /* how often the lease had been renewed at the last member_ask_tracker */
     bool wants_drain;  /* the wrapper has asked for a drain */
