@@ -1,7 +1,9 @@
 """How long a change takes to reach HAProxy, and what `qvtctl route haproxy` costs at rest and for each request."""
 
 import contextlib
-import socket
+import functools
+import json
+import shutil
 import statistics
 import subprocess
 import sys
@@ -10,6 +12,8 @@ import time
 from pathlib import Path
 from typing import Any
 
+import process
+import rounds
 import table
 import tracker
 from homes import ask
@@ -20,8 +24,53 @@ import haproxy  # noqa: E402
 import harness  # noqa: E402
 
 COLUMNS = ["median, ms", "at most, ms", "at rest, % CPU"]
-COST_COLUMNS = ["requests/s", "qvtctl, µs", "HAProxy, µs"]
-GOAL_MS, GOAL_US, REST_S = 100, 5, 5
+COST_COLUMNS = ["CPU, µs", "of it qvtctl", "p99, ms", "requests/s"]
+GOAL_MS, GOAL_RATIO, REST_S = 100, 1.3, 5
+OURS, PLAIN = "qvtctl and HAProxy", "plain HAProxy"
+
+# Like our proxy, both peers choose the silo by the user, keep their connections, and add X-Forwarded-For.
+PLAIN_CONFIG = """
+listen site
+    bind 127.0.0.1:{port}
+    mode http
+    timeout connect 5s
+    timeout client 1m
+    timeout server 1m
+    log stdout format raw local0
+    option httplog
+    option forwardfor
+    option redispatch
+    balance hdr(user)
+    hash-type consistent
+    default-server check inter 1s
+{servers}"""
+
+NGINX_CONFIG = """
+daemon off;
+master_process off;
+pid nginx.pid;
+events {{ worker_connections 4096; }}
+http {{
+    access_log nginx.log;
+    client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
+    keepalive_requests 1000000;
+    upstream silos {{
+        hash $http_user consistent;
+        keepalive 1000;
+        keepalive_requests 1000000;
+        {servers}
+    }}
+    server {{
+        listen 127.0.0.1:{port};
+        location / {{
+            proxy_pass http://silos;
+            proxy_http_version 1.1;
+            proxy_set_header Connection "";
+            proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+        }}
+    }}
+}}
+"""
 
 
 def change_ms(qvtd: tracker.Tracker, router: haproxy.Router, scheduling: str) -> float:
@@ -42,9 +91,8 @@ def cpu_at_rest_percent(pid: int) -> float:
     return (used_ns(pid) - before) / 1e7 / REST_S
 
 
-def start(bench: Any, stack: contextlib.ExitStack,
-          ports: list[int]) -> tuple[tracker.Tracker, haproxy.Haproxy, haproxy.Router, int]:
-    """Registers a silo for each port. The last result is the port for requests."""
+def start_tracker(bench: Any, stack: contextlib.ExitStack, ports: list[int]) -> tracker.Tracker:
+    """Registers a silo for each port."""
     qvtd = tracker.Tracker(bench.qvtd, bench.folder("routing"), bench.messages, ["--lease-ttl=10m"])
     stack.callback(qvtd.stop)
     for number, port in enumerate(ports):
@@ -52,19 +100,33 @@ def start(bench: Any, stack: contextlib.ExitStack,
         request.silo.address = "127.0.0.1"
         request.silo.actor_type_versions["Order"].version = "1.0.0"
         qvtd.register(request.silo.SerializeToString())
-    proxy = haproxy.Haproxy(stack.enter_context(tempfile.TemporaryDirectory()))
-    stack.callback(proxy.kill)
-    front = proxy.configure("Order")
-    proxy.start()
-    router = haproxy.Router(proxy, f"127.0.0.1:{qvtd.port}", "Order")
-    stack.callback(router.stop)
-    router.until_says("HAProxy has the routes")
-    return qvtd, proxy, router, front
+    return qvtd
+
+
+def start_quick_silos(stack: contextlib.ExitStack, folder: Path, count: int) -> list[int]:
+    """Another HAProxy answers for them, on the ports that this returns."""
+    holders = [harness.hold("127.0.0.1:0") for _ in range(count)]
+    ports = [holder.getsockname()[1] for holder in holders]
+    config = folder / "silos.cfg"
+    config.write_text("frontend silos\n    mode http\n    timeout client 1m\n    http-request return status 200\n"
+                      + "".join(f"    bind 127.0.0.1:{port}\n" for port in ports))
+    command = [haproxy.PROGRAM, "-db", "-f", config]
+    stack.callback(process.Server("silos", command, ports[-1], folder / "silos.out", core=process.LOAD_CORE).stop)
+    for holder in holders:
+        holder.close()  # the harness uses select(), which takes only the first 1,024 descriptors
+    return ports
 
 
 def measure_changes(bench: Any, silos: int) -> None:
     with contextlib.ExitStack() as stack:
-        qvtd, _, router, _ = start(bench, stack, list(range(1, 1 + silos)))
+        proxy = haproxy.Haproxy(stack.enter_context(tempfile.TemporaryDirectory()), harness.BIN_DIR / "qvtctl")
+        qvtd = start_tracker(bench, stack, start_quick_silos(stack, proxy.folder, silos))
+        stack.callback(proxy.kill)
+        proxy.configure("Order")
+        proxy.start()
+        router = haproxy.Router(proxy, f"127.0.0.1:{qvtd.port}", "Order")
+        stack.callback(router.stop)
+        router.until_says("HAProxy has the routes")
         there_and_back = ["SCHEDULING_CORDONED", "SCHEDULING_SCHEDULABLE"] * (5 if bench.quick else 50)
         times = [change_ms(qvtd, router, scheduling) for scheduling in there_and_back]
         figures = statistics.median(times), max(times), cpu_at_rest_percent(router.process.pid)
@@ -72,46 +134,71 @@ def measure_changes(bench: Any, silos: int) -> None:
                         note=table.at_most(GOAL_MS, max(times), "ms"))
 
 
-def start_quick_silos(stack: contextlib.ExitStack, count: int) -> list[int]:
-    """Another HAProxy answers for them, on the ports that this returns."""
-    ports = [harness.free_port() for _ in range(count)]
-    config = Path(stack.enter_context(tempfile.TemporaryDirectory()), "silos.cfg")
-    config.write_text("global\n    nbthread 1\nfrontend silos\n    mode http\n    timeout client 1m\n"
-                      "    http-request return status 200\n" + "".join(f"    bind 127.0.0.1:{port}\n" for port in ports))
-    silos = stack.enter_context(subprocess.Popen([haproxy.PROGRAM, "-db", "-f", config]))
-    stack.callback(silos.kill)
+def start_ours(folder: Path, qvtd: tracker.Tracker) -> process.Server:
+    port = harness.free_port()
+    command = [harness.BIN_DIR / "qvtctl", "route", "haproxy", "Order", "--run", f"--listen=127.0.0.1:{port}", "--header=user",
+               f"--access-log={folder}/ours.log", f"--endpoint=127.0.0.1:{qvtd.port}"]
+    return process.Server(OURS, command, port, folder / "ours.out", says="HAProxy has the routes")
 
-    def listens() -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", ports[-1])) == 0
 
-    harness.until(listens)
-    return ports
+def start_plain(folder: Path, silos: list[int]) -> process.Server:
+    port, config = harness.free_port(), folder / "plain.cfg"
+    config.write_text(PLAIN_CONFIG.format(port=port, servers="".join(f"    server {each} 127.0.0.1:{each}\n" for each in silos)))
+    return process.Server(PLAIN, [haproxy.PROGRAM, "-db", "-f", config], port, folder / "plain.log")
+
+
+def start_nginx(folder: Path, silos: list[int]) -> process.Server:
+    port, config = harness.free_port(), folder / "nginx.conf"
+    config.write_text(NGINX_CONFIG.format(port=port, servers=" ".join(f"server 127.0.0.1:{each};" for each in silos)))
+    command = [shutil.which("nginx") or "/usr/sbin/nginx", "-p", folder, "-c", config, "-e", "stderr"]
+    return process.Server("nginx", command, port, folder / "nginx.out")
+
+
+def with_descendants(pid: int) -> list[int]:
+    children = " ".join(path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/children")).split()
+    return [pid, *(each for child in children for each in with_descendants(int(child)))]
+
+
+def visit(proxy: process.Server, seconds: int) -> dict[str, float]:
+    """The processor time includes what the proxy costs at rest, such as its checks."""
+    script = Path(__file__).with_name("visitors.lua")
+    load = ["wrk", "-t1", "-c16", f"-d{seconds}", "-s", script, f"http://127.0.0.1:{proxy.port}"]
+    before = {pid: used_ns(pid) for pid in with_descendants(proxy.process.pid)}
+    done = json.loads(subprocess.check_output(process.pinned(process.LOAD_CORE, load)).splitlines()[-1])
+    if done["failed"] or not done["requests"]:
+        raise RuntimeError(f"{proxy.name}: {done['failed']} of {done['requests']} requests failed")
+    costs_us = [(used_ns(pid) - used) / 1000 / done["requests"] for pid, used in before.items()]
+    return {"cpu_us": sum(costs_us), "parent_us": costs_us[0], "p99_ms": done["p99_ms"],
+            "rate": done["requests"] / done["seconds"]}
 
 
 def measure_requests(bench: Any, silos: int) -> None:
-    """The time of qvtctl includes what it costs at rest."""
-    count = 10_000 if bench.quick else 200_000
+    """Each proxy has one core, and so one thread. The load and the silos share the other core."""
     with contextlib.ExitStack() as stack:
-        _, proxy, router, front = start(bench, stack, start_quick_silos(stack, silos))
-        pids = router.process.pid, proxy.processes[-1].pid
-        before, began = [used_ns(pid) for pid in pids], time.monotonic()
-        load = ["h2load", "--h1", "-c", "16", "-n", str(count), f"http://127.0.0.1:{front}/"]
-        if f"status codes: {count} 2xx" not in subprocess.check_output(load, text=True):
-            raise RuntimeError("HAProxy did not answer all requests")
-        rate = count / (time.monotonic() - began)
-        costs_us = [(used_ns(pid) - used) / 1000 / count for pid, used in zip(pids, before)]
-        table.print_row(f"{silos} silos", COST_COLUMNS, table.figure(rate, 0), *(table.figure(each, 1) for each in costs_us),
-                        note=table.at_most(GOAL_US, costs_us[0], "µs"))
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        ports = start_quick_silos(stack, folder, silos)
+        visits = {}
+        for start, source in ((start_ours, start_tracker(bench, stack, ports)), (start_plain, ports), (start_nginx, ports)):
+            proxy = start(folder, source)
+            stack.callback(proxy.stop)
+            visit(proxy, 1)  # to warm up
+            visits[proxy.name] = functools.partial(visit, proxy, 3)
+        results = rounds.interleaved(visits, 1 if bench.quick else 7)
+    table.print_title(f"a request through a proxy with an access log; {silos} silos, 16 connections", *COST_COLUMNS)
+    for name, result in results.items():
+        is_ours = name == OURS
+        table.print_row(name, COST_COLUMNS, table.figure(result["cpu_us"], 1),
+                        table.figure(result["parent_us"] if is_ours else None, 1), table.figure(result["p99_ms"], 2),
+                        table.figure(result["rate"], 0),
+                        note=table.beside(PLAIN, GOAL_RATIO, result["cpu_us"], results[PLAIN]["cpu_us"]) if is_ours else "")
 
 
 def run(bench: Any) -> list[str]:
-    """Prints two tables; returns what did not run, as sentences."""
+    """Prints the tables; returns what did not run, as sentences."""
     harness.BIN_DIR = bench.qvtd.parent
     table.print_title("a change reaches HAProxy; the tracker on SQLite", *COLUMNS)
     for silos in (3, 100, 1000):
         measure_changes(bench, silos)
-    table.print_title("processor time for each request through HAProxy", *COST_COLUMNS)
     for silos in (3, 100):
         measure_requests(bench, silos)
     return []
