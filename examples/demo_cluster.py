@@ -3,8 +3,10 @@
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import Any, Callable, Self
 
@@ -15,6 +17,14 @@ def say(text: str) -> None:
     print(f"\n\033[1m{text}\033[0m" if sys.stdout.isatty() else f"\n{text}", flush=True)
 
 
+def wait_until(condition: Callable[[], Any], what: str, pause_s: float = 0.1) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while not condition():
+        if time.monotonic() > deadline:
+            raise SystemExit(f"waited in vain until {what}")
+        time.sleep(pause_s)
+
+
 class DemoCluster:
     """The tracker, the silos and the callers. All of them end with it."""
 
@@ -22,6 +32,15 @@ class DemoCluster:
         self.programs = programs
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("QVT_")}
         self.processes: dict[str, subprocess.Popen[str]] = {}
+        self.port_holders: list[socket.socket] = []
+
+    def reserve_port(self) -> int:
+        """The socket does not listen. It keeps others from getting the port, but lets in a server with SO_REUSEADDR."""
+        holder = socket.socket()
+        self.port_holders.append(holder)
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        return int(holder.getsockname()[1])
 
     def spawn(self, name: str, program: str, *words: str, stderr: int | None = None, **variables: str) -> "subprocess.Popen[str]":
         """Starts a program. Ctrl-C reaches only the demo, which then ends the program."""
@@ -69,6 +88,9 @@ class DemoCluster:
         """What qvtctl answers, as JSON."""
         command = [str(self.programs / "qvtctl"), *words, "--output=json"]
         return json.loads(subprocess.run(command, env=self.environment, stdout=subprocess.PIPE, check=True).stdout)
+
+    def active_silos(self) -> set[str]:
+        return {silo["siloId"] for silo in self.ask("silo", "list", "--status", "active").get("silos", [])}
 
     def show(self, *words: str) -> None:
         """Runs qvtctl as a person would."""

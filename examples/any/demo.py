@@ -4,21 +4,18 @@
 usage: demo.py FOLDER-OF-THE-PROGRAMS [SECONDS-OF-A-STEP]; `./dev demo any` builds the programs and runs this.
 """
 
-import contextlib
 import os
-import socket
 import subprocess
 import sys
 import threading
-import time
 from collections import Counter
 from pathlib import Path
-from typing import Any, Callable, NamedTuple
+from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent))
 
-from demo_cluster import PATIENCE_S, DemoCluster, run_demo, say  # noqa: E402
+from demo_cluster import PATIENCE_S, DemoCluster, run_demo, say, wait_until  # noqa: E402
 
 FIRST, GOOD = "7f3a9c1", "2b8e04d"
 BAD = {"c91d5e7": ("errors", "answers half of its requests with 500"),
@@ -26,28 +23,12 @@ BAD = {"c91d5e7": ("errors", "answers half of its requests with 500"),
        "e4d7b38": ("workers", "loses the worker of each second request")}
 
 
-def wait_until(condition: Callable[[], Any], what: str, pause_s: float = 0.1) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        if time.monotonic() > deadline:
-            raise SystemExit(f"waited in vain until {what}")
-        time.sleep(pause_s)
-
-
 class Cluster(DemoCluster):
-    def __init__(self, programs: Path, cleanup: contextlib.ExitStack) -> None:
+    def __init__(self, programs: Path) -> None:
         super().__init__(programs)
         self.environment["PATH"] = f"{programs}:{os.environ['PATH']}"
         self.environment["no_proxy"] = "127.0.0.1"
-        self.cleanup = cleanup
         self.proxy = f"127.0.0.1:{self.reserve_port()}"
-
-    def reserve_port(self) -> int:
-        """The socket does not listen. It keeps others from getting the port, but lets in a server with SO_REUSEADDR."""
-        holder = self.cleanup.enter_context(socket.socket())
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        return int(holder.getsockname()[1])
 
     def start_proxy(self) -> None:
         route = ["route", "haproxy", "orders", "--run", "--listen", self.proxy, "--path-segment", "2"]
@@ -68,9 +49,6 @@ class Cluster(DemoCluster):
         policy = f"policies: [{{service: orders, rollout: {{steps: {steps.split(',')}, tolerate: {{latency: 250ms}}}}}}]"
         subprocess.run(["qvtctl", "apply", "-f", "-"], input=policy, text=True, env=self.environment, check=True,
                        stdout=subprocess.DEVNULL)
-
-    def active_silos(self) -> set[str]:
-        return {silo["siloId"] for silo in self.ask("silo", "list", "--status", "active").get("silos", [])}
 
     def stop_silos(self, build: str) -> None:
         print("SIGTERM to", *silos_of(build), flush=True)
@@ -170,7 +148,7 @@ def release_bad_build(cluster: Cluster, load: Load, build: str) -> None:
 
 
 def main() -> int:
-    with contextlib.ExitStack() as cleanup, Cluster(Path(sys.argv[1]).resolve(), cleanup) as cluster:
+    with Cluster(Path(sys.argv[1]).resolve()) as cluster:
         say("A tracker, two copies of an HTTP service, and HAProxy in front of them.")
         cluster.start_tracker()
         cluster.start_silos(FIRST)
