@@ -11,6 +11,10 @@ if(TARGET hello_silo)
     qvt_script_test(integration_examples_builds
         COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_builds.py"
         LABELS integration soak)
+    qvt_script_test(integration_examples_outages
+        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_outages.py"
+        LABELS integration soak
+        SERIAL)
     qvt_script_test(integration_examples_manual
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
             /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py"
