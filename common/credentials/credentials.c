@@ -107,9 +107,10 @@ bool grant_fits(const struct grant *grant, qvt_slice silo_id)
     return any_fits(grant->silos, silo_id);
 }
 
+/* The actor type of a web service has the name of the service. */
 bool grant_fits_type(const struct grant *grant, qvt_slice actor_type)
 {
-    return any_fits(grant->types, actor_type);
+    return any_fits(grant->types, actor_type) || (grant->role == ROLE_PROXY && grant_fits_service(grant, actor_type));
 }
 
 bool grant_fits_service(const struct grant *grant, qvt_slice service)
@@ -124,11 +125,11 @@ qvt_status credential_refuse_rollout(const char *name, qvt_slice actor_type, qvt
                          UTF8_SHORT(actor_type));
 }
 
-static const char *const ROLE_NAMES[] = {"none", "reader", "silo", "deployer", "admin"};
+static const char *const ROLE_NAMES[] = {"none", "proxy", "reader", "silo", "deployer", "admin"};
 
 enum role role_parse(qvt_slice text)
 {
-    for (int role = ROLE_READER; role <= ROLE_ADMIN; role++) {
+    for (int role = ROLE_PROXY; role <= ROLE_ADMIN; role++) {
         if (qvt_slice_equal(text, qvt_slice_text(ROLE_NAMES[role]))) {
             return (enum role)role;
         }
@@ -195,7 +196,7 @@ static qvt_status read_role(struct parsing *parsing, const char *word)
 {
     parsing->grant.role = role_parse(qvt_slice_text(word));
     if (parsing->grant.role == ROLE_NONE) {
-        return FAIL(parsing, "\"%.*s\": a role is reader, silo, deployer or admin", SHOWN_MAX, word);
+        return FAIL(parsing, "\"%.*s\": a role is proxy, reader, silo, deployer or admin", SHOWN_MAX, word);
     }
     return QVT_OK;
 }
@@ -315,16 +316,16 @@ static qvt_status end_line(struct parsing *parsing)
     if (grant->role == ROLE_SILO && grant->silos == NULL) {
         return FAIL(parsing, "%s", "silos= is missing: the role silo needs patterns of silo ids such as orders-*");
     }
-    if (!role_has_patterns(grant->role) && (grant->silos != NULL || grant->types != NULL || grant->services != NULL)) {
-        return FAIL(parsing, "%s= is for the roles silo and deployer only, not %s",
-                    grant->silos != NULL   ? "silos"
-                    : grant->types != NULL ? "types"
-                                           : "services",
-                    role_name(grant->role));
+    if (grant->silos != NULL && grant->role != ROLE_SILO && grant->role != ROLE_DEPLOYER) {
+        return FAIL(parsing, "silos= is for the roles silo and deployer only, not %s", role_name(grant->role));
     }
-    /* A deployer that may act on all types may act on all services, so services= would not limit it. */
+    if (!role_has_patterns(grant->role) && (grant->types != NULL || grant->services != NULL)) {
+        return FAIL(parsing, "%s= is for the roles proxy, silo and deployer only, not %s",
+                    grant->types != NULL ? "types" : "services", role_name(grant->role));
+    }
+    /* A deployer or proxy that may act on all types may act on all services, so services= would not limit it. */
     if (grant->types == NULL) {
-        grant->types = grant->role == ROLE_DEPLOYER && grant->services != NULL ? "" : "*";
+        grant->types = grant->role != ROLE_SILO && grant->services != NULL ? "" : "*";
     }
     if (grant->services == NULL && grant->role == ROLE_SILO) {
         grant->services = "*";

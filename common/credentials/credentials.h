@@ -11,14 +11,14 @@
 
 enum { CREDENTIAL_NAME_MAX = 64, CREDENTIALS_FILE_MAX = 4 << 20 };
 
-/* Each role includes the rights of those before it, with one exception: of what a silo may do, a deployer may only
- * drain. */
-enum role { ROLE_NONE, ROLE_READER, ROLE_SILO, ROLE_DEPLOYER, ROLE_ADMIN };
+/* Each role includes the rights of those before it, with two exceptions. Readers and silos may not report as a proxy.
+ * Of what a silo may do, a deployer may only drain. */
+enum role { ROLE_NONE, ROLE_PROXY, ROLE_READER, ROLE_SILO, ROLE_DEPLOYER, ROLE_ADMIN };
 
 /* Whether the role holds only for some silo ids and actor types. */
 static inline bool role_has_patterns(enum role role)
 {
-    return role == ROLE_SILO || role == ROLE_DEPLOYER;
+    return role == ROLE_PROXY || role == ROLE_SILO || role == ROLE_DEPLOYER;
 }
 
 /* A role in some clusters; lists are texts with commas. */
@@ -81,7 +81,7 @@ bool grant_fits_service(const struct grant *grant, qvt_slice service);
 /* Returns PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED: the credential with this name may not roll the type out. */
 qvt_status credential_refuse_rollout(const char *name, qvt_slice actor_type, qvt_error *error);
 
-/* "reader", "silo", "deployer", "admin"; ROLE_NONE for another text. */
+/* "proxy", "reader", "silo", "deployer", "admin"; ROLE_NONE for another text. */
 enum role role_parse(qvt_slice text);
 const char *role_name(enum role role);
 

@@ -35,7 +35,7 @@ let tokenFault;
 let otherViews;
 
 const currentView = () => VIEWS.find(view => view.name === viewName()) ?? VIEWS[0];
-const mayRead = () => !tokenFault && identity().value?.role !== undefined;
+const mayRead = () => !tokenFault && ![undefined, 'proxy'].includes(identity().value?.role);
 const isKnown = () => mayRead() || (!tokenFault && identity().value?.name !== undefined);
 const focusMain = () => document.querySelector('main')?.focus({ preventScroll: true });
 
@@ -109,7 +109,7 @@ function content() {
   if (!isKnown()) return tokenFault ? signIn() : whenAnswered(identity(), signIn);
   const names = clusterNames();
   if (!location.search && names.length > 0 && !names.includes(clusterName)) location.replace(queryText({ cluster: names[0] }) + location.hash);
-  if (!mayRead()) return [heading('No access'), note(`Your credential has no role in the cluster "${clusterName}".`)];
+  if (!mayRead()) return [heading('No access'), note(`Your credential has no role in the cluster "${clusterName}" that may read it.`)];
   following ??= follow(mayRead);
   const answers = [status(), versions()];
   const error = answers.find(answer => answer.error)?.error;

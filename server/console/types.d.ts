@@ -23,7 +23,7 @@ declare global {
   /** The answer of /whoami. */
   interface Identity {
     name?: string,
-    role?: 'reader' | 'silo' | 'deployer' | 'admin',
+    role?: 'proxy' | 'reader' | 'silo' | 'deployer' | 'admin',
     /** Of a deployer: the patterns of each line of its credential, with commas between them. */
     deploys?: { silos: string, types: string, services?: string }[],
     grpcPort?: string,

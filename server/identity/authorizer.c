@@ -348,10 +348,14 @@ struct action {
     const char *silo_id; /* NULL: none of its own */
     enum role least;
     bool only_drains;
+    bool is_for_proxies;
 };
 
 static bool has_role(const struct grant *grant, const struct action *action)
 {
+    if (grant->role == ROLE_PROXY) {
+        return action->is_for_proxies;
+    }
     bool is_for_silos = action->least == ROLE_SILO && !action->only_drains;
     return grant->role >= action->least && !(grant->role == ROLE_DEPLOYER && is_for_silos);
 }
@@ -389,14 +393,16 @@ static const struct grant *find_grant(const struct credential *credential, const
     return found;
 }
 
-/* Whether some grant for the action's silo fits the actor type or service with this name. */
+/* Whether some grant for the action's silo fits the actor type or service with this name. Only the patterns of a
+ * proxy limit reading. */
 static bool may_offer(const struct credential *credential, const struct action *action,
-                      bool (*fits)(const struct grant *, qvt_slice), const char *name)
+                      bool (*fits)(const struct grant *, qvt_slice), qvt_slice name)
 {
     for (size_t i = 0; i < credential->grant_count; i++) {
         const struct grant *grant = &credential->grants[i];
         if (covers(grant, action) && has_role(grant, action) && may_act_for(grant, action) &&
-            (grant->role == ROLE_ADMIN || fits(grant, qvt_slice_text(name)))) {
+            (grant->role == ROLE_ADMIN || (action->least == ROLE_READER && grant->role != ROLE_PROXY) ||
+             fits(grant, name))) {
             return true;
         }
     }
@@ -409,7 +415,7 @@ static const char *find_foreign_type(const struct credential *credential, const 
 {
     const char *type = NULL;
     for (size_t i = 0; permission->actor_type != NULL && (type = permission->actor_type(request, i)) != NULL; i++) {
-        if (!may_offer(credential, action, grant_fits_type, type)) {
+        if (!may_offer(credential, action, grant_fits_type, qvt_slice_text(type))) {
             return type;
         }
     }
@@ -426,13 +432,18 @@ static qvt_status deny(struct authorizer *authorizer, const struct credential *c
     note_fault(authorizer, &fault);
     switch (reason) {
     case DENIAL_ROLE_TOO_LOW:
-        return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "%s needs the role %s; \"%s\" does not have it here",
-                             action->method, role_name(action->least), credential->name);
+        return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "%s needs the role %s%s; \"%s\" does not have it here",
+                             action->method, role_name(action->least), action->is_for_proxies ? " or proxy" : "",
+                             credential->name);
     case DENIAL_SILO_NOT_ALLOWED:
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "\"%s\" may not act for silo \"%s\"", credential->name,
                              UTF8_SHORT_TEXT(action->silo_id));
     case DENIAL_ACTOR_TYPE_NOT_ALLOWED:
     case DENIAL_SERVICE_NOT_ALLOWED:
+        if (action->is_for_proxies) {
+            return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "\"%s\" may not be a proxy of actor type \"%s\"",
+                                 credential->name, UTF8_SHORT_TEXT(what));
+        }
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "\"%s\" may not serve %s \"%s\" with silo \"%s\"",
                              credential->name, reason == DENIAL_SERVICE_NOT_ALLOWED ? "the service" : "actor type",
                              UTF8_SHORT_TEXT(what), UTF8_SHORT_TEXT(action->silo_id));
@@ -508,6 +519,7 @@ qvt_status authorizer_admit(struct authorizer *authorizer, uint64_t caller, cons
         .silo_id = permission->kind == PERMISSION_OWN_SILO ? permission_silo_id(request) : NULL,
         .least = least_role(permission->kind),
         .only_drains = permission->only_drains != NULL && permission->only_drains(request),
+        .is_for_proxies = permission->is_for_proxies,
     };
     QVT_TRY(admit_action(authorizer, caller, &action, &grant, &credential, error));
     const char *type = find_foreign_type(credential, &action, permission, request);
@@ -515,7 +527,7 @@ qvt_status authorizer_admit(struct authorizer *authorizer, uint64_t caller, cons
         return deny(authorizer, credential, &action, DENIAL_ACTOR_TYPE_NOT_ALLOWED, type, error);
     }
     const char *service = permission_service(request);
-    if (service[0] != '\0' && !may_offer(credential, &action, grant_fits_service, service)) {
+    if (service[0] != '\0' && !may_offer(credential, &action, grant_fits_service, qvt_slice_text(service))) {
         return deny(authorizer, credential, &action, DENIAL_SERVICE_NOT_ALLOWED, service, error);
     }
     const char *field = permission->operators_field == NULL ? NULL : permission->operators_field(request);
@@ -531,6 +543,18 @@ qvt_status authorizer_admit_read(struct authorizer *authorizer, uint64_t caller,
     const struct credential *credential = NULL;
     const struct grant *grant = NULL;
     return admit_action(authorizer, caller, &action, &grant, &credential, error);
+}
+
+qvt_status authorizer_admit_routes(struct authorizer *authorizer, uint64_t caller, const char *what,
+                                   const char *cluster, qvt_slice actor_type, qvt_error *error)
+{
+    const struct action action = {what, cluster_named(cluster), .least = ROLE_READER, .is_for_proxies = true};
+    const struct credential *credential = NULL;
+    const struct grant *grant = NULL;
+    QVT_TRY(admit_action(authorizer, caller, &action, &grant, &credential, error));
+    return may_offer(credential, &action, grant_fits_type, actor_type)
+               ? QVT_OK
+               : deny(authorizer, credential, &action, DENIAL_ACTOR_TYPE_NOT_ALLOWED, UTF8_SHORT(actor_type), error);
 }
 
 void authorizer_note_refusal(struct authorizer *authorizer, uint64_t caller, const char *cluster,
@@ -552,12 +576,12 @@ bool authorizer_reads_all(const struct authorizer *authorizer, uint64_t caller)
 
 bool authorizer_reads(const struct authorizer *authorizer, uint64_t caller, const char *cluster)
 {
-    return authorizer_role(authorizer, caller, cluster) != ROLE_NONE;
+    return authorizer_role(authorizer, caller, cluster) >= ROLE_READER;
 }
 
 enum role authorizer_role(const struct authorizer *authorizer, uint64_t caller, const char *cluster)
 {
-    const struct action action = {.cluster = cluster, .least = ROLE_READER};
+    const struct action action = {.cluster = cluster, .least = ROLE_READER, .is_for_proxies = true};
     const struct proof *proof = proof_of(authorizer, caller);
     enum authorizer_reason reason;
     const struct grant *grant = proof == NULL ? NULL : find_grant(proof->credential, &action, &reason);

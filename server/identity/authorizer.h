@@ -61,6 +61,10 @@ QVT_MUST_CHECK qvt_status authorizer_admit(struct authorizer *authorizer, uint64
 QVT_MUST_CHECK qvt_status authorizer_admit_read(struct authorizer *authorizer, uint64_t caller, const char *what,
                                                 const char *cluster, qvt_error *error);
 
+/* The same for reading the routes of one actor type, which its proxies may do too. */
+QVT_MUST_CHECK qvt_status authorizer_admit_routes(struct authorizer *authorizer, uint64_t caller, const char *what,
+                                                  const char *cluster, qvt_slice actor_type, qvt_error *error);
+
 /* Counts and logs the error of a command, if its reason is one of the above. */
 void authorizer_note_refusal(struct authorizer *authorizer, uint64_t caller, const char *cluster,
                              const qvt_error *error);

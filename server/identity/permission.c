@@ -56,9 +56,10 @@ const char *permission_service(const ProtobufCMessage *request)
     return silo == NULL ? "" : silo->service;
 }
 
-static const char *report_proxy_type(const ProtobufCMessage *request, size_t index)
+static const char *routed_type(const ProtobufCMessage *request, size_t index)
 {
-    return index == 0 ? ((REQUEST(ReportProxy))request)->actor_type : NULL;
+    const unsigned offset = protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "actor_type")->offset;
+    return index == 0 ? *(char *const *)(const void *)((const char *)request + offset) : NULL;
 }
 
 /* Only operators may register a silo as staged or cordoned. */
@@ -116,16 +117,16 @@ static bool always(const ProtobufCMessage *request)
 #define METHOD(name) [QUARK_VERSION_V1_VERSION_TRACKER_##name]
 
 static const struct permission TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT] = {
-    METHOD(REGISTER_SILO) = {PERMISSION_OWN_SILO, register_silo_type, registered_scheduling, NULL},
+    METHOD(REGISTER_SILO) = {PERMISSION_OWN_SILO, register_silo_type, registered_scheduling, NULL, false},
     METHOD(GET_SILO) = {.kind = PERMISSION_READ},
     METHOD(LIST_SILOS) = {.kind = PERMISSION_READ},
-    METHOD(UPDATE_SILO) = {PERMISSION_OWN_SILO, update_silo_type, operators_scheduling, update_only_drains},
+    METHOD(UPDATE_SILO) = {PERMISSION_OWN_SILO, update_silo_type, operators_scheduling, update_only_drains, false},
     METHOD(UNREGISTER_SILO) = {.kind = PERMISSION_OWN_SILO},
     /* A silo that is registered keeps its actor types, so it may count the calls of types that it may not offer any
      * more. */
     METHOD(HEARTBEAT) = {.kind = PERMISSION_OWN_SILO},
     METHOD(HEARTBEAT_STREAM) = {.kind = PERMISSION_OWN_SILO},
-    METHOD(REGISTER_SILO_VERSIONS) = {PERMISSION_OWN_SILO, register_silo_versions_type, NULL, NULL},
+    METHOD(REGISTER_SILO_VERSIONS) = {PERMISSION_OWN_SILO, register_silo_versions_type, NULL, NULL, false},
     METHOD(GET_SILO_CAPABILITIES) = {.kind = PERMISSION_READ},
     METHOD(LIST_SILO_CAPABILITIES) = {.kind = PERMISSION_READ},
     METHOD(GET_ACTOR_TYPE_VERSION) = {.kind = PERMISSION_READ},
@@ -137,7 +138,7 @@ static const struct permission TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_C
     METHOD(APPLY_POLICIES) = {.kind = PERMISSION_OPERATE},
     METHOD(GET_CLUSTER_STATUS) = {.kind = PERMISSION_READ},
     METHOD(RESUME_EXPIRY) = {.kind = PERMISSION_OPERATE},
-    METHOD(WATCH) = {.kind = PERMISSION_READ},
+    METHOD(WATCH) = {.kind = PERMISSION_READ, .is_for_proxies = true}, /* the watcher checks its filter */
     METHOD(LIST_CLUSTERS) = {.kind = PERMISSION_ANYONE}, /* the answer has those that the caller may read */
     METHOD(CREATE_CLUSTER) = {.kind = PERMISSION_OPERATE},
     METHOD(DELETE_CLUSTER) = {.kind = PERMISSION_OPERATE},
@@ -163,10 +164,10 @@ static const struct permission TRACKER[QUARK_VERSION_V1_VERSION_TRACKER_METHOD_C
     METHOD(DRAIN_SILO) = {.kind = PERMISSION_OWN_SILO, .only_drains = always},
     METHOD(END_MOVES) = {.kind = PERMISSION_OWN_SILO},
     METHOD(GET_HOMES) = {.kind = PERMISSION_READ},
-    METHOD(GET_ROUTES) = {.kind = PERMISSION_READ},
-    METHOD(GET_PROXIES) = {.kind = PERMISSION_READ},
-    /* A false report can stop a release, so it needs the role that may stop one anyway. */
-    METHOD(REPORT_PROXY) = {.kind = PERMISSION_DEPLOY, .actor_type = report_proxy_type},
+    METHOD(GET_ROUTES) = {.kind = PERMISSION_READ, .actor_type = routed_type, .is_for_proxies = true},
+    METHOD(GET_PROXIES) = {.kind = PERMISSION_READ, .actor_type = routed_type, .is_for_proxies = true},
+    /* A false report can stop a release, so readers and silos may send none. */
+    METHOD(REPORT_PROXY) = {.kind = PERMISSION_DEPLOY, .actor_type = routed_type, .is_for_proxies = true},
     METHOD(MOVE_ACTOR) = {.kind = PERMISSION_OPERATE},
 };
 

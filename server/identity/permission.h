@@ -12,7 +12,7 @@ enum permission_kind {
     PERMISSION_MISSING,
     PERMISSION_OPEN,     /* anybody, also without a credential */
     PERMISSION_ANYONE,   /* any credential */
-    PERMISSION_READ,     /* every role in the cluster */
+    PERMISSION_READ,     /* every role in the cluster but proxy */
     PERMISSION_OWN_SILO, /* admin of the cluster, silo for the ids its patterns fit */
     PERMISSION_DEPLOY,   /* admin of the cluster, and deployer. The command checks its patterns */
     PERMISSION_OPERATE   /* admin of the cluster */
@@ -20,7 +20,7 @@ enum permission_kind {
 
 struct permission {
     enum permission_kind kind;
-    /* Returns the actor type at `index` among those that the request offers, or NULL behind the last.
+    /* Returns the actor type at `index` among those that the request offers or routes, or NULL behind the last.
      * The member is NULL if the method has none. */
     const char *(*actor_type)(const ProtobufCMessage *request, size_t index);
     /* Returns the path of a field that the request sets although only operators may, or NULL. The member is NULL if
@@ -29,6 +29,7 @@ struct permission {
     /* Returns whether the request only drains its silo. A deployer may send such a request for the ids that its patterns
      * fit. The member is NULL if the method does not drain. */
     bool (*only_drains)(const ProtobufCMessage *request);
+    bool is_for_proxies; /* the role proxy may call it too, for the actor types that its patterns fit */
 };
 
 /* Never NULL; static storage. */

@@ -21,12 +21,14 @@ struct options {
 
 static const struct flag flags[] = {
     {"--name", "NAME", "the name of the credential, which the history shows", OPTION(STRING, struct options, name)},
-    {"--role", "ROLE", "what the token allows: reader, silo, deployer or admin", OPTION(STRING, struct options, role)},
+    {"--role", "ROLE", "what the token allows: proxy, reader, silo, deployer or admin",
+     OPTION(STRING, struct options, role)},
     {"--silos", "PATTERNS", "patterns of the silo ids it may use or drain, such as orders-*, with commas",
      OPTION(STRING, struct options, silos)},
-    {"--types", "PATTERNS", "patterns of the actor types it may offer or roll out (all), such as Order*, with commas",
+    {"--types", "PATTERNS",
+     "patterns of the actor types it may offer, route or roll out (all), such as Order*, with commas",
      OPTION(STRING, struct options, types)},
-    {"--services", "PATTERNS", "patterns of the services it may name or roll out, such as orders*, with commas",
+    {"--services", "PATTERNS", "patterns of the services it may name, route or roll out, such as orders*, with commas",
      OPTION(STRING, struct options, services)},
     {.name = NULL},
 };

@@ -57,7 +57,12 @@ void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark_
         .has_no_older = reported->_no_older_case != QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET,
         .no_older = reported->no_older,
     };
-    note(cluster, caller, &question, qvt_slice_text(reported->caller), reported->finds);
+    /* Finds can hold up a drain, so those of a proxy count only for its own types. */
+    struct authorizer *authorizer = cluster->api->options.authorizer;
+    if (authorizer == NULL ||
+        authorizer_admit_routes(authorizer, caller, "Watch", cluster->name, question.actor_type, NULL) == QVT_OK) {
+        note(cluster, caller, &question, qvt_slice_text(reported->caller), reported->finds);
+    }
 }
 
 static void read_field(struct demand_question *question, qvt_slice *name, const struct wire_field *field)

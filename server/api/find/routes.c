@@ -280,8 +280,9 @@ static void look_again(struct routes_call *call)
     if (has_left(call)) {
         (void)qvt_error_set(&error, QVT_CANCELLED, NULL, "nobody waits for the answer");
         answer_fail(call->unary, &error);
-    } else if (authorizer != NULL && authorizer_admit_read(authorizer, call->unary->caller, "GetRoutes",
-                                                           call->cluster_name, &error) != QVT_OK) {
+    } else if (authorizer != NULL &&
+               authorizer_admit_routes(authorizer, call->unary->caller, "GetRoutes", call->cluster_name,
+                                       qvt_slice_text(call->request->actor_type), &error) != QVT_OK) {
         answer_fail(call->unary, &error);
     } else {
         read_serve(call->api, &call->look, &plan);

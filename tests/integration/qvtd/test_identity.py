@@ -33,10 +33,10 @@ class Matrix(harness.TestCase):
         super().setUp()
         self.callers = [Caller("nobody", "nobody")]
         lines = []
-        for role in ("reader", "silo", "deployer", "admin"):
+        for role in ("proxy", "reader", "silo", "deployer", "admin"):
             for clusters in ("a", "*"):
                 name = f"{role}-{'all' if clusters == '*' else clusters}"
-                own = ("orders-*", "Order*") if role in ("silo", "deployer") else ()
+                own = ("orders-*", "Order*") if role in ("silo", "deployer") else (None, "Order*") if role == "proxy" else ()
                 token, line = new_token(name, role, clusters, *own)
                 lines.append(line)
                 self.callers.append(Caller(name, role, clusters == "*", token))
@@ -375,7 +375,7 @@ class Identity(harness.TestCase):
         flags = ["--store", "memory", "--grpc-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]
         self.write([self.lines["ops"].replace("admin", "root")])
         for path, rule in (
-            (self.path, f"{self.path}:3: \"root\": a role is reader, silo, deployer or admin"),
+            (self.path, f"{self.path}:3: \"root\": a role is proxy, reader, silo, deployer or admin"),
             (self.path + "-missing", f"cannot read {self.path}-missing: No such file or directory"),
         ):
             done = subprocess.run(

@@ -16,63 +16,63 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import harness  # noqa: E402
 
 # What a method answers to a caller whose credential is for the cluster a, and of a silo or deployer for
-# silos=orders-* types=Order*.
+# silos=orders-* types=Order*. A proxy has these types too. The watch here has no filter.
 # Four answers each: to a request for
 #   1. his cluster, a silo of his and a type of his   2. another silo   3. another actor type   4. another cluster
 # .: he gets in. Letters: why he does not, see REFUSALS.
 #
 # A new method of the contract needs a row here, written by somebody who has thought about it, not copied from the program.
 TABLE = """
-method                  nobody  old   reader  silo  deployer  admin
-RegisterSilo            MMMM    UUUU  RRRC    .STC  RRRC      ...C
-RegisterSiloVersions    MMMM    UUUU  RRRC    .STC  RRRC      ...C
-UpdateSilo              MMMM    UUUU  RRRC    .STC  RRRC      ...C
-UnregisterSilo          MMMM    UUUU  RRRC    .S.C  RRRC      ...C
-Heartbeat               MMMM    UUUU  RRRC    .S.C  RRRC      ...C
-HeartbeatStream         MMMM    UUUU  RRRC    .S.C  RRRC      ...C
-SetPolicy               MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-DeletePolicy            MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-ApplyPolicies           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-GetSilo                 MMMM    UUUU  ...C    ...C  ...C      ...C
-ListSilos               MMMM    UUUU  ...C    ...C  ...C      ...C
-GetSiloCapabilities     MMMM    UUUU  ...C    ...C  ...C      ...C
-ListSiloCapabilities    MMMM    UUUU  ...C    ...C  ...C      ...C
-GetActorTypeVersion     MMMM    UUUU  ...C    ...C  ...C      ...C
-FindCompatibleSilos     MMMM    UUUU  ...C    ...C  ...C      ...C
-GetPolicy               MMMM    UUUU  ...C    ...C  ...C      ...C
-ListPolicies            MMMM    UUUU  ...C    ...C  ...C      ...C
-GetClusterStatus        MMMM    UUUU  ...C    ...C  ...C      ...C
-ResumeExpiry            MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-Watch                   MMMM    UUUU  ...C    ...C  ...C      ...C
-GetSnapshot             MMMM    UUUU  ...C    ...C  ...C      ...C
-RestoreSnapshot         MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-CreateCluster           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-DeleteCluster           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-GetRollout              MMMM    UUUU  ...C    ...C  ...C      ...C
-GetTraffic              MMMM    UUUU  ...C    ...C  ...C      ...C
-ListRollouts            MMMM    UUUU  ...C    ...C  ...C      ...C
-ListServices            MMMM    UUUU  ...C    ...C  ...C      ...C
-CheckSiloReady          MMMM    UUUU  ...C    ...C  ...C      ...C
-ListVersions            MMMM    UUUU  ...C    ...C  ...C      ...C
-CheckStop               MMMM    UUUU  ...C    ...C  ...C      ...C
-GetDrain                MMMM    UUUU  ...C    ...C  ...C      ...C
-ListDrains              MMMM    UUUU  ...C    ...C  ...C      ...C
-GetActorTypeState       MMMM    UUUU  ...C    ...C  ...C      ...C
-ListAuditEntries        MMMM    UUUU  ...C    ...C  ...C      ...C
-StartRollout            MMMM    UUUU  RRRC    RRRC  ..TC      ...C
-ControlRollout          MMMM    UUUU  RRRC    RRRC  ..TC      ...C
-ControlBuild            MMMM    UUUU  RRRC    RRRC  ..VC      ...C
-DeleteService           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-CancelDrain             MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-SetStateFloor           MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-DrainSilo               MMMM    UUUU  RRRC    .S.C  .S.C      ...C
-EndMoves                MMMM    UUUU  RRRC    .S.C  RRRC      ...C
-GetHomes                MMMM    UUUU  ...C    ...C  ...C      ...C
-GetRoutes               MMMM    UUUU  ...C    ...C  ...C      ...C
-GetProxies              MMMM    UUUU  ...C    ...C  ...C      ...C
-ReportProxy             MMMM    UUUU  RRRC    RRRC  ..TC      ...C
-MoveActor               MMMM    UUUU  RRRC    RRRC  RRRC      ...C
-ListClusters            MMMM    UUUU  ....    ....  ....      ....
+method                  nobody  old   proxy  reader  silo  deployer  admin
+RegisterSilo            MMMM    UUUU  RRRC   RRRC    .STC  RRRC      ...C
+RegisterSiloVersions    MMMM    UUUU  RRRC   RRRC    .STC  RRRC      ...C
+UpdateSilo              MMMM    UUUU  RRRC   RRRC    .STC  RRRC      ...C
+UnregisterSilo          MMMM    UUUU  RRRC   RRRC    .S.C  RRRC      ...C
+Heartbeat               MMMM    UUUU  RRRC   RRRC    .S.C  RRRC      ...C
+HeartbeatStream         MMMM    UUUU  RRRC   RRRC    .S.C  RRRC      ...C
+SetPolicy               MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+DeletePolicy            MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+ApplyPolicies           MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+GetSilo                 MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ListSilos               MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetSiloCapabilities     MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ListSiloCapabilities    MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetActorTypeVersion     MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+FindCompatibleSilos     MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetPolicy               MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ListPolicies            MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetClusterStatus        MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ResumeExpiry            MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+Watch                   MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetSnapshot             MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+RestoreSnapshot         MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+CreateCluster           MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+DeleteCluster           MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+GetRollout              MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetTraffic              MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ListRollouts            MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ListServices            MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+CheckSiloReady          MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ListVersions            MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+CheckStop               MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetDrain                MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ListDrains              MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetActorTypeState       MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+ListAuditEntries        MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+StartRollout            MMMM    UUUU  RRRC   RRRC    RRRC  ..TC      ...C
+ControlRollout          MMMM    UUUU  RRRC   RRRC    RRRC  ..TC      ...C
+ControlBuild            MMMM    UUUU  RRRC   RRRC    RRRC  ..VC      ...C
+DeleteService           MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+CancelDrain             MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+SetStateFloor           MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+DrainSilo               MMMM    UUUU  RRRC   RRRC    .S.C  .S.C      ...C
+EndMoves                MMMM    UUUU  RRRC   RRRC    .S.C  RRRC      ...C
+GetHomes                MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+GetRoutes               MMMM    UUUU  ..TC   ...C    ...C  ...C      ...C
+GetProxies              MMMM    UUUU  ..TC   ...C    ...C  ...C      ...C
+ReportProxy             MMMM    UUUU  ..TC   RRRC    RRRC  ..TC      ...C
+MoveActor               MMMM    UUUU  RRRC   RRRC    RRRC  RRRC      ...C
+ListClusters            MMMM    UUUU  ....   ....    ....  ....      ....
 """
 REFUSALS = {
     "M": ("UNAUTHENTICATED", "TOKEN_MISSING"),

@@ -115,7 +115,7 @@ static void what_is_wrong_is_told_with_line_and_rule(void)
     refused("# nothing\n\n", "F:1: there is no credential in it");
     refused("\na/b admin clusters=*" TOKEN("01"), "F:2: \"a/b\": a name is 1 to 64 of A-Z a-z 0-9 . _ @ -");
     refused("a", "F:1: a line is NAME ROLE clusters=LIST …: the role is missing");
-    refused("a root clusters=*", "F:1: \"root\": a role is reader, silo, deployer or admin");
+    refused("a root clusters=*", "F:1: \"root\": a role is proxy, reader, silo, deployer or admin");
     refused("a admin" TOKEN("01"), "F:1: clusters= is missing: a list of names, or * for every cluster");
     refused("a admin clusters=" TOKEN("01"),
             "F:1: clusters: \"\": a cluster's name is 1 to 64 of A-Z a-z 0-9 . _ -, or * for every cluster");
@@ -125,14 +125,15 @@ static void what_is_wrong_is_told_with_line_and_rule(void)
     refused("a silo clusters=x" TOKEN("01"),
             "F:1: silos= is missing: the role silo needs patterns of silo ids such as orders-*");
     refused("a silo clusters=x silos=a,", "F:1: silos: \"\": a pattern of silo ids is 1 to 128 bytes such as orders-*");
+    refused("a proxy clusters=x silos=a" TOKEN("01"), "F:1: silos= is for the roles silo and deployer only, not proxy");
     refused("a admin clusters=x silos=a" TOKEN("01"), "F:1: silos= is for the roles silo and deployer only, not admin");
     refused("a silo clusters=x silos=a types=T types=U" TOKEN("01"), "F:1: types= stands twice");
     refused("a silo clusters=x silos=a types=T,,U" TOKEN("01"),
             "F:1: types: \"\": a pattern of actor types is 1 to 4096 bytes such as Order*");
     refused("a reader clusters=x types=T" TOKEN("01"),
-            "F:1: types= is for the roles silo and deployer only, not reader");
+            "F:1: types= is for the roles proxy, silo and deployer only, not reader");
     refused("a admin clusters=x services=s" TOKEN("01"),
-            "F:1: services= is for the roles silo and deployer only, not admin");
+            "F:1: services= is for the roles proxy, silo and deployer only, not admin");
     refused("a admin clusters=x password=1",
             "F:1: unknown word \"password\": clusters=, silos=, types=, services=, token= and "
             "certificate= are known");
