@@ -2,6 +2,7 @@ qvt_library(qvt_control
     SOURCES
         acks.c
         actor_type.c
+        attendance.c
         balancer.c
         builds.c
         calls.c

@@ -117,6 +117,7 @@ static void note_history(struct controller *controller, const struct change *cha
     }
     if (is_deleted || (is_another && !replica_has_lost_history(replica, controller->store_id))) {
         traffic_forget(&controller->calls.traffic);
+        attendance_clear(&controller->proxies.attendance);
     }
     memcpy(controller->store_id, store_id, sizeof controller->store_id);
 }
@@ -142,6 +143,7 @@ void controller_turn(struct controller *controller, int64_t now_us)
     recordings_turn(&controller->recordings, now_us);
     builds_turn(&controller->builds, now_us);
     actor_types_turn(&controller->types, now_us);
+    proxies_turn(&controller->proxies);
     drains_turn(&controller->drains, now_us);
     balancer_turn(&controller->balancer, &controller->drains.acks, now_us);
 }
@@ -154,5 +156,6 @@ int64_t controller_deadline_us(const struct controller *controller)
     deadline_us = earlier_of(deadline_us, builds_deadline_us(&controller->builds));
     deadline_us = earlier_of(deadline_us, actor_types_deadline_us(&controller->types));
     deadline_us = earlier_of(deadline_us, balancer_deadline_us(&controller->balancer));
+    deadline_us = earlier_of(deadline_us, proxies_deadline_us(&controller->proxies));
     return earlier_of(deadline_us, drains_deadline_us(&controller->drains));
 }

@@ -18,10 +18,9 @@
 #include "server/record/silo_view.h"
 
 #define SECOND_US INT64_C(1000000)
-#define SILENT_US (10 * SECOND_US) /* after so long, a proxy is forgotten */
-#define LISTEN_US (3 * SECOND_US)  /* within this time, each proxy has found a new tracker */
-#define HURRY_US INT64_C(50000)    /* between two questions to the other trackers, while a silo waits */
-#define KEPT_US (60 * SECOND_US)   /* a ledger that gets no report, and the lead of one count over the other */
+#define LISTEN_US (3 * SECOND_US) /* within this time, each proxy has found a new tracker */
+#define HURRY_US INT64_C(50000)   /* between two questions to the other trackers, while a silo waits */
+#define KEPT_US (60 * SECOND_US)  /* a ledger that gets no report, and the lead of one count over the other */
 #define REPORTS_BYTES_MAX ((size_t)16 << 20)
 #define GROWTH_MAX (UINT64_C(1) << 40) /* of one count in one report; it keeps the sums from overflowing */
 
@@ -163,10 +162,23 @@ const proxy_report *proxies_next(const struct proxies *proxies, const char *acto
     return NULL;
 }
 
+/* A tracker that was paused, or that cannot hear the other trackers, may have missed reports. */
+static void notice_gap(struct proxies *proxies)
+{
+    const int64_t late_us = now_us(proxies) - LISTEN_US;
+    const bool was_paused = proxies->count > 0 && proxies->checked_us < late_us;
+    if (was_paused || (store_is_shared(proxies->exchange.store) && proxies->others_heard_us < late_us)) {
+        attendance_note_gap(&proxies->attendance, proxies->checked_us);
+    }
+    proxies->checked_us = now_us(proxies);
+    proxies->began_us = was_paused ? proxies->checked_us : proxies->began_us;
+}
+
 static void forget_silent(struct proxies *proxies)
 {
+    notice_gap(proxies);
     for (size_t i = proxies->count; i-- > 0;) {
-        if (now_us(proxies) - proxies->list[i].heard_us >= SILENT_US) {
+        if (now_us(proxies) - proxies->list[i].heard_us >= PROXY_SILENT_US) {
             free(proxies->list[i].report);
             proxies->list[i] = proxies->list[--proxies->count];
         }
@@ -202,6 +214,7 @@ static qvt_status keep_report(struct proxies *proxies, const proxy_report *repor
         return QVT_NO_MEMORY;
     }
     (void)message_copy(copy, &report->base);
+    attendance_note(&proxies->attendance, report->proxy_id, report->actor_type, report->leaving, heard_us);
     fill_ledgers(proxies, report, known != NULL ? known->report : NULL);
     if (known != NULL) {
         free(known->report);
@@ -224,6 +237,7 @@ qvt_status proxies_note(struct proxies *proxies, const proxy_report *report, qvt
                              "no room for the report: a cluster has at most %d proxies, with 16 MiB of reports",
                              PROXIES_MAX);
     }
+    replica_wake(proxies->exchange.replica); /* proxies_deadline_us may be earlier now */
     exchange_ask(&proxies->exchange, ignore_outcome, NULL);
     return QVT_OK;
 }
@@ -234,6 +248,21 @@ bool proxies_refresh(struct proxies *proxies)
     exchange_turn(&proxies->exchange, now_us(proxies), HURRY_US);
     return now_us(proxies) - proxies->began_us >= LISTEN_US &&
            (!store_is_shared(proxies->exchange.store) || proxies->others_heard_us >= now_us(proxies) - SECOND_US);
+}
+
+void proxies_turn(struct proxies *proxies)
+{
+    forget_silent(proxies);
+    exchange_turn(&proxies->exchange, now_us(proxies), proxies->count > 0 ? SECOND_US / 2 : EXCHANGE_EVERY_US);
+}
+
+int64_t proxies_deadline_us(const struct proxies *proxies)
+{
+    if (proxies->count > 0) {
+        return proxies->checked_us + SECOND_US;
+    }
+    const bool has_silos = registry_counts(replica_registry(proxies->exchange.replica))->silos > 0;
+    return has_silos ? exchange_deadline_us(&proxies->exchange) : INT64_MAX;
 }
 
 /* ---- other trackers ---- */
@@ -272,7 +301,7 @@ static void hear_proxy(struct proxies *proxies, qvt_slice told)
                                               fields[TOLD_PROXY_FIELD_HEARD_AT_US].value);
     const qvt_slice bytes = fields[TOLD_PROXY_FIELD_REPORT].bytes;
     proxy_report *report = quark__version__v1__report_proxy_request__unpack(NULL, bytes.len, bytes.data);
-    if (report != NULL && ago_us < SILENT_US) {
+    if (report != NULL && ago_us < PROXY_SILENT_US) {
         (void)!keep_report(proxies, report, now_us(proxies) - ago_us, false);
     }
     quark__version__v1__report_proxy_request__free_unpacked(report, NULL);
@@ -293,7 +322,7 @@ static void hear_proxies(void *data, const struct store_value *values, size_t co
 }
 
 static const struct exchange_subject SUBJECT = {
-    .key = "proxies", .ttl_ms = SILENT_US / 1000, .tell = tell_proxies, .hear = hear_proxies};
+    .key = "proxies", .ttl_ms = PROXY_SILENT_US / 1000, .tell = tell_proxies, .hear = hear_proxies};
 
 void proxies_init(struct proxies *proxies, struct replica *replica, struct store *store, const char *tracker)
 {
@@ -307,6 +336,7 @@ void proxies_deinit(struct proxies *proxies)
     while (proxies->count > 0) {
         free(proxies->list[--proxies->count].report);
     }
+    attendance_clear(&proxies->attendance);
     forget_ledgers(proxies, INT64_MAX);
     table_deinit(&proxies->ledgers);
     arena_deinit(&proxies->scratch);
@@ -420,8 +450,7 @@ const heartbeat_request *proxies_join_calls(struct proxies *proxies, const struc
                                             const heartbeat_request *heartbeat)
 {
     struct silo_view_version offer;
-    forget_silent(proxies);
-    exchange_turn(&proxies->exchange, now_us(proxies), proxies->count > 0 ? SECOND_US / 2 : EXCHANGE_EVERY_US);
+    proxies_turn(proxies);
     arena_reset(&proxies->scratch);
     for (qvt_slice rest = silo->versions; proxies->ledgers.count > 0 && silo_view_next_version(&rest, &offer);) {
         struct ledger *ledger = find_ledger(proxies, key_of(silo->incarnation, offer.actor_type));

@@ -6,9 +6,10 @@
 #include "base/arena.h"
 #include "server/mirror/registry.h"
 #include "server/record/table.h"
+#include "server/control/attendance.h"
 #include "server/control/exchange.h"
 
-enum { PROXIES_MAX = 256, PROXY_SILOS_MAX = 4096 };
+enum { PROXY_SILOS_MAX = 4096 };
 
 typedef Quark__Version__V1__ReportProxyRequest proxy_report;
 
@@ -24,7 +25,9 @@ struct proxies {
     struct table ledgers; /* struct ledger */
     struct arena scratch; /* for the result of proxies_join_calls */
     struct exchange exchange;
-    int64_t began_us;
+    struct attendance attendance;
+    int64_t began_us;   /* when the tracker started, or went on after a pause */
+    int64_t checked_us; /* when it last looked for silent proxies */
     int64_t others_heard_us;
     int64_t swept_us;
 };
@@ -38,6 +41,10 @@ QVT_MUST_CHECK qvt_status proxies_note(struct proxies *proxies, const proxy_repo
 
 /* Forgets silent proxies, and asks the other trackers for theirs. False: there may be proxies that the list lacks. */
 bool proxies_refresh(struct proxies *proxies);
+
+/* The same, at a slower pace. The tracker takes a turn that is seconds late for a pause of its own process. */
+void proxies_turn(struct proxies *proxies);
+int64_t proxies_deadline_us(const struct proxies *proxies);
 
 /* The report of the next proxy of the type, or NULL. Start with *cursor 0. */
 const proxy_report *proxies_next(const struct proxies *proxies, const char *actor_type, size_t *cursor);

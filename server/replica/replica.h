@@ -210,6 +210,9 @@ void replica_collect(struct replica *replica, const char *key, store_on_collect 
  * most 100 changes or 1 MiB. One append is in flight at a time. */
 void replica_turn(struct replica *replica);
 
+/* Asks the driver for a turn. */
+void replica_wake(struct replica *replica);
+
 /* When replica_turn must be called next even if nobody asks, store_monotonic_us; INT64_MAX: never. */
 int64_t replica_deadline_us(const struct replica *replica);
 

@@ -139,8 +139,7 @@ struct replica {
 /* The store's monotonic clock. */
 int64_t replica_now_us(const struct replica *replica);
 
-/* Asks the driver for a turn. The second function does so only if commands wait. */
-void replica_wake(struct replica *replica);
+/* Asks the driver for a turn if commands wait. */
 void replica_wake_for_queue(struct replica *replica);
 
 /* A callback may close the replica. Code that uses the replica after a callback stands between these two calls. The

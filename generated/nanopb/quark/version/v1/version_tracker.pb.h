@@ -160,7 +160,9 @@ typedef enum _quark_version_v1_ProblemKind {
     /* A silo: a silo of another build has the same address. `silo_ids` has both. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_BUILDS_SHARE_ADDRESS = 38,
     /* A service: an operator has let a build skip its steps. The order waits for the build, or its rollout is open. */
-    quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED = 39
+    quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED = 39,
+    /* An actor type: proxies have stopped reporting, and have not said that they leave. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT = 40
 } quark_version_v1_ProblemKind;
 
 typedef enum _quark_version_v1_Severity {
@@ -2121,8 +2123,8 @@ extern "C" {
 #define _quark_version_v1_ExpiryPause_ARRAYSIZE ((quark_version_v1_ExpiryPause)(quark_version_v1_ExpiryPause_EXPIRY_PAUSE_NEW_LEASES+1))
 
 #define _quark_version_v1_ProblemKind_MIN quark_version_v1_ProblemKind_PROBLEM_KIND_UNSPECIFIED
-#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED
-#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED+1))
+#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT
+#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT+1))
 
 #define _quark_version_v1_Severity_MIN quark_version_v1_Severity_SEVERITY_UNSPECIFIED
 #define _quark_version_v1_Severity_MAX quark_version_v1_Severity_SEVERITY_CRITICAL

@@ -19493,7 +19493,7 @@ const ProtobufCEnumDescriptor quark__version__v1__expiry_pause__descriptor =
   quark__version__v1__expiry_pause__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[40] =
+static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[41] =
 {
   { "PROBLEM_KIND_UNSPECIFIED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNSPECIFIED", 0 },
   { "PROBLEM_KIND_UNPROVEN_BUILD_SERVES", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNPROVEN_BUILD_SERVES", 1 },
@@ -19535,11 +19535,12 @@ static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by
   { "PROBLEM_KIND_SILO_STAYS_JOINING", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SILO_STAYS_JOINING", 37 },
   { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
   { "PROBLEM_KIND_SKIP_ORDERED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED", 39 },
+  { "PROBLEM_KIND_PROXY_SILENT", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_PROXY_SILENT", 40 },
 };
 static const ProtobufCIntRange quark__version__v1__problem_kind__value_ranges[] = {
-{0, 0},{0, 40}
+{0, 0},{0, 41}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[40] =
+static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[41] =
 {
   { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
   { "PROBLEM_KIND_BUILD_HELD", 14 },
@@ -19552,6 +19553,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_valu
   { "PROBLEM_KIND_EXPIRY_PAUSED", 3 },
   { "PROBLEM_KIND_LINK_BLOCKED", 25 },
   { "PROBLEM_KIND_MOVES_STUCK", 23 },
+  { "PROBLEM_KIND_PROXY_SILENT", 40 },
   { "PROBLEM_KIND_REJECTED_BUILD_RUNS", 12 },
   { "PROBLEM_KIND_ROLLOUT_FROZEN", 4 },
   { "PROBLEM_KIND_ROLLOUT_HAD_CRASH", 10 },
@@ -19589,9 +19591,9 @@ const ProtobufCEnumDescriptor quark__version__v1__problem_kind__descriptor =
   "ProblemKind",
   "Quark__Version__V1__ProblemKind",
   "quark.version.v1",
-  40,
+  41,
   quark__version__v1__problem_kind__enum_values_by_number,
-  40,
+  41,
   quark__version__v1__problem_kind__enum_values_by_name,
   1,
   quark__version__v1__problem_kind__value_ranges,

@@ -421,7 +421,11 @@ typedef enum _Quark__Version__V1__ProblemKind {
   /*
    * A service: an operator has let a build skip its steps. The order waits for the build, or its rollout is open.
    */
-  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED = 39
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED = 39,
+  /*
+   * An actor type: proxies have stopped reporting, and have not said that they leave.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_PROXY_SILENT = 40
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__PROBLEM_KIND)
 } Quark__Version__V1__ProblemKind;
 typedef enum _Quark__Version__V1__Severity {
