@@ -9,7 +9,12 @@
 #   any up -d v3                                         the tracker rolls the bad build back
 #   any exec router qvtctl rollout wait orders v3
 #
-# QVT_PROXY_PORT chooses another port.
+# `site` is a service without state, so its proxy has checks and a fallback:
+#
+#   any up -d site site-router                           then: curl localhost:8001
+#   any stop qvtd; any restart site-router               the site still answers
+#
+# QVT_PROXY_PORT and QVT_SITE_PORT choose other ports. With a secured tracker, give the routers QVT_TOKEN with the role proxy.
 x-any: &any
   image: qvt-any:${QVT_TAG:-latest}
   environment:
@@ -24,6 +29,14 @@ x-silo: &silo
   entrypoint: ["sh", "-c", 'exec /examples/any/silo.sh "$$(hostname)" "$$(hostname -i)" 8080 "$$@"', "sh"]
   restart: on-failure
   stop_grace_period: 310s
+
+x-router: &router
+  <<: *any
+  healthcheck: {test: [CMD, curl, -sf, "127.0.0.1:8404/healthz"], interval: 2s, start_period: 60s}
+  volumes: [/var/lib/qvt]
+  tmpfs: [/tmp]
+  restart: on-failure
+  stop_grace_period: 35s
 
 services:
   v1:
@@ -41,24 +54,39 @@ services:
     scale: 2
     profiles: [releases]
 
+  # Only one silo has the state of an order, so no other silo or fallback may answer for it.
   router:
-    <<: *any
+    <<: *router
     build:
       context: ..
       dockerfile: docker/Dockerfile
       target: any
       args:
         BASE: ${QVT_BASE:-debian:bookworm-slim}
-    command:
-      - sh
-      - -ec
-      - |
-        qvtctl apply -f /examples/any/policy.yaml
-        exec qvtctl route haproxy orders --run --listen 0.0.0.0:8000 --path-segment 2
+    command: >-
+      qvtctl route haproxy orders --run --listen 0.0.0.0:8000 --path-segment 2
+      --state /var/lib/qvt/routes --status-listen 0.0.0.0:8404 --access-log -
     ports:
       - "127.0.0.1:${QVT_PROXY_PORT:-8000}:8000"
-    tmpfs: [/tmp]
-    restart: on-failure
+
+  # Give a new build another name in this file. Let --fallback name it only when its rollout has completed.
+  site:
+    <<: *silo
+    entrypoint: [sh, -c]
+    command:
+      - >-
+        exec qvtctl silo run "$$(hostname)" --address "$$(hostname -i):8080" --service site --build v1
+        -- python3 -m http.server -d /examples/any 8080
+    scale: 2
+    profiles: [site]
+  site-router:
+    <<: *router
+    command: >-
+      qvtctl route haproxy site --run --listen 0.0.0.0:8000 --cookie visitor --check-path / --fallback site:8080
+      --state /var/lib/qvt/routes --status-listen 0.0.0.0:8404 --access-log -
+    ports:
+      - "127.0.0.1:${QVT_SITE_PORT:-8001}:8000"
+    profiles: [site]
 
   load:
     <<: *any
@@ -67,6 +95,7 @@ services:
       - -ec
       - |
         until curl -sf -X POST router:8000/orders/first; do sleep 1; done
+        qvtctl apply -f /examples/any/policy.yaml
         exec /examples/any/load.py http://router:8000
     stdin_open: true
     init: true

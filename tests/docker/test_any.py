@@ -31,6 +31,18 @@ class AnyProgram(project.TestCase):
         self.assertEqual({"v1", "v2"}, set(self.answers()))
         self.release("v3", ROLLED_BACK)
 
+    def test_site_answers_through_a_new_proxy_while_the_tracker_is_away(self):
+        def answers(address):
+            return self.project.execute("router", "curl", "-sf", address, check=False).returncode == 0
+
+        self.project.compose("up", "-d", "--no-build", "site")
+        until(lambda: answers("site:8080"), "the site runs")
+        self.project.compose("stop", "qvtd")
+        self.addCleanup(self.project.compose, "start", "qvtd")
+        self.project.compose("up", "-d", "--no-build", "site-router")
+        until(lambda: self.project.health("site-router") == "healthy", "the proxy is ready")
+        self.assertTrue(answers("site-router:8000"))
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import harness
 
-PORTS = re.compile(r"\b(?:70[78][01]|80[08][0-3]|6379)\b")
+PORTS = re.compile(r"\b(?:70[78][01]|80[08][0-3]|8404|8443|6379)\b")
 AFTER_SLEEP = re.compile(r"(?s)sleep \d+; (.*)")
 REMARKS = ("longer than", "it registers")
 

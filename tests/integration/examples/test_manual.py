@@ -17,12 +17,12 @@ from manual import Reader, block, blocks, commands, read, section  # noqa: E402
 
 OLD, NEW = "9f3c2ab", "41d07e5"
 
-# Answers each request with its build, and with an error if that build is "bad".
+# Answers each request with its build, and with an error if that build is "bad". Each build passes its check.
 WEB_SERVICE = """#!/usr/bin/python3
 import http.server, os
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        self.send_response(500 if os.environ["QVT_BUILD"] == "bad" else 200)
+        self.send_response(500 if os.environ["QVT_BUILD"] == "bad" and self.path != "/health" else 200)
         self.end_headers()
         self.wfile.write(os.environ["QVT_BUILD"].encode() + b" ")
 http.server.HTTPServer((os.environ["POD_IP"], int(os.environ["PORT"])), Handler).serve_forever()
@@ -74,10 +74,18 @@ class Tours(Reader):
         self.follow(page.replace("--homed", "--homed --drain-timeout 10m"))
         self.assertEqual(self.succeed("curl -so /dev/null -w '%{http_code}' 127.0.0.1:8000/slots/7"), "404")
 
-    def test_an_haproxy_of_your_own(self):
+    def test_the_proxy_in_production_and_the_way_out(self):
         first_step = read("start/web-service.md").partition("## 2.")[0]
         self.follow(re.sub(r"(?m)^(qvtctl route|sleep).*\n", "", first_step))
-        self.follow(read("tasks/haproxy.md"))
+        self.repeat_until("qvtctl silo get shop-1", "ACTIVE")
+        self.succeed("openssl req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout - >site.pem")
+        page, way_out = read("tasks/haproxy.md").split("## Take qvt out again")
+        self.follow(page)
+        self.repeat_until("test -s shop.routes && cat access.log", "GET /version")
+        self.succeed("until test -e enough; do curl -sS 127.0.0.1:8000/version; done >answers 2>&1 & visitor=$!")
+        self.follow(way_out)
+        self.succeed("for job in '%?--run' '%?silo run' %qvtd; do pid=$(jobs -p \"$job\"); kill $pid; wait $pid; done")
+        self.assertEqual({"one"}, set(self.succeed("touch enough; wait $visitor; cat answers").split()))
 
     def test_a_secured_tracker(self):
         self.follow(section(read("tasks/secure.md"), "1. Make an authority and a certificate", "If the tracker is a service"))
@@ -198,7 +206,8 @@ class Tasks(Reader):
                      for each in container["env"]}
         command = shlex.join([f"PORT={port}", *map("=".join, variables.items()), *container["command"]])
         command = re.sub(r"\$\((\w+)\)", lambda name: variables[name[1]], command).replace(":8080", f":{port}")
-        self.succeed(f"env {re.sub('qvtd:|0.0.0.0:', '127.0.0.1:', command)} 2>{name}.log &")
+        command = command.replace("/var/lib/qvt/", f"{name}-").replace("orders:80", "127.0.0.1:8001")
+        self.succeed(f"env {re.sub('qvtd:|0.0.0.0:', '127.0.0.1:', command)} &>{name}.log &")
         return container
 
     def test_the_pods_of_a_web_service_get_a_guarded_release(self):
@@ -221,6 +230,13 @@ class Tasks(Reader):
         self.repeat_until("qvtctl rollout status orders | grep 'new bad'", ", 1 failed")
         self.assertIn("ROLLED_BACK", self.succeed("qvtctl rollout freeze orders --why 'a call failed'"))
         self.repeat_until("visit", f"{OLD} " * 100)
+
+        # Without the tracker, the old pod stays in the Service, and a new pod of the proxy sends visitors there.
+        self.succeed("kill %1 %2; wait %1 %2")
+        self.succeed(f"HOSTNAME=old {probe}")
+        ready = self.start_pod(proxy, "next-proxy")["readinessProbe"]["httpGet"]
+        self.repeat_until(f"curl -sf 127.0.0.1:{ready['port']}{ready['path']}")
+        self.assertIn(f"{OLD} " * 100, self.succeed("visit"))
 
 
 class Pages(harness.TestCase):
