@@ -328,14 +328,32 @@ static unsigned start(struct watcher *watcher)
 
 /* ---- the begin and end of a watch ---- */
 
+/* Whether the filter names only actor types, and only the kinds of records that their routes need. */
+static bool is_for_routes(const struct watch_filter *filter)
+{
+    const uint32_t kinds =
+        1u << RECORD_KIND_ACTOR_TYPE | 1u << RECORD_KIND_HOMES | 1u << RECORD_KIND_SERVICE | 1u << RECORD_KIND_ROLLOUT;
+    const struct watch_names *names = filter->names;
+    return names[WATCH_TYPES].count > 0 && (filter->kinds & ~kinds) == 0 &&
+           names[WATCH_SILOS].count + names[WATCH_TYPE_PREFIXES].count + names[WATCH_SILO_PREFIXES].count == 0;
+}
+
 /* Whether the caller may begin to watch the cluster, or go on. */
-static qvt_status check_caller(const struct api *api, uint64_t caller, const char *cluster, qvt_error *error)
+static qvt_status check_caller(const struct api *api, uint64_t caller, const char *cluster,
+                               const struct watch_filter *filter, qvt_error *error)
 {
     if (api->draining) {
         return api_refuse_stopping(error);
     }
     struct authorizer *authorizer = api->options.authorizer;
-    return authorizer == NULL ? QVT_OK : authorizer_admit_read(authorizer, caller, "Watch", cluster, error);
+    if (authorizer != NULL && !is_for_routes(filter)) {
+        return authorizer_admit_read(authorizer, caller, "Watch", cluster, error);
+    }
+    const struct watch_names *types = &filter->names[WATCH_TYPES];
+    for (size_t i = 0; authorizer != NULL && i < types->count; i++) {
+        QVT_TRY(authorizer_admit_routes(authorizer, caller, "Watch", cluster, types->entries[i], error));
+    }
+    return QVT_OK;
 }
 
 /* A tracker that is cut from its store may know less than the caller. A walk would then make the caller forget what it has
@@ -356,7 +374,6 @@ static qvt_status check_resume(const struct cluster *cluster, const struct posit
 static qvt_status find_cluster(struct api *api, const struct watch_query *query, struct cluster **out, qvt_error *error)
 {
     const char *name = NULL;
-    QVT_TRY(check_caller(api, query->caller, query->cluster, error));
     QVT_TRY(cluster_look_up(api, query->cluster, &name, out, error));
     QVT_TRY(cluster_open(api, name, CLUSTER_WATCH, out, error));
     if (!(*out)->known_empty) {
@@ -371,7 +388,8 @@ qvt_status watcher_new(struct watcher **out, struct api *api, const struct watch
     struct cluster *cluster = NULL;
     struct watch_filter *filter = NULL;
     QVT_TRY(watch_filter_get(&filter, &api->filters, query, error));
-    qvt_status status = find_cluster(api, query, &cluster, error);
+    qvt_status status = check_caller(api, query->caller, query->cluster, filter, error);
+    status = status == QVT_OK ? find_cluster(api, query, &cluster, error) : status;
     struct watcher *watcher = status == QVT_OK ? malloc(sizeof(*watcher)) : NULL;
     if (watcher == NULL) {
         watch_filter_unref(filter);
@@ -508,7 +526,7 @@ void api_recheck(struct api *api)
             struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
             qvt_error error;
             next = node->next;
-            if (check_caller(api, watcher->caller, cluster->name, &error) != QVT_OK) {
+            if (check_caller(api, watcher->caller, cluster->name, watcher->filter, &error) != QVT_OK) {
                 end_with(watcher, &error);
             }
         }
