@@ -148,7 +148,9 @@ static bool steer_haproxy(struct router *router, struct driver_news *news)
     const struct child *child = router->options->child;
     qvt_error error;
     const qvt_status status = driver_apply(&router->driver, router->plan, &router->roster, news, &error);
-    router->is_plan_due |= news->needs_plan;
+    if (news->needs_plan) {
+        (void)uv_async_send(&router->snapshot);
+    }
     if (status == QVT_OK) {
         return true;
     }

@@ -29,7 +29,7 @@ LEASE_S = 9
 FAULT_S = 5
 HANG_S = 14  # twice as long as the checks need to notice a hang
 MARGIN = 1
-HANG_MARGIN = round(1.5 * RATE / len(GOOD))
+HANG_MARGIN = round(1.3 * RATE / len(GOOD))
 
 RULES = f"""\
 Each side gets {RATE} requests a second. A request fails unless it gets a 200 within {TIMEOUT_S} s.
@@ -40,8 +40,8 @@ A rejected build runs all the time, and never loses its link to the tracker. The
 
 The margin is how many more failed requests count as equal.
 It is {MARGIN}, because a request may be under way when a process ends.
-For the hang it is {HANG_MARGIN}, a silo's requests of 1.5 s. One side may check up to a second later than the other,
-and qvtctl needs up to half a second to read the result and to change the routes."""
+For the hang it is {HANG_MARGIN}, a silo's requests of 1.3 s. One side may check up to a second later than the other,
+and qvtctl needs up to 0.3 s to read the result and to change the routes."""
 
 PLAIN = ["mode http", "balance roundrobin", "option httpchk GET /health", "retries 3", "option redispatch 1",
          "timeout check 2s", "default-server check inter 1s fastinter 300ms fall 3 rise 2"]

@@ -80,6 +80,7 @@ static void write_map(struct worker *worker, const struct plan *plan)
     need_memory(buf_printf(&worker->lines, HAPROXY_DIGEST_KEY " %*s\n", DIGEST_LEN, "") == QVT_OK);
     if (worker->printed_by == PRINTED_BY_0_4 && plan_serves(plan)) {
         need_memory(buf_append_text(&worker->lines, HAPROXY_READY_KEY " yes\n") == QVT_OK);
+        need_memory(!plan->has_homes || buf_append_text(&worker->lines, HAPROXY_HOMES_KEY " yes\n") == QVT_OK);
     }
     for (uint32_t place = 0; place < PLAN_PLACES; place++) {
         for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {

@@ -4,7 +4,7 @@
  * for a retry. So the backend passes a failed request to a second frontend of the same HAProxy, which hands it to the backend
  * again. The second try goes to the same silo on a new connection, and each further one to the next silo of the route.
  *
- * Each request is logged to a ring buffer, and counted in a stick table while it is in flight. */
+ * Each request is logged to a ring buffer. Stick tables count the open requests that qvtctl must know of. */
 #include "client/proxy/haproxy/config.h"
 
 #include <string.h>
@@ -162,21 +162,21 @@ static void print_id_rules(FILE *out, const struct haproxy_config *config)
 {
     static const char *const set = "    http-request set-var(txn.qvt_id,ifnotempty)";
     if (config->cookie != NULL) {
-        fprintf(out, "%s req.cook(%s)\n", set, config->cookie);
+        fprintf(out, "%s req.cook(%s),base64\n", set, config->cookie);
     }
     if (config->path_segment > 0) {
         /* If the segment is not valid percent-encoding, the second rule does nothing. */
-        fprintf(out, "%s path,field(%u,/)\n", set, config->path_segment + 1);
-        fprintf(out, "%s path,field(%u,/),url_dec\n", set, config->path_segment + 1);
+        fprintf(out, "%s path,field(%u,/),base64\n", set, config->path_segment + 1);
+        fprintf(out, "%s path,field(%u,/),url_dec,base64\n", set, config->path_segment + 1);
     }
     if (config->header != NULL) {
-        fprintf(out, "%s req.fhdr(%s,1)\n", set, config->header);
+        fprintf(out, "%s req.fhdr(%s,1),base64\n", set, config->header);
     }
     if (config->cookie != NULL) {
         fprintf(out,
                 "    # A visitor without an id gets a cookie, unless the silo sets it.\n"
                 "    http-request set-var(txn.qvt_new) uuid unless again || { var(txn.qvt_id) -m found }\n"
-                "%s var(txn.qvt_new)\n"
+                "%s var(txn.qvt_new),base64\n"
                 "    http-response add-header set-cookie \"%s=%%[var(txn.qvt_new)]; Path=/; HttpOnly; SameSite=Lax\" "
                 "if { var(txn.qvt_new) -m found } !{ res.cook(%s) -m found }\n",
                 set, config->cookie, config->cookie);
@@ -194,9 +194,9 @@ static void print_slot_rules(FILE *out, const char *actor_type)
         command_end_without_memory();
     }
     fprintf(out,
-            "    http-request set-var(txn.qvt_id64) var(txn.qvt_id),base64\n"
-            "    http-request set-var(txn.qvt_slot,ifnotset) str(%.*s),concat(,txn.qvt_id64),b64dec,bytes(%zu),xxh64,"
-            "and(1023) if { var(txn.qvt_id64) -m found }\n"
+
+            "    http-request set-var(txn.qvt_slot,ifnotset) str(%.*s),concat(,txn.qvt_id),b64dec,bytes(%zu),xxh64,"
+            "and(1023) if { var(txn.qvt_id) -m found }\n"
             "    http-request set-var(txn.qvt_slot,ifnotset) rand(1024)\n"
             "    http-request set-header qvt-slot %%[var(txn.qvt_slot)]\n",
             (int)encoded.len, (const char *)encoded.data, filler);
@@ -228,12 +228,17 @@ static void print_server_rules(const struct printing *printing)
         has_rescue(printing->config) ? HAPROXY_RESCUE_SERVER : HAPROXY_NO_SERVER);
 }
 
-static void print_tracking_rules(FILE *out, const struct haproxy_config *config)
+static void print_tracking_rules(const struct printing *printing)
 {
+    const struct haproxy_config *config = printing->config;
+    FILE *out = printing->out;
+    fputs("\n    # qvtctl reads which slots of a type with homes have requests in flight, and which requests are "
+          "streams.\n"
+          "    stick-table type integer size 2k expire 1h store conn_cur\n",
+          out);
+    print_map(printing, "    http-request track-sc1 var(txn.qvt_slot) if { 'str(" HAPROXY_HOMES_KEY ")",
+              ")' -m found }");
     fprintf(out,
-            "\n    # qvtctl reads which slots have requests in flight, and which requests are streams.\n"
-            "    stick-table type integer size 2k expire 1h store conn_cur\n"
-            "    http-request track-sc1 var(txn.qvt_slot)\n"
             "    http-response set-var-fmt(txn.qvt_stream) %%[var(txn.qvt_slot)]/%%s/%%ci:%%cp/%%rt "
             "if { status 101 } || { res.hdr(content-type) -m beg text/event-stream }\n"
             "    http-response track-sc2 var(txn.qvt_stream) table %s" HAPROXY_STREAMS "\n",
@@ -267,9 +272,11 @@ static void print_servers(const struct printing *printing)
     const char *const protocol = config->is_grpc ? " proto h2" : "";
     FILE *out = printing->out;
     fputs("\n    # If a silo closes an idle connection just as a request comes, only GET and HEAD are safe to repeat.\n"
+          "    # For that, HAProxy copies each request. A busy proxy saves this time, and relies on closing idle "
+          "connections first.\n"
           "    http-reuse safe\n"
           "    retry-on conn-failure empty-response\n"
-          "    http-request disable-l7-retry if !METH_GET || { http_first_req }\n\n"
+          "    http-request disable-l7-retry if { be_sess_rate gt 2000 } || !METH_GET || { http_first_req }\n\n"
           "    # The servers of silos have the weight 0, so a retry goes to " HAPROXY_NEXT_SERVER ".\n"
           "    # `default-server` does not apply to them: use --server-options.\n"
           "    use-server %[var(txn.qvt_server)] if TRUE\n"
@@ -329,7 +336,7 @@ static void print_backend(const struct printing *printing)
     print_id_rules(out, config);
     print_slot_rules(out, config->actor_type);
     print_server_rules(printing);
-    print_tracking_rules(out, config);
+    print_tracking_rules(printing);
     print_checks(out, config);
     print_servers(printing);
 }
