@@ -19,6 +19,7 @@ struct roster_entry {
     bool cuts_requests;                  /* its stop is short of time, so the proxy cuts its long requests */
     bool is_routed;                      /* the plan sends requests to it */
     bool is_idle;                        /* it was seen without open requests since the plan last changed */
+    bool is_cleared;                     /* it was rolled back, and then seen idle with this map */
     int64_t open;                        /* its open requests; valid only while they are being counted */
     int64_t moving_ms;                   /* when a slot was last seen moving away from it; 0: never */
     int64_t needed_ms;                   /* when it was last in the plan, or not idle */

@@ -106,6 +106,9 @@ static qvt_status survey_if_due(struct driver *driver, const struct plan *plan, 
                                 qvt_error *error)
 {
     const int64_t began_ms = session_now_ms();
+    for (size_t i = 0; is_changed && i < roster->count; i++) {
+        roster->entries[i]->is_cleared = false;
+    }
     const bool is_wanted = driver->is_ending || usage_is_wanted(driver->newest, plan, roster);
     bool is_busy = false;
     if (is_changed || !is_wanted) {

@@ -259,6 +259,7 @@ qvt_status usage_survey(struct worker *newest, const struct plan *plan, struct r
     }
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->is_idle = roster->entries[i]->open <= 0;
+        roster->entries[i]->is_cleared = roster->entries[i]->is_idle && roster->entries[i]->is_rolled_back;
     }
     return QVT_OK;
 }
@@ -268,7 +269,8 @@ bool usage_is_wanted(const struct worker *newest, const struct plan *plan, const
 {
     bool is_wanted = newest->others.len > 0 || roster->count > plan->server_count;
     for (size_t i = 0; i < roster->count; i++) {
-        is_wanted |= roster->entries[i]->is_draining || roster->entries[i]->is_rolled_back;
+        const struct roster_entry *entry = roster->entries[i];
+        is_wanted |= entry->is_draining || (entry->is_rolled_back && !entry->is_cleared);
     }
     for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         is_wanted |= slot->is_held || (slot->move != 0 && slot->count == 0);
