@@ -59,7 +59,7 @@ struct type_table {
     struct rollout_state *state;     /* NULL: none; with one reference */
     struct type_slot *slots;         /* HOME_SLOTS; NULL: the type has no homes */
     struct placement_groups *groups; /* NULL: the type has homes, or all its actors get the same answer */
-    double max_load;                 /* the maxLoad in force; 0: the built-in one */
+    double max_load;                 /* the maxLoad in force, or 0 if no policy sets it */
     bool is_one_way;                 /* a one-way rollout is open. Only a client with on_snapshot learns this */
 };
 

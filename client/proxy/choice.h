@@ -12,7 +12,7 @@
 #include "client/proxy/plan.h"
 
 struct choice_server {
-    const struct known_silo *silo; /* one of known.silos; NULL: the fallback */
+    const struct known_silo *silo; /* one of known.silos, or NULL for the fallback */
     bool is_failing;
 };
 

@@ -18,7 +18,7 @@ struct keeper {
     uint64_t incarnation;
     uint32_t port;
     qvt_rpc_tls *tls;
-    qvt_rpc_channel *channel; /* NULL: it was never asked */
+    qvt_rpc_channel *channel; /* NULL until the first call */
     bool is_asking, has_answer, is_late, has_failed;
     int64_t asked_ms;
     struct roster_word word;

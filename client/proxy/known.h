@@ -41,7 +41,7 @@ struct known {
     struct known_slot {
         uint64_t move;   /* as qvt_routes_move */
         uint32_t owner;  /* the index of the first silo of its route, or KNOWN_NONE */
-        uint32_t schema; /* a one-way target saves the slot's states in this schema; 0: none does */
+        uint32_t schema; /* the schema in which a one-way target saves the slot's states, or 0 */
     } slots[QVT_ROUTES_SLOTS];
     /* The silos that a find could list if the tracker heard them, in the order of their ids. */
     struct known_silo silos[];

@@ -34,7 +34,7 @@ struct plan {
     struct plan_server {
         char *name;
         char address[INET6_ADDRSTRLEN + sizeof "[]:65535"];
-        uint64_t incarnation; /* 0: the fallback */
+        uint64_t incarnation; /* 0 for the fallback */
         bool has_slots;       /* it is the first server of some slot */
     } servers[PLAN_SERVERS_MAX];
 };

@@ -31,7 +31,7 @@ enum exit_code planner_start(struct planner *planner, const char *path, const ch
 /* Call this after planner_start, when the handles of the loop are closed. */
 void planner_deinit(struct planner *planner);
 
-/* Makes a plan, and saves the routes. NULL: the proxy should keep what it has until the next plan is due. */
+/* Makes a plan, and saves the routes. Returns NULL if the proxy should keep what it has until the next plan is due. */
 struct plan *planner_plan(struct planner *planner, qvt_client *client, struct planner_proxy proxy);
 
 #endif

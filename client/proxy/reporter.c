@@ -166,7 +166,7 @@ static void note_failure(struct reporter *reporter, const qvt_error *error)
     }
 }
 
-/* True: this is the first answer. */
+/* Returns whether this is the first answer. */
 static bool note_known(struct roster *roster)
 {
     const bool is_first = roster->known_ms == 0;

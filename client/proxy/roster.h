@@ -6,7 +6,7 @@
 #include "rules/comparison.h"
 
 struct roster_entry {
-    uint64_t incarnation; /* 0: the fallback, or the silo has another server now */
+    uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
     enum health health;
     bool has_probe, fails_probe; /* the proxy probes it by HTTP, because requests have hung */
     int64_t answered_ms;         /* when it last answered a request, or had no open one */
@@ -24,7 +24,7 @@ struct roster_entry {
     int64_t moving_ms;                   /* when a slot was last seen moving away from it; 0: never */
     int64_t needed_ms;                   /* when it was last in the plan, or not idle */
     struct roster_word {                 /* the last answer of its wrapper to KeepSlots */
-        int64_t until_ms;                /* it is fresh until then; 0: there is none */
+        int64_t until_ms;                /* when the answer becomes too old, or 0 without an answer */
         bool is_promise;                 /* the proxy has asked as one that is cut off */
         uint8_t kept[QVT_ROUTES_SLOTS];
     } word;
@@ -37,8 +37,8 @@ struct roster {
     size_t count;
     bool is_quiet[QVT_ROUTES_SLOTS];  /* the slot gets no requests, and was seen without one in flight */
     bool may_write[QVT_ROUTES_SLOTS]; /* the slot was not seen quiet since it last got all requests */
-    int64_t known_ms;                 /* when a tracker first answered the proxy; 0: never */
-    int64_t unanswered_ms;            /* since when no tracker has answered; 0: the last call got an answer */
+    int64_t known_ms;                 /* when a tracker first answered the proxy, or 0 */
+    int64_t unanswered_ms;            /* since when no tracker has answered, or 0 if the last call got an answer */
     bool is_new;     /* the trackers may not know the proxy yet, so it holds slots that do not move too */
     bool is_cut_off; /* no tracker has answered for some seconds */
 };

@@ -44,7 +44,7 @@ struct router {
     bool is_log_due; /* the map has changed; while slots move, the log waits for the end */
     struct roster roster;
     struct reporter reporter;
-    int64_t stop_due_ms;          /* when the time for the last requests is over; 0: no signal has come */
+    int64_t stop_due_ms;          /* when the time for the last requests is over */
     int64_t began_ms, planned_ms; /* when the loop began, and when it got its first plan */
     bool is_reload_due;
     enum exit_code code;

@@ -29,7 +29,7 @@ static void print_timeout(FILE *out, const char *name, const Google__Protobuf__D
     fprintf(out, "    timeout %s %u%s\n", name, ms % 1000 == 0 ? ms / 1000 : ms, ms % 1000 == 0 ? "s" : "ms");
 }
 
-/* The caller has opened single quotes, because the path may have blanks. */
+/* Prints a line with a look-up in the map. The two texts put single quotes around it, because the path may have blanks. */
 static void print_map(const struct printing *printing, const char *before, const char *after)
 {
     fprintf(printing->out, "%s,map_str(\"%s/%s.map\"%s\n", before, printing->config->folder, printing->names.file,

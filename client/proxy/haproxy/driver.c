@@ -10,7 +10,7 @@
 
 enum {
     START_PAUSE_MS = 20,
-    CHECKS_PAUSE_MS = 100, /* and one more for each server */
+    CHECKS_PAUSE_MS = 100, /* between two readings of the checks; each server adds 1 ms */
     SURVEY_REST_FACTOR = 4 /* HAProxy spends at most a fifth of its time on surveys */
 };
 

@@ -10,7 +10,7 @@
 #define HAPROXY_NO_SERVER "-"
 #define HAPROXY_WAIT "qvt:wait"
 
-/* The map's further keys. A later place of a slot has one + for each place before it, as in 113++. */
+/* These are the map's further keys. A later place of a slot has one + for each place before it, as in 113++. */
 #define HAPROXY_DIGEST_KEY "1024" /* has the digest of the other entries */
 #define HAPROXY_READY_KEY "ready" /* exists if some slot has a server */
 #define HAPROXY_HOMES_KEY "homes" /* exists if the type has homes */

@@ -137,7 +137,7 @@ static bool read_line(struct attempt *out, char *line, const char *backend)
     return true;
 }
 
-/* The format of 0.3.0. */
+/* Reads a line from a configuration that 0.3.0 has printed. */
 static bool read_earlier_line(struct attempt *out, char *line)
 {
     enum { CHOSEN, SERVER, SLOT, STATUS, ANSWER_MS, TOTAL_MS, ENDING, GRPC_STATUS, FIELDS };
