@@ -313,6 +313,7 @@ qvt_status local_unregister(struct local_request *request)
     QVT_TRY(incarnation_check(incarnation_of(entry), id, message.incarnation, false, request->error));
     qvt_silo_info info = entry->silo->info;
     info.status = QVT_SILO_STATUS_DEAD;
+    info.suspect = false;
     return commit(request, QVT_CHANGE_SILO_LEFT, &info, entry->silo->instance_id, NULL);
 }
 
