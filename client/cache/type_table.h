@@ -47,6 +47,14 @@ struct type_slot {
     uint64_t target_term; /* 0: the slot is not moving */
 };
 
+/* The open rollout of a service that offers the type. All of it is zero if there is none. */
+struct type_rollout {
+    uint64_t number;
+    uint64_t target_key;   /* as cached_silo.build_key */
+    bool is_for_testers;   /* its step is 0 % */
+    char tester_token[33]; /* hex digits; empty: it has no testers */
+};
+
 /* Invariants: hosts in byte order of silo ids; candidates[i] describes hosts[i]. */
 struct type_table {
     _Atomic(uint32_t) refs;
@@ -61,6 +69,7 @@ struct type_table {
     struct placement_groups *groups; /* NULL: the type has homes, or all its actors get the same answer */
     double max_load;                 /* the maxLoad in force, or 0 if no policy sets it */
     bool is_one_way;                 /* a one-way rollout is open. Only a client with on_snapshot learns this */
+    struct type_rollout rollout;     /* only such a client learns this too */
 };
 
 /* A silo of the type, and the index of the type in the silo's versions. */

@@ -2009,7 +2009,7 @@ typedef struct _quark_version_v1_WatchResponse {
 typedef struct _quark_version_v1_ProxiedCalls {
     /* Of the silo. */
     uint64_t incarnation;
-    /* All calls since the proxy first listed this incarnation. Each call is in at most one bucket. */
+    /* The calls that the guard compares, since the proxy first listed this incarnation. Each call is in at most one bucket. */
     bool has_totals;
     quark_version_v1_CallSum totals;
     /* How many slots had calls on this silo in the last minute. */
@@ -2018,6 +2018,21 @@ typedef struct _quark_version_v1_ProxiedCalls {
     bool routed;
     /* The silo has no open request of this proxy. WebSockets and event streams do not count. */
     bool idle;
+    /* Not in `totals`: the calls of users who were pinned before the open rollout gave its target a share. */
+    bool has_earlier_users;
+    quark_version_v1_CallSum earlier_users;
+    /* Not in `totals` either: the calls of testers, and those whose pin has just broken. */
+    bool has_uncompared;
+    quark_version_v1_CallSum uncompared;
+    /* How many calls of `totals` came without a pin, so that their slot chose the silo. Only with `ReportProxyRequest.pins`. */
+    uint64_t placed;
+    /* The proxy sends the silo's pinned users to it. This implies `routed`. */
+    bool takes_pins;
+    /* The time since the silo last had a pinned user. Left out: this process of the proxy has seen none. */
+    bool has_pin_idle;
+    google_protobuf_Duration pin_idle;
+    /* With `takes_pins`: the silo has an open request, WebSocket or event stream. */
+    bool connected;
 } quark_version_v1_ProxiedCalls;
 
 /* A slot that is moving. The proxy passes none of its requests on, and none is in flight. */
@@ -2040,6 +2055,8 @@ typedef struct _quark_version_v1_ReportProxyRequest {
     pb_callback_t quiet_moves;
     /* The proxy ends, so nobody waits for it any more. */
     bool leaving;
+    /* The proxy pins users to silos. */
+    bool pins;
 } quark_version_v1_ReportProxyRequest;
 
 /* What proxies and a silo must know of each other. */
@@ -2060,6 +2077,8 @@ typedef struct _quark_version_v1_ProxiedSilo {
     /* With `holds_moves` or `holds_drain`: as in `SiloInfo`. Proxies need them for quark.peer.v1.SiloPeer/KeepSlots. */
     uint32_t peer_port;
     pb_callback_t peer_certificate;
+    /* With `draining`: the drain waits for pinned users, so proxies still send them to the silo. */
+    bool keeps_pins;
 } quark_version_v1_ProxiedSilo;
 
 typedef struct _quark_version_v1_ReportProxyResponse {
@@ -2465,10 +2484,10 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0}
+#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
-#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
@@ -2601,10 +2620,10 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0}
+#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
-#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
@@ -3333,6 +3352,12 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_busy_slots_tag 3
 #define quark_version_v1_ProxiedCalls_routed_tag 4
 #define quark_version_v1_ProxiedCalls_idle_tag   5
+#define quark_version_v1_ProxiedCalls_earlier_users_tag 6
+#define quark_version_v1_ProxiedCalls_uncompared_tag 7
+#define quark_version_v1_ProxiedCalls_placed_tag 8
+#define quark_version_v1_ProxiedCalls_takes_pins_tag 9
+#define quark_version_v1_ProxiedCalls_pin_idle_tag 10
+#define quark_version_v1_ProxiedCalls_connected_tag 11
 #define quark_version_v1_QuietMove_slot_tag      1
 #define quark_version_v1_QuietMove_target_term_tag 2
 #define quark_version_v1_ReportProxyRequest_cluster_tag 1
@@ -3342,6 +3367,7 @@ extern "C" {
 #define quark_version_v1_ReportProxyRequest_silos_tag 5
 #define quark_version_v1_ReportProxyRequest_quiet_moves_tag 6
 #define quark_version_v1_ReportProxyRequest_leaving_tag 7
+#define quark_version_v1_ReportProxyRequest_pins_tag 8
 #define quark_version_v1_ProxiedSilo_incarnation_tag 1
 #define quark_version_v1_ProxiedSilo_draining_tag 2
 #define quark_version_v1_ProxiedSilo_rolled_back_tag 3
@@ -3351,6 +3377,7 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_busy_tag    7
 #define quark_version_v1_ProxiedSilo_peer_port_tag 8
 #define quark_version_v1_ProxiedSilo_peer_certificate_tag 9
+#define quark_version_v1_ProxiedSilo_keeps_pins_tag 10
 #define quark_version_v1_ReportProxyResponse_position_tag 1
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
 #define quark_version_v1_ReportProxyResponse_age_tag 3
@@ -4887,10 +4914,19 @@ X(a, STATIC,   SINGULAR, UINT64,   incarnation,       1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  totals,            2) \
 X(a, STATIC,   SINGULAR, UINT32,   busy_slots,        3) \
 X(a, STATIC,   SINGULAR, BOOL,     routed,            4) \
-X(a, STATIC,   SINGULAR, BOOL,     idle,              5)
+X(a, STATIC,   SINGULAR, BOOL,     idle,              5) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  earlier_users,     6) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  uncompared,        7) \
+X(a, STATIC,   SINGULAR, UINT64,   placed,            8) \
+X(a, STATIC,   SINGULAR, BOOL,     takes_pins,        9) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  pin_idle,         10) \
+X(a, STATIC,   SINGULAR, BOOL,     connected,        11)
 #define quark_version_v1_ProxiedCalls_CALLBACK NULL
 #define quark_version_v1_ProxiedCalls_DEFAULT NULL
 #define quark_version_v1_ProxiedCalls_totals_MSGTYPE quark_version_v1_CallSum
+#define quark_version_v1_ProxiedCalls_earlier_users_MSGTYPE quark_version_v1_CallSum
+#define quark_version_v1_ProxiedCalls_uncompared_MSGTYPE quark_version_v1_CallSum
+#define quark_version_v1_ProxiedCalls_pin_idle_MSGTYPE google_protobuf_Duration
 
 #define quark_version_v1_QuietMove_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT32,   slot,              1) \
@@ -4905,7 +4941,8 @@ X(a, STATIC,   SINGULAR, UINT64,   proxy_id,          3) \
 X(a, STATIC,   SINGULAR, UINT64,   report,            4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  silos,             5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  quiet_moves,       6) \
-X(a, STATIC,   SINGULAR, BOOL,     leaving,           7)
+X(a, STATIC,   SINGULAR, BOOL,     leaving,           7) \
+X(a, STATIC,   SINGULAR, BOOL,     pins,              8)
 #define quark_version_v1_ReportProxyRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyRequest_DEFAULT NULL
 #define quark_version_v1_ReportProxyRequest_silos_MSGTYPE quark_version_v1_ProxiedCalls
@@ -4920,7 +4957,8 @@ X(a, STATIC,   SINGULAR, BOOL,     holds_drain,       5) \
 X(a, STATIC,   SINGULAR, BOOL,     routed,            6) \
 X(a, STATIC,   SINGULAR, BOOL,     busy,              7) \
 X(a, STATIC,   SINGULAR, UINT32,   peer_port,         8) \
-X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,   9)
+X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,   9) \
+X(a, STATIC,   SINGULAR, BOOL,     keeps_pins,       10)
 #define quark_version_v1_ProxiedSilo_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedSilo_DEFAULT NULL
 
@@ -5394,8 +5432,8 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Position_size) && defined(quark_version_v1_Record_size) && defined(quark_version_v1_RecordKey_size) && defined(quark_version_v1_Change_size)
 #define quark_version_v1_WatchResponse_size      (6 + quark_version_v1_Position_size + sizeof(union quark_version_v1_WatchResponse_event_size_union))
 #endif
-#if defined(quark_version_v1_CallSum_size)
-#define quark_version_v1_ProxiedCalls_size       (27 + quark_version_v1_CallSum_size)
+#if defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size)
+#define quark_version_v1_ProxiedCalls_size       (78 + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size)
 #endif
 
 #ifdef __cplusplus

@@ -18652,7 +18652,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[11] =
 {
   {
     "incarnation",
@@ -18714,18 +18714,96 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "earlier_users",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, earlier_users),
+    &quark__version__v1__call_sum__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "uncompared",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, uncompared),
+    &quark__version__v1__call_sum__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "placed",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, placed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "takes_pins",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, takes_pins),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "pin_idle",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, pin_idle),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "connected",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, connected),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[] = {
   2,   /* field[2] = busy_slots */
+  10,   /* field[10] = connected */
+  5,   /* field[5] = earlier_users */
   4,   /* field[4] = idle */
   0,   /* field[0] = incarnation */
+  9,   /* field[9] = pin_idle */
+  7,   /* field[7] = placed */
   3,   /* field[3] = routed */
+  8,   /* field[8] = takes_pins */
   1,   /* field[1] = totals */
+  6,   /* field[6] = uncompared */
 };
 static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
 {
@@ -18735,7 +18813,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
   "Quark__Version__V1__ProxiedCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedCalls),
-  5,
+  11,
   quark__version__v1__proxied_calls__field_descriptors,
   quark__version__v1__proxied_calls__field_indices_by_name,
   1,  quark__version__v1__proxied_calls__number_ranges,
@@ -18793,7 +18871,7 @@ const ProtobufCMessageDescriptor quark__version__v1__quiet_move__descriptor =
   (ProtobufCMessageInit) quark__version__v1__quiet_move__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[8] =
 {
   {
     "cluster",
@@ -18879,11 +18957,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "pins",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ReportProxyRequest, pins),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__report_proxy_request__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
   0,   /* field[0] = cluster */
   6,   /* field[6] = leaving */
+  7,   /* field[7] = pins */
   2,   /* field[2] = proxy_id */
   5,   /* field[5] = quiet_moves */
   3,   /* field[3] = report */
@@ -18892,7 +18983,7 @@ static const unsigned quark__version__v1__report_proxy_request__field_indices_by
 static const ProtobufCIntRange quark__version__v1__report_proxy_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descriptor =
 {
@@ -18902,14 +18993,14 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   "Quark__Version__V1__ReportProxyRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ReportProxyRequest),
-  7,
+  8,
   quark__version__v1__report_proxy_request__field_descriptors,
   quark__version__v1__report_proxy_request__field_indices_by_name,
   1,  quark__version__v1__report_proxy_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__report_proxy_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[10] =
 {
   {
     "incarnation",
@@ -19019,6 +19110,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "keeps_pins",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, keeps_pins),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] = {
   6,   /* field[6] = busy */
@@ -19026,6 +19129,7 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
   4,   /* field[4] = holds_drain */
   3,   /* field[3] = holds_moves */
   0,   /* field[0] = incarnation */
+  9,   /* field[9] = keeps_pins */
   8,   /* field[8] = peer_certificate */
   7,   /* field[7] = peer_port */
   2,   /* field[2] = rolled_back */
@@ -19034,7 +19138,7 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
 static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
 {
@@ -19044,7 +19148,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   "Quark__Version__V1__ProxiedSilo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedSilo),
-  9,
+  10,
   quark__version__v1__proxied_silo__field_descriptors,
   quark__version__v1__proxied_silo__field_indices_by_name,
   1,  quark__version__v1__proxied_silo__number_ranges,

@@ -3696,7 +3696,7 @@ struct  Quark__Version__V1__ProxiedCalls
    */
   uint64_t incarnation;
   /*
-   * All calls since the proxy first listed this incarnation. Each call is in at most one bucket.
+   * The calls that the guard compares, since the proxy first listed this incarnation. Each call is in at most one bucket.
    */
   Quark__Version__V1__CallSum *totals;
   /*
@@ -3711,10 +3711,34 @@ struct  Quark__Version__V1__ProxiedCalls
    * The silo has no open request of this proxy. WebSockets and event streams do not count.
    */
   protobuf_c_boolean idle;
+  /*
+   * Not in `totals`: the calls of users who were pinned before the open rollout gave its target a share.
+   */
+  Quark__Version__V1__CallSum *earlier_users;
+  /*
+   * Not in `totals` either: the calls of testers, and those whose pin has just broken.
+   */
+  Quark__Version__V1__CallSum *uncompared;
+  /*
+   * How many calls of `totals` came without a pin, so that their slot chose the silo. Only with `ReportProxyRequest.pins`.
+   */
+  uint64_t placed;
+  /*
+   * The proxy sends the silo's pinned users to it. This implies `routed`.
+   */
+  protobuf_c_boolean takes_pins;
+  /*
+   * The time since the silo last had a pinned user. Left out: this process of the proxy has seen none.
+   */
+  Google__Protobuf__Duration *pin_idle;
+  /*
+   * With `takes_pins`: the silo has an open request, WebSocket or event stream.
+   */
+  protobuf_c_boolean connected;
 };
 #define QUARK__VERSION__V1__PROXIED_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_calls__descriptor) \
-    , 0, NULL, 0, 0, 0 }
+    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0 }
 
 
 /*
@@ -3761,10 +3785,14 @@ struct  Quark__Version__V1__ReportProxyRequest
    * The proxy ends, so nobody waits for it any more.
    */
   protobuf_c_boolean leaving;
+  /*
+   * The proxy pins users to silos.
+   */
+  protobuf_c_boolean pins;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0 }
 
 
 /*
@@ -3803,10 +3831,14 @@ struct  Quark__Version__V1__ProxiedSilo
    */
   uint32_t peer_port;
   char *peer_certificate;
+  /*
+   * With `draining`: the drain waits for pinned users, so proxies still send them to the silo.
+   */
+  protobuf_c_boolean keeps_pins;
 };
 #define QUARK__VERSION__V1__PROXIED_SILO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_silo__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 struct  Quark__Version__V1__ReportProxyResponse

@@ -1361,6 +1361,12 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"busySlots", ",\"busySlots\":", NULL, NULL},
     {"routed", ",\"routed\":", NULL, NULL},
     {"idle", ",\"idle\":", NULL, NULL},
+    {"earlierUsers", ",\"earlierUsers\":", &quark_version_v1_call_sum_json_type, NULL},
+    {"uncompared", ",\"uncompared\":", &quark_version_v1_call_sum_json_type, NULL},
+    {"placed", ",\"placed\":", NULL, NULL},
+    {"takesPins", ",\"takesPins\":", NULL, NULL},
+    {"pinIdle", ",\"pinIdle\":", &google_protobuf_duration_json_type, NULL},
+    {"connected", ",\"connected\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
     &quark__version__v1__proxied_calls__descriptor, quark_version_v1_proxied_calls_fields, false, NULL, NULL};
@@ -1380,6 +1386,7 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"silos", ",\"silos\":", &quark_version_v1_proxied_calls_json_type, NULL},
     {"quietMoves", ",\"quietMoves\":", &quark_version_v1_quiet_move_json_type, NULL},
     {"leaving", ",\"leaving\":", NULL, NULL},
+    {"pins", ",\"pins\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};
@@ -1394,6 +1401,7 @@ static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"busy", ",\"busy\":", NULL, NULL},
     {"peerPort", ",\"peerPort\":", NULL, NULL},
     {"peerCertificate", ",\"peerCertificate\":", NULL, NULL},
+    {"keepsPins", ",\"keepsPins\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_silo_json_type = {
     &quark__version__v1__proxied_silo__descriptor, quark_version_v1_proxied_silo_fields, false, NULL, NULL};
