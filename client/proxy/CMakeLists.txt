@@ -5,11 +5,13 @@ target_sources(qvtctl_commands PRIVATE
     keepers.c
     known.c
     known_file.c
+    pins.c
     plan.c
     planner.c
     reporter.c
     roster.c
     router.c
+    haproxy/affinity.c
     haproxy/backend.c
     haproxy/checks.c
     haproxy/child.c

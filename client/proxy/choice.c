@@ -14,6 +14,7 @@ enum tier {
     TIER_NEVER_HEARD, /* its record may be days old, and another program may have its address */
     TIER_REJECTED,
     TIER_FALLBACK,
+    TIER_FOR_TESTERS,
     TIER_FAILING_OWN,
     TIER_FAILING,
     TIER_FAILING_FALLBACK,
@@ -58,7 +59,8 @@ static void rank_silos(struct choosing *choosing)
         if (i == 0 || !is_same_build(silo, servers[i - 1].silo)) {
             heard = all = 0;
             for (const struct choice_server *other = servers; other < servers + choosing->count; other++) {
-                const bool counts = is_same_build(silo, other->silo) && other->silo->was_heard;
+                const bool counts =
+                    is_same_build(silo, other->silo) && other->silo->was_heard && !other->silo->is_closed;
                 all += counts;
                 heard += counts && other->silo->contact == CONTACT_HEARD;
             }
@@ -80,11 +82,14 @@ static enum tier tier_of(const struct known *known, uint32_t slot, const struct 
     if (silo == NULL) {
         return known->is_one_way ? TIER_NONE : server->is_failing ? TIER_FAILING_FALLBACK : TIER_FALLBACK;
     }
-    if (known->slots[slot].schema != 0 && !state_schema_reads(&silo->schema, known->slots[slot].schema)) {
+    if (silo->is_closed || !known_reads_slot(known, silo, slot)) {
         return TIER_NONE;
     }
     if (server->is_failing) {
         return is_same_build(silo, owner) ? TIER_FAILING_OWN : TIER_FAILING;
+    }
+    if (known_is_for_testers(known, silo)) {
+        return TIER_FOR_TESTERS;
     }
     const bool may_be_lost = silo->contact != CONTACT_HEARD || known->is_stale;
     if (may_be_lost && silo->grade != GRADE_REJECTED && owner != NULL) {

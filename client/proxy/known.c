@@ -32,6 +32,11 @@ static uint32_t index_of(const struct known *known, const char *id)
     return silo == NULL ? KNOWN_NONE : (uint32_t)(silo - known->silos);
 }
 
+static bool is_closed(const struct placement_candidate *silo)
+{
+    return silo->scheduling == SCHEDULING_CORDONED || silo->scheduling == SCHEDULING_DRAINING;
+}
+
 /* A DEAD silo is suspect if its lease has expired, and not if it has unregistered or reported a crash. */
 static bool may_serve(const struct placement_question *question, struct placement_candidate silo)
 {
@@ -39,6 +44,7 @@ static bool may_serve(const struct placement_question *question, struct placemen
     enum proto_drop_reason drop;
     enum proto_empty_reason empty;
     silo.status = silo.status == SILO_STATUS_DEAD && silo.suspect ? SILO_STATUS_ACTIVE : silo.status;
+    silo.scheduling = is_closed(&silo) ? SCHEDULING_SCHEDULABLE : silo.scheduling;
     placement_answer(question, &silo, 1, &order, &drop, &chosen, &empty);
     return chosen == 1;
 }
@@ -70,6 +76,7 @@ static void add_silo(struct known *known, const struct type_table *table, uint32
     silo->schema = candidate->has_schema ? candidate->schema : state_schema_make(0, UINT32_MAX, 0);
     silo->is_target = candidate->build != NULL && candidate->build->is_target;
     silo->is_unhealthy = record->unhealthy;
+    silo->is_closed = is_closed(candidate);
     silo->contact = record->status == SILO_STATUS_DEAD        ? CONTACT_EXPIRED
                     : record->suspect && table->slots == NULL ? CONTACT_SUSPECT
                                                               : CONTACT_HEARD;
@@ -104,13 +111,17 @@ static bool add_silos(struct known *known, const struct type_table *table, const
     return has_missing;
 }
 
-/* The tracker cannot tell that a missing silo has lost its address, and one of 0.3.0 does not tell it of an expired silo. */
+/* The tracker cannot tell that a missing silo has lost its address, and one of 0.3.0 does not tell it of an expired silo. A living
+ * silo that has lost its address is closed, and its pins must not lead to the other silo. */
 static void forget_displaced(struct known_silo *silo, const struct type_table *table)
 {
-    for (uint32_t i = 0; i < table->count && silo->contact >= CONTACT_EXPIRED && !silo->is_forgotten; i++) {
+    const bool is_gone = silo->contact >= CONTACT_EXPIRED,
+               may_be_displaced = is_gone || (silo->is_closed && table->slots == NULL);
+    for (uint32_t i = 0; i < table->count && may_be_displaced && !silo->is_forgotten; i++) {
         const struct cached_silo *other = table->hosts[i].silo;
-        silo->is_forgotten = (other->status != SILO_STATUS_DEAD || other->incarnation > silo->incarnation) &&
-                             other->port == silo->port && strcmp(other->address, silo->address) == 0;
+        silo->is_forgotten =
+            ((is_gone && other->status != SILO_STATUS_DEAD) || other->incarnation > silo->incarnation) &&
+            other->port == silo->port && strcmp(other->address, silo->address) == 0;
     }
 }
 
@@ -131,7 +142,8 @@ static void add_slots(struct known *known, const qvt_routes *routes, const struc
 {
     bool has_target = false;
     for (uint32_t i = 0; i < known->count; i++) {
-        has_target |= known->silos[i].is_target && known->silos[i].contact == CONTACT_HEARD;
+        has_target |=
+            known->silos[i].is_target && !known->silos[i].is_closed && known->silos[i].contact == CONTACT_HEARD;
     }
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
         struct known_slot *slot = &known->slots[number];
@@ -162,6 +174,7 @@ struct known *known_read(const qvt_routes *routes, const qvt_find_request *reque
     known->max_load = table->max_load > 0 ? table->max_load : ROUTES_MAX_LOAD_DEFAULT;
     known->has_homes = table->slots != NULL || (earlier->has_homes && routes->routes->silo_count == 0);
     known->is_one_way = table->is_one_way;
+    known->rollout = table->rollout;
     if (add_silos(known, table, &asked.question, earlier) || known->is_stale) {
         known->is_one_way |= earlier->is_one_way;
         keep_rejections(known, earlier);

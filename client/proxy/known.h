@@ -4,6 +4,7 @@
 #define QVT_CLIENT_PROXY_KNOWN_H
 
 #include "qvt/routes.h"
+#include "client/cache/type_table.h"
 #include "rules/address.h"
 #include "rules/validate.h"
 
@@ -24,6 +25,7 @@ struct known_silo {
     enum contact contact;
     struct state_schema schema; /* a silo that declares none reads all */
     bool is_target, is_unhealthy;
+    bool is_closed; /* it is cordoned or drains, so only its pinned users may reach it */
     bool was_heard; /* this proxy has known the silo before it expired */
     /* It is lost, and has failed a check or lost its address. This ends if the tracker hears it again. */
     bool is_forgotten;
@@ -37,19 +39,31 @@ struct known {
     double max_load;
     bool has_homes, is_one_way;
     bool is_stale; /* as qvt_answer.is_stale */
+    struct type_rollout rollout;
     uint32_t count;
     struct known_slot {
         uint64_t move;   /* as qvt_routes_move */
         uint32_t owner;  /* the index of the first silo of its route, or KNOWN_NONE */
         uint32_t schema; /* the schema in which a one-way target saves the slot's states, or 0 */
     } slots[QVT_ROUTES_SLOTS];
-    /* The silos that a find could list if the tracker heard them, in the order of their ids. */
+    /* The silos that a find could list if they were heard and not closed, in the order of their ids. */
     struct known_silo silos[];
 };
 
 static inline size_t known_size(size_t count)
 {
     return sizeof(struct known) + count * sizeof(struct known_silo);
+}
+
+static inline bool known_reads_slot(const struct known *known, const struct known_silo *silo, size_t slot)
+{
+    return known->slots[slot].schema == 0 || state_schema_reads(&silo->schema, known->slots[slot].schema);
+}
+
+/* Whether the silo belongs to a target at 0 %. */
+static inline bool known_is_for_testers(const struct known *known, const struct known_silo *silo)
+{
+    return known->rollout.is_for_testers && silo->build == known->rollout.target_key;
 }
 
 /* Has no silos, but room for so many. The caller frees it, here and below. */

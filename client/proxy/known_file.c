@@ -11,7 +11,7 @@
 #include "client/cli/output/report.h"
 #include "rules/slot_hash.h"
 
-#define FORMAT "qvt-routes 1\n"
+#define FORMAT "qvt-routes 2\n"
 
 struct head {
     char format[16];

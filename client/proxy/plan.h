@@ -14,13 +14,22 @@ enum {
 /* What the proxy's own checks say of a server. */
 enum health { HEALTH_UNKNOWN, HEALTH_PASSING, HEALTH_FAILING };
 
+/* What becomes of a request that is pinned to a server. */
+enum pin_rule {
+    PINS_END,          /* its slot decides */
+    PINS_FOLLOW_BUILD, /* it goes to the server, if it would go to the same build without the pin */
+    PINS_HOLD
+};
+
 struct plan {
     qvt_answer answer;    /* names the snapshot that the routes came from */
     bool is_from_tracker; /* false: there is no snapshot to acknowledge */
     uint32_t unserved_slots;
     uint32_t serving_count; /* the silos with has_slots */
-    bool has_homes;
-    bool is_translated; /* the slots are unchanged since they were last written in the proxy's format */
+    bool has_homes, has_pins;
+    uint64_t rollout;      /* the number of the service's open rollout, if its step is above 0 %; or 0 */
+    char tester_token[33]; /* empty: there are no testers */
+    bool is_translated;    /* the slots are unchanged since they were last written in the proxy's format */
     struct plan_slot {
         uint16_t servers[PLAN_PLACES]; /* indexes, best first */
         uint16_t count;
@@ -30,12 +39,17 @@ struct plan {
         bool is_held;      /* its requests wait in the proxy */
         bool passes_reads; /* GET and HEAD go to its first server, although it is held */
     } slots[QVT_ROUTES_SLOTS];
+    struct plan_slot testers; /* the servers for the requests of testers */
     uint16_t server_count;
     struct plan_server {
         char *name;
         char address[INET6_ADDRSTRLEN + sizeof "[]:65535"];
         uint64_t incarnation; /* 0 for the fallback */
         bool has_slots;       /* it is the first server of some slot */
+        uint64_t build;       /* as known_silo.build */
+        uint64_t tag;         /* 48 bits that stand for the silo in pins; 0 without pins */
+        enum pin_rule pins;
+        bool takes_pins; /* neither that rule nor a drain has ended its pins */
     } servers[PLAN_SERVERS_MAX];
 };
 

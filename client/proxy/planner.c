@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "client/cli/output/report.h"
-#include "client/proxy/choice.h"
+#include "client/proxy/pins.h"
 
 enum { WAIT_MS = 1000 }; /* for the tracker at the start, and before an address is looked up again */
 
@@ -91,7 +91,8 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
         return;
     }
     struct plan_server *server = &plan->servers[plan->server_count];
-    *server = (struct plan_server){.name = name, .incarnation = found->incarnation};
+    *server =
+        (struct plan_server){.name = name, .incarnation = found->incarnation, .build = silo != NULL ? silo->build : 0};
     snprintf(server->address, sizeof server->address, strchr(ip, ':') != NULL ? "[%s]:%u" : "%s:%u", ip, found->port);
     planning->servers[plan->server_count++] = (struct choice_server){silo, is_failing};
 }
@@ -111,7 +112,8 @@ static void add_silos(struct planning *planning, bool has_checks)
     struct known *known = planning->planner->known;
     for (uint32_t i = 0; i < known->count; i++) {
         struct known_silo *silo = &known->silos[i];
-        const bool may_stand_by = !known->has_homes && (has_checks || silo->contact == CONTACT_HEARD) &&
+        const bool may_stand_by = !known->has_homes && (!silo->is_closed || planning->plan->has_pins) &&
+                                  (has_checks || silo->contact == CONTACT_HEARD) &&
                                   planning->plan->server_count + 1u < PLAN_SERVERS_MAX - QVT_ROUTES_SLOTS;
         if (!silo->is_forgotten && (has_checks || silo->contact < CONTACT_EXPIRED) &&
             (may_stand_by || is_owner(known, i))) {
@@ -194,6 +196,7 @@ struct plan *planner_plan(struct planner *planner, qvt_client *client, struct pl
     struct planning planning = {.planner = planner, .plan = plan};
     plan->is_from_tracker = read_routes(planner, client, &plan->answer);
     plan->has_homes = planner->known->has_homes;
+    plan->has_pins = proxy.has_pins && !plan->has_homes;
     add_silos(&planning, proxy.has_checks);
     add_fallback(&planning, proxy.fallback);
     hosts_forget_unused(&planner->hosts);
@@ -211,5 +214,6 @@ struct plan *planner_plan(struct planner *planner, qvt_client *client, struct pl
     planner->has_planned = true;
     choice_make(plan->slots, planner->known, planning.servers, plan->server_count);
     count_slots(plan, planning.servers);
+    pins_plan(plan, planner->known, planning.servers);
     return plan;
 }

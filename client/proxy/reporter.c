@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/entropy.h"
 #include "client/cli/output/report.h"
+#include "client/cli/request.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
 typedef Quark__Version__V1__ReportProxyRequest report_request;
@@ -25,21 +26,33 @@ void reporter_init(struct reporter *reporter, const struct invocation *invocatio
 
 /* ---- telling ---- */
 
+static Quark__Version__V1__CallSum *describe_calls(struct arena *memory, const struct comparison_calls *calls)
+{
+    Quark__Version__V1__CallSum *sum = command_alloc(memory, sizeof *sum);
+    quark__version__v1__call_sum__init(sum);
+    sum->ok = calls->ok;
+    sum->failed = calls->failed;
+    sum->latency_buckets = command_alloc(memory, sizeof calls->buckets);
+    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        sum->latency_buckets[i] = calls->buckets[i];
+        sum->n_latency_buckets = calls->buckets[i] > 0 ? i + 1 : sum->n_latency_buckets;
+    }
+    return sum;
+}
+
 static proxied_calls *describe_silo(struct arena *memory, const struct roster_entry *entry, int64_t now_ms)
 {
     proxied_calls *calls = command_alloc(memory, sizeof *calls);
-    Quark__Version__V1__CallSum *totals = command_alloc(memory, sizeof *totals);
     quark__version__v1__proxied_calls__init(calls);
-    quark__version__v1__call_sum__init(totals);
-    totals->ok = entry->totals.ok;
-    totals->failed = entry->totals.failed;
-    totals->latency_buckets = command_alloc(memory, sizeof entry->totals.buckets);
-    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        totals->latency_buckets[i] = entry->totals.buckets[i];
-        totals->n_latency_buckets = entry->totals.buckets[i] > 0 ? i + 1 : totals->n_latency_buckets;
-    }
     calls->incarnation = entry->incarnation;
-    calls->totals = totals;
+    calls->totals = describe_calls(memory, &entry->totals);
+    calls->earlier_users = describe_calls(memory, &entry->earlier_users);
+    calls->uncompared = describe_calls(memory, &entry->uncompared);
+    calls->placed = entry->placed;
+    calls->takes_pins = entry->takes_pins;
+    calls->connected = entry->takes_pins && entry->is_connected;
+    calls->pin_idle =
+        entry->pinned_ms == 0 ? NULL : request_new_duration(memory, (uint64_t)(now_ms - entry->pinned_ms));
     calls->busy_slots = roster_busy_slots(entry, now_ms);
     calls->routed = entry->is_routed;
     calls->idle = entry->is_idle;
@@ -71,6 +84,7 @@ static void send_report(struct reporter *reporter, const struct roster *roster, 
     request->proxy_id = reporter->proxy_id;
     request->report = ++reporter->number;
     request->leaving = plan == NULL;
+    request->pins = reporter->has_pins;
     request->silos = command_alloc(memory, (roster->count + 1) * sizeof(proxied_calls *));
     for (size_t i = 0; i < roster->count; i++) {
         if (roster->entries[i]->incarnation != 0) {
@@ -114,8 +128,9 @@ static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
     for (size_t i = 0; i < roster->count; i++) {
         const struct roster_entry *entry = roster->entries[i];
         digest = mix(mix(digest, entry->incarnation), entry->is_routed + 2u * (entry->is_idle && entry->is_draining));
-        digest = mix(digest, entry->is_idle && !entry->is_routed);
+        digest = mix(digest, (entry->is_idle && !entry->is_routed) + 2u * (entry->pinned_ms != 0));
     }
+    digest = mix(digest, plan->has_pins ? plan->serving_count : 0);
     for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
         digest = mix(mix(digest, plan->slots[slot].move), roster->is_quiet[slot]);
     }
@@ -125,6 +140,7 @@ static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
 void reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms)
 {
     const uint64_t digest = digest_of(roster, plan);
+    reporter->has_pins = plan->has_pins;
     keepers_ask(&reporter->keepers, roster, plan, now_ms);
     if (reporter->call.is_running || (digest == reporter->digest && now_ms - reporter->sent_ms < REPORT_EVERY_MS)) {
         return;
@@ -177,7 +193,9 @@ static bool note_known(struct roster *roster)
 static bool take_silo(struct roster_entry *entry, const proxied_silo *silo)
 {
     const bool is_same = entry->is_draining == silo->draining && entry->is_rolled_back == silo->rolled_back &&
-                         entry->holds_moves == silo->holds_moves && entry->holds_drain == silo->holds_drain;
+                         entry->holds_moves == silo->holds_moves && entry->holds_drain == silo->holds_drain &&
+                         entry->keeps_pins == silo->keeps_pins;
+    entry->keeps_pins = silo->keeps_pins;
     entry->is_draining = silo->draining;
     entry->is_rolled_back = silo->rolled_back;
     entry->holds_moves = silo->holds_moves;

@@ -9,6 +9,7 @@ struct reporter {
     struct async_call call;
     struct keepers keepers;
     char *actor_type;
+    bool has_pins; /* as in the last plan */
     uint64_t proxy_id;
     uint64_t number;   /* the sequence number of the last report */
     uint64_t digest;   /* a hash of the facts in that report that silos wait for; if it changes, a report is due */

@@ -57,6 +57,9 @@ static struct roster_entry *enter_server(struct roster *roster, const struct pla
 {
     struct roster_entry *entry = roster_find(roster, server->name);
     entry = entry != NULL ? entry : add_entry(roster, server->name);
+    entry->pinned_ms = entry->tag == server->tag ? entry->pinned_ms : 0;
+    entry->tag = server->tag;
+    entry->build = server->build;
     if (entry->incarnation == server->incarnation) {
         return entry;
     }
@@ -105,6 +108,24 @@ static bool must_hold(const struct roster *roster, const struct roster_entry *ho
     return (holder->holds_moves && plan->slots[slot].move != 0) || (holder->holds_drain && is_moving_out);
 }
 
+/* `entries` has the entry of each of the plan's servers. */
+static void follow_pins(struct roster_entry *const *entries, struct plan *plan)
+{
+    for (size_t place = 0; place < plan->testers.count; place++) {
+        entries[plan->testers.servers[place]]->is_routed = true;
+    }
+    for (size_t i = 0; i < plan->server_count; i++) {
+        struct roster_entry *entry = entries[i];
+        const bool was_unused = entry->is_unused;
+        entry->takes_pins = plan->servers[i].pins != PINS_END && (!entry->is_draining || entry->keeps_pins);
+        entry->is_routed |= entry->takes_pins;
+        entry->is_unused = plan->has_pins && !entry->is_routed;
+        entry->is_idle &= entry->is_unused == was_unused;
+        plan->is_translated &= plan->servers[i].takes_pins == entry->takes_pins;
+        plan->servers[i].takes_pins = entry->takes_pins;
+    }
+}
+
 void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms)
 {
     struct roster_entry *entries[PLAN_SERVERS_MAX];
@@ -121,7 +142,7 @@ void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int6
     for (size_t i = 0; i < roster->count; i++) {
         struct roster_entry *entry = roster->entries[i];
         const bool is_fresh = now_ms < entry->word.until_ms;
-        entry->is_routed = false;
+        entry->is_routed = entry->takes_pins = false;
         entry->cuts_requests &= is_fresh;
         entry->word.until_ms = is_fresh || roster->is_cut_off ? entry->word.until_ms : 0;
     }
@@ -145,13 +166,14 @@ void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int6
             entries[slot->servers[place]]->is_routed = true;
         }
     }
+    follow_pins(entries, plan);
 }
 
 void roster_forget_usage(struct roster *roster)
 {
     memset(roster->is_quiet, 0, sizeof roster->is_quiet);
     for (size_t i = 0; i < roster->count; i++) {
-        roster->entries[i]->is_idle = false;
+        roster->entries[i]->is_idle &= roster->entries[i]->is_unused;
     }
 }
 

@@ -11,21 +11,28 @@ struct roster_entry {
     bool has_probe, fails_probe; /* the proxy probes it by HTTP, because requests have hung */
     int64_t answered_ms;         /* when it last answered a request, or had no open one */
     int64_t hung_ms;             /* when a request last hung at it, or 0 */
-    struct comparison_calls totals;
-    uint32_t called_s[QVT_ROUTES_SLOTS]; /* when each slot last had a call; 0: never */
-    bool is_draining, is_rolled_back;    /* what the tracker says of the silo */
-    bool holds_moves;                    /* the proxy holds the requests of each slot that moves away from the silo */
-    bool holds_drain;                    /* the proxy holds all its requests while it drains and its slots move */
-    bool cuts_requests;                  /* its stop is short of time, so the proxy cuts its long requests */
-    bool is_routed;                      /* the plan sends requests to it */
-    bool is_idle;                        /* it was seen without open requests since the plan last changed */
-    bool is_cleared;                     /* it was rolled back, and then seen idle with this map */
-    int64_t open;                        /* its open requests; valid only while they are being counted */
-    int64_t moving_ms;                   /* when a slot was last seen moving away from it; 0: never */
-    int64_t needed_ms;                   /* when it was last in the plan, or not idle */
-    struct roster_word {                 /* the last answer of its wrapper to KeepSlots */
-        int64_t until_ms;                /* when the answer becomes too old, or 0 without an answer */
-        bool is_promise;                 /* the proxy has asked as one that is cut off */
+    uint64_t build, tag;         /* as in plan_server */
+    int64_t pinned_ms;           /* when it last had a pinned user, or 0 */
+    struct comparison_calls totals, earlier_users, uncompared; /* as in the message ProxiedCalls */
+    uint64_t placed;                                           /* the calls of `totals` that had no pin */
+    uint32_t called_s[QVT_ROUTES_SLOTS];                       /* when each slot last had a call; 0: never */
+    bool is_draining, is_rolled_back;                          /* what the tracker says of the silo */
+    bool keeps_pins;      /* the tracker says that its drain waits for pinned users */
+    bool takes_pins;      /* as in plan_server */
+    bool is_connected;    /* it has an open request or stream; known only with pins */
+    bool is_unused;       /* no slot and no pin leads to it, so it stays idle; set only with pins */
+    bool holds_moves;     /* the proxy holds the requests of each slot that moves away from the silo */
+    bool holds_drain;     /* the proxy holds all its requests while it drains and its slots move */
+    bool cuts_requests;   /* its stop is short of time, so the proxy cuts its long requests */
+    bool is_routed;       /* the plan sends requests to it */
+    bool is_idle;         /* it was seen without open requests since the plan last changed */
+    bool is_cleared;      /* it was rolled back, and then seen idle with this map */
+    int64_t open;         /* its open requests; valid only while they are being counted */
+    int64_t moving_ms;    /* when a slot was last seen moving away from it; 0: never */
+    int64_t needed_ms;    /* when it was last in the plan, or not idle */
+    struct roster_word {  /* the last answer of its wrapper to KeepSlots */
+        int64_t until_ms; /* when the answer becomes too old, or 0 without an answer */
+        bool is_promise;  /* the proxy has asked as one that is cut off */
         uint8_t kept[QVT_ROUTES_SLOTS];
     } word;
     char server[]; /* the server's name */
@@ -39,8 +46,9 @@ struct roster {
     bool may_write[QVT_ROUTES_SLOTS]; /* the slot was not seen quiet since it last got all requests */
     int64_t known_ms;                 /* when a tracker first answered the proxy, or 0 */
     int64_t unanswered_ms;            /* since when no tracker has answered, or 0 if the last call got an answer */
-    bool is_new;     /* the trackers may not know the proxy yet, so it holds slots that do not move too */
-    bool is_cut_off; /* no tracker has answered for some seconds */
+    bool is_new;         /* the trackers may not know the proxy yet, so it holds slots that do not move too */
+    bool has_issued_ids; /* without pins: a silo has answered with a new id */
+    bool is_cut_off;     /* no tracker has answered for some seconds */
 };
 
 void roster_deinit(struct roster *roster);
@@ -49,7 +57,8 @@ void roster_deinit(struct roster *roster);
 struct roster_entry *roster_find(const struct roster *roster, const char *server);
 
 /* Adds the plan's servers, and forgets those that have not been needed for a while. Then it holds the plan's slots whose
- * state may be moving, if may_hold. Call it each time before the proxy gets the plan. */
+ * state may be moving, if may_hold, and ends the pins that no drain waits for.
+ * Call it each time before the proxy gets the plan. */
 void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms);
 
 /* Forgets which servers are idle, and which slots are quiet. */

@@ -47,6 +47,8 @@ struct router {
     int64_t stop_due_ms;          /* when the time for the last requests is over */
     int64_t began_ms, planned_ms; /* when the loop began, and when it got its first plan */
     bool is_reload_due;
+    bool has_served; /* some plan has had a silo */
+    bool has_warned_of_pins;
     enum exit_code code;
     qvt_error failure; /* the last failure that was reported; OK: HAProxy has worked since */
     uv_loop_t loop;
@@ -95,6 +97,36 @@ static void report_once(struct router *router, const qvt_error *error)
     router->failure = *error;
 }
 
+static void warn_of_pins(struct router *router, const char *text)
+{
+    if (!router->has_warned_of_pins) {
+        (void)report(EXIT_DONE, "warning: %s", text);
+    }
+    router->has_warned_of_pins = true;
+}
+
+/* If the type gets homes while the proxy serves it, the proxy goes on. Returns false if the command ends. */
+static bool check_pins(struct router *router, const struct plan *plan)
+{
+    if (plan->has_homes && router->driver.has_pins && !router->has_served) {
+        router->code = report(EXIT_REFUSED,
+                              "--pin: %s has homes, so only the holder of a slot may get its requests; leave --pin out",
+                              router->options->actor_type);
+        uv_stop(&router->loop);
+        return false;
+    }
+    if (plan->has_homes && router->driver.has_pins) {
+        warn_of_pins(router, "the type has homes now, so --pin has no effect");
+    } else if (router->options->config.has_pins && !router->driver.has_pins) {
+        warn_of_pins(router, "--pin has no effect, because HAProxy's configuration was printed without it");
+    } else if (router->roster.has_issued_ids && !plan->has_homes) {
+        warn_of_pins(router, "a silo sets the header or cookie that has the id, so the user's next request may go to "
+                             "another silo; if the program keeps logins in memory, add --pin");
+    }
+    router->has_served |= plan->serving_count > 0;
+    return true;
+}
+
 /* If there is no new plan, the last one stays. */
 static void make_plan(struct router *router)
 {
@@ -102,7 +134,8 @@ static void make_plan(struct router *router)
     const struct planner_proxy proxy = {.fallback = driver->fallback,
                                         .has_checks =
                                             driver->newest == NULL || driver->newest->printed_by == PRINTED_BY_0_4,
-                                        .has_routes = driver->has_routes};
+                                        .has_routes = driver->has_routes,
+                                        .has_pins = driver->has_pins};
     struct plan *plan = planner_plan(&router->planner, router->client, proxy);
     router->is_plan_due = false;
     if (plan != NULL) {
@@ -178,6 +211,9 @@ static void follow_routes(struct router *router)
         make_plan(router);
     }
     struct plan *plan = router->plan;
+    if (router->code != EXIT_DONE || (plan != NULL && !check_pins(router, plan))) {
+        return;
+    }
     if (plan != NULL) {
         roster_follow(&router->roster, plan, router->driver.is_current, session_now_ms());
     }
@@ -199,7 +235,7 @@ static void follow_routes(struct router *router)
 /* The port opens only when there are routes, so that a balancer in front uses the other proxies meanwhile. */
 static bool may_open_port(struct router *router)
 {
-    if (router->plan == NULL) {
+    if (router->plan == NULL || router->code != EXIT_DONE) {
         return false;
     }
     router->planned_ms = router->planned_ms != 0 ? router->planned_ms : session_now_ms();

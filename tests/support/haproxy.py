@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 import threading
+import urllib.parse
 from pathlib import Path
 from typing import Any, Optional, Union
 
@@ -48,6 +49,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     server: Service
 
     def do_GET(self) -> None:
+        """The parameters of the query become headers of the answer."""
+        self.path, _, query = self.path.partition("?")
+        headers = "".join(f"{name}: {value}\r\n" for name, value in urllib.parse.parse_qsl(query)).encode()
         if self.path.startswith("/slow"):
             self.server.has_slow_request.set()
             self.server.may_answer.wait()
@@ -61,7 +65,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         else:
             text = self.count() if self.path.endswith("/count") else str(self.headers) if self.path == "/headers" else ""
             status, body = 500 if self.path == "/fail" else 200, (text or self.server.name).encode()
-            self.wfile.write(b"HTTP/1.1 %d OK\r\ncontent-length: %d\r\n\r\n%s" % (status, len(body), body))
+            self.wfile.write(b"HTTP/1.1 %d OK\r\n%scontent-length: %d\r\n\r\n%s" % (status, headers, len(body), body))
+
+    do_POST = do_GET
 
     def count(self) -> str:
         """Counts the requests of the slot, in a file for each slot."""
@@ -94,7 +100,7 @@ class Caller:
         encoded = {name.replace("_", "-"): value.encode() for name, value in headers.items()}
         self.connection.request("GET", path, headers=encoded)
         answer = self.connection.getresponse()
-        body = answer.read().decode()
+        self.headers, body = answer.headers, answer.read().decode()
         return body if answer.status == 200 else answer.status
 
     def __enter__(self) -> "Caller":
@@ -104,15 +110,30 @@ class Caller:
         self.connection.close()
 
 
+class Browser:
+    """Keeps its cookies, and the headers of the last answer. Each request has a connection of its own."""
+
+    def __init__(self, port: int) -> None:
+        self.port = port
+        self.cookies: dict[str, str] = {}
+
+    def get(self, path: str = "/", **headers: str) -> Union[str, int]:
+        with Caller(self.port) as caller:
+            answer = caller.get(path, cookie="; ".join(f"{name}={value}" for name, value in self.cookies.items()), **headers)
+        self.headers = caller.headers
+        self.cookies.update(cookie.partition(";")[0].split("=", 1) for cookie in self.headers.get_all("set-cookie", []))
+        return answer
+
+
 class WebSocket:
     """A connection to /socket of a Service."""
 
-    def __init__(self, port: int, actor_id: str) -> None:
+    def __init__(self, port: int, actor_id: str, query: str = "") -> None:
         self.connection = socket.create_connection(("127.0.0.1", port), harness.PATIENCE_S)
-        self.connection.sendall(f"GET /socket HTTP/1.1\r\nhost: a\r\nqvt-actor: {actor_id}\r\nconnection: upgrade\r\n"
+        self.connection.sendall(f"GET /socket{query} HTTP/1.1\r\nhost: a\r\nqvt-actor: {actor_id}\r\nconnection: upgrade\r\n"
                                 "upgrade: websocket\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n".encode())
         head = self.connection.recv(4096)
-        assert b" 101 " in head and b"qvt-" not in head, head
+        assert b" 101 " in head and b"\nqvt-" not in head, head
 
     def who(self) -> str:
         """The name of the service, or "" if the connection has ended."""

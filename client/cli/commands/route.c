@@ -51,7 +51,12 @@ static const struct flag flags[] = {
      CONFIG(STRING, header)},
     {"--path-segment", "N", "the segment of the path with the id; 2 for /orders/ID", CONFIG(UINT32, path_segment),
      .max = 100},
+    {"--query", "NAME", "the parameter of the query with the id", CONFIG(STRING, query)},
     {"--cookie", "NAME", "the cookie with the id; a visitor without an id gets one", CONFIG(STRING, cookie)},
+    {"--client-address", NULL, "the id is the client's IP address", CONFIG(BOOL, by_client_address)},
+    {"--pin", NULL, "keep each user on one silo, for programs that keep logins in memory", CONFIG(BOOL, has_pins)},
+    {"--cookie-attributes", "TEXT", "for the proxy's cookies, such as 'Secure; Domain=example.com; Max-Age=86400'",
+     CONFIG(STRING, cookie_attributes)},
     {"--grpc", NULL, "the silos speak gRPC, or other HTTP/2 without TLS", CONFIG(BOOL, is_grpc)},
     {"--server-options", "TEXT", "HAProxy's options for the server of each silo, such as 'ssl ca-file /etc/ca.pem'",
      CONFIG(STRING, server_options)},
@@ -140,6 +145,9 @@ static const char *find_fault(const struct options *options)
         {!is_name(config->backend, ":"), "--backend is 1 to 256 letters, digits and . - _ :"},
         {!is_name(config->header, ""), "--header is 1 to 256 letters, digits and . - _"},
         {!is_name(config->cookie, ""), "--cookie is 1 to 256 letters, digits and . - _"},
+        {!is_name(config->query, ""), "--query is 1 to 256 letters, digits and . - _"},
+        {!is_name(config->cookie_attributes, " ;=/,:"),
+         "--cookie-attributes is 1 to 256 letters, digits, blanks and . - _ ; = / , :"},
         {is_too_long(config->header_timeout), "--header-timeout is at most 24 days"},
         {is_too_long(config->client_timeout), "--client-timeout is at most 24 days"},
         {is_too_long(config->server_timeout), "--server-timeout is at most 24 days"},
@@ -157,7 +165,10 @@ static const char *find_fault(const struct options *options)
 
 static void set_defaults(struct haproxy_config *config, struct arena *memory)
 {
-    const bool names_place = config->header != NULL || config->path_segment > 0 || config->cookie != NULL;
+    const bool names_place = config->header != NULL || haproxy_config_has_rooms(config) || config->cookie != NULL ||
+                             config->by_client_address;
+    config->pins_by_header = config->has_pins && config->header != NULL;
+    config->pins_by_cookie = config->has_pins && (config->cookie != NULL || config->header == NULL);
     config->header = names_place ? config->header : "qvt-actor";
     config->backend = config->backend != NULL ? config->backend : default_backend(memory, config->actor_type);
     config->socket = config->socket != NULL || config->is_run ? config->socket : "/run/haproxy/admin.sock";
@@ -260,7 +271,9 @@ const struct command command_route_haproxy = {
         "It tells the tracker how the requests of each silo end; that needs the role proxy.\n"
         "The flags from --listen on shape the configuration, so give them with --run or --print-config.\n"
         "With --run, SIGHUP reloads HAProxy. That reads --include and certificates, and opens --access-log again.\n"
-        "If a request has an id in several places, the header counts first, then the path, then the cookie.\n"
+        "If a request has an id in several places, they count in this order: header, path, query, cookie, address.\n"
+        "A pin is a cookie. With --header, it is a prefix of that header's value, if the silo sets the header.\n"
+        "An id in the path or the query names a room. A room ignores pins, so that its members are on one silo.\n"
         "example: qvtctl route haproxy Order --run --listen :8000 --path-segment 2\n",
     .flags = flags,
     .options_size = sizeof(struct options),

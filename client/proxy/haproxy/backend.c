@@ -49,12 +49,18 @@ char *backend_name_server(const void *data, const qvt_found_silo *silo, const ch
     return (char *)name.data;
 }
 
+static const char HOPS[] = "++++++++";
+_Static_assert(PLAN_PLACES <= sizeof HOPS, "each place has a key");
+
+static const char *server_at(const struct plan *plan, const struct plan_slot *slot, uint32_t place)
+{
+    return slot->count == 0 ? HAPROXY_NO_SERVER : plan->servers[slot->servers[place]].name;
+}
+
 static void write_place(struct worker *worker, const struct plan *plan, uint32_t number, uint32_t place)
 {
-    static const char HOPS[] = "++++++++";
-    _Static_assert(PLAN_PLACES <= sizeof HOPS, "each place has a key");
     const struct plan_slot *slot = &plan->slots[number];
-    const char *server = slot->count == 0 ? HAPROXY_NO_SERVER : plan->servers[slot->servers[place]].name;
+    const char *server = server_at(plan, slot, place);
     const char *value = slot->is_held ? HAPROXY_WAIT : server;
     struct buf *lines = &worker->lines;
     if (worker->printed_by != PRINTED_BY_0_4) {
@@ -65,6 +71,31 @@ static void write_place(struct worker *worker, const struct plan *plan, uint32_t
     need_memory(buf_printf(lines, "%u%.*s %s\n", number, (int)place, HOPS, value) == QVT_OK);
     if (place == 0 && slot->is_held && slot->passes_reads) {
         need_memory(buf_printf(lines, "%u" HAPROXY_READS " %s\n", number, server) == QVT_OK);
+    }
+}
+
+static void write_testers(struct buf *lines, const struct plan *plan)
+{
+    const bool knows_rollouts = plan->is_from_tracker || plan->answer.position.revision != 0;
+    need_memory(!knows_rollouts || buf_append_text(lines, HAPROXY_TESTERS " yes\n") == QVT_OK);
+    for (uint32_t place = 0; plan->tester_token[0] != '\0' && (place == 0 || place < plan->testers.count); place++) {
+        need_memory(buf_printf(lines, HAPROXY_TESTERS "%s%.*s %s\n", plan->tester_token, (int)place, HOPS,
+                               server_at(plan, &plan->testers, place)) == QVT_OK);
+    }
+}
+
+static void write_pins(struct buf *lines, const struct plan *plan)
+{
+    for (const struct plan_server *each = plan->servers; each < plan->servers + plan->server_count; each++) {
+        need_memory(each->tag == 0 ||
+                    buf_printf(lines, "%s %012" PRIx64 ".%" PRIu64 "\n%s" HAPROXY_BUILD " %" PRIx64 "\n", each->name,
+                               each->tag, plan->rollout, each->name, each->build) == QVT_OK);
+        if (each->takes_pins) {
+            need_memory(buf_printf(lines, "%" PRIx64 "/%012" PRIx64 " %s\n", each->build, each->tag, each->name) ==
+                        QVT_OK);
+            need_memory(each->pins != PINS_HOLD ||
+                        buf_printf(lines, "%012" PRIx64 " %s\n", each->tag, each->name) == QVT_OK);
+        }
     }
 }
 
@@ -81,6 +112,10 @@ static void write_map(struct worker *worker, const struct plan *plan)
     if (worker->printed_by == PRINTED_BY_0_4 && plan_serves(plan)) {
         need_memory(buf_append_text(&worker->lines, HAPROXY_READY_KEY " yes\n") == QVT_OK);
         need_memory(!plan->has_homes || buf_append_text(&worker->lines, HAPROXY_HOMES_KEY " yes\n") == QVT_OK);
+    }
+    if (worker->printed_by == PRINTED_BY_0_4) {
+        write_testers(&worker->lines, plan);
+        write_pins(&worker->lines, plan);
     }
     for (uint32_t place = 0; place < PLAN_PLACES; place++) {
         for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {

@@ -111,3 +111,23 @@ qvt_status checks_follow(struct worker *worker, const struct plan *plan, struct 
     }
     return QVT_OK;
 }
+
+/* With a cookie, each user is pinned. With a header, the silo may have no pinned users at all. */
+qvt_status checks_note_connections(struct worker *newest, struct roster *roster, qvt_error *error)
+{
+    char *row[COLUMNS];
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->is_connected = false;
+    }
+    for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
+        QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s 4 -1", worker->config->backend));
+        for (char *text = worker->socket.answer; next_row(&text, row);) {
+            struct roster_entry *entry = roster_find(roster, row[NAME]);
+            if (entry != NULL && strcmp(row[OPEN_REQUESTS], "0") != 0) {
+                entry->is_connected = true;
+                entry->pinned_ms = worker->pins_by_cookie || entry->pinned_ms != 0 ? session_now_ms() : 0;
+            }
+        }
+    }
+    return QVT_OK;
+}

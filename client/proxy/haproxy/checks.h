@@ -9,4 +9,7 @@
 QVT_MUST_CHECK qvt_status checks_follow(struct worker *worker, const struct plan *plan, struct roster *roster,
                                         bool *is_changed, qvt_error *error);
 
+/* Sets is_connected in the roster, from this process and all older ones. */
+QVT_MUST_CHECK qvt_status checks_note_connections(struct worker *newest, struct roster *roster, qvt_error *error);
+
 #endif

@@ -7,10 +7,11 @@
  * Each request is logged to a ring buffer. Stick tables count the open requests that qvtctl must know of. */
 #include "client/proxy/haproxy/config.h"
 
+#include <limits.h>
 #include <string.h>
 
-#include "base/base64.h"
 #include "client/cli/command.h"
+#include "client/proxy/haproxy/affinity.h"
 
 enum { AGAIN_PORT = 7079, SPARE_CONNECTIONS = 100 };
 
@@ -21,19 +22,13 @@ struct printing {
     uint32_t idle_ms;                        /* how long a connection may be silent by default */
     char again_ip[sizeof "127.255.255.255"]; /* the address of the second frontend; empty if that is a Unix socket */
     char again[128];
+    char map[PATH_MAX]; /* as in affinity.h */
 };
 
 static void print_timeout(FILE *out, const char *name, const Google__Protobuf__Duration *given, uint32_t default_ms)
 {
     const uint32_t ms = command_milliseconds(given, default_ms);
     fprintf(out, "    timeout %s %u%s\n", name, ms % 1000 == 0 ? ms / 1000 : ms, ms % 1000 == 0 ? "s" : "ms");
-}
-
-/* Prints a line with a look-up in the map. The two texts put single quotes around it, because the path may have blanks. */
-static void print_map(const struct printing *printing, const char *before, const char *after)
-{
-    fprintf(printing->out, "%s,map_str(\"%s/%s.map\"%s\n", before, printing->config->folder, printing->names.file,
-            after);
 }
 
 /* ---- global ---- */
@@ -50,7 +45,7 @@ static void print_limits(FILE *out, const struct haproxy_config *config)
     }
 }
 
-/* Each qvtctl keeps connections to the socket, and HAProxy allows only 10 by default. The variable is set also if it is
+/* Each qvtctl keeps connections to the socket, and HAProxy allows only 10 by default. The variables are set also if they are
  * empty, because a master process keeps its environment in a reload. */
 static void print_global(const struct printing *printing)
 {
@@ -76,6 +71,9 @@ static void print_global(const struct printing *printing)
             names->variable, command_or_empty(config->fallback), config->is_grpc ? "proto h2 " : "",
             config->server_options);
     }
+    fprintf(out, "    setenv %s" HAPROXY_AFFINITY " '%s;%s;%s'\n", names->variable,
+            config->pins_by_cookie ? "cookie" : "", config->pins_by_header ? "header" : "",
+            haproxy_config_has_rooms(config) ? "rooms" : "");
 }
 
 /* ---- frontends ---- */
@@ -92,7 +90,7 @@ static void print_frontend_end(const struct printing *printing)
             "    log ring@%s len 4096 local0\n"
             "    log-format '%%ci:%%cp [%%tr] %%ft %%b/%%s %%TR/%%Tw/%%Tc/%%Tr/%%Ta %%ST %%B - - %%tsc "
             "%%ac/%%fc/%%bc/%%sc/%%rc %%sq/%%bq {%%[var(txn.qvt_slot)]|%%[var(txn.qvt_server)]|"
-            "%%[var(txn.qvt_stream),length]|%s} \"%%HM %%HPO %%HV\"'\n"
+            "%%[var(txn.qvt_stream),length]|%s|%%[var(txn.qvt_user)]} \"%%HM %%HPO %%HV\"'\n"
             "    no option dontlog-normal\n"
             "    default_backend %s\n",
             printing->names.ring, config->is_grpc ? "%[var(txn.qvt_grpc,0)]" : "-", config->backend);
@@ -133,6 +131,7 @@ static void print_second_frontend(const struct printing *printing)
             "    mode http\n"
             "    http-request set-var(txn.qvt_slot) req.hdr_val(qvt-slot)\n"
             "    http-request set-var(txn.qvt_hops) req.hdr(qvt-hops)\n"
+            "    http-request set-var(txn.qvt_pin,ifnotempty) req.hdr(qvt-pin)\n"
             "    http-request set-header qvt-hops %%[var(txn.qvt_hops)]+\n"
             "    no log\n",
             printing->config->backend, printing->again);
@@ -147,62 +146,14 @@ static void print_status_frontend(const struct printing *printing)
             "    mode http\n"
             "    timeout client 10s\n"
             "    timeout http-request 10s\n"
-            "    monitor-uri /healthz\n",
-            printing->config->backend, printing->config->status_listen);
-    print_map(printing, "    monitor fail if { stopping } || !{ 'str(" HAPROXY_READY_KEY ")", ")' -m found }");
-    fputs("    http-request use-service prometheus-exporter if { path /metrics }\n"
-          "    http-request return status 404\n",
-          printing->out);
+            "    monitor-uri /healthz\n"
+            "    monitor fail if { stopping } || !{ 'str(" HAPROXY_READY_KEY "),%s)' -m found }\n"
+            "    http-request use-service prometheus-exporter if { path /metrics }\n"
+            "    http-request return status 404\n",
+            printing->config->backend, printing->config->status_listen, printing->map);
 }
 
 /* ---- backends ---- */
-
-/* Later rules overwrite the id, so the place that counts first comes last. */
-static void print_id_rules(FILE *out, const struct haproxy_config *config)
-{
-    static const char *const set = "    http-request set-var(txn.qvt_id,ifnotempty)";
-    if (config->cookie != NULL) {
-        fprintf(out, "%s req.cook(%s),base64\n", set, config->cookie);
-    }
-    if (config->path_segment > 0) {
-        /* If the segment is not valid percent-encoding, the second rule does nothing. */
-        fprintf(out, "%s path,field(%u,/),base64\n", set, config->path_segment + 1);
-        fprintf(out, "%s path,field(%u,/),url_dec,base64\n", set, config->path_segment + 1);
-    }
-    if (config->header != NULL) {
-        fprintf(out, "%s req.fhdr(%s,1),base64\n", set, config->header);
-    }
-    if (config->cookie != NULL) {
-        fprintf(out,
-                "    # A visitor without an id gets a cookie, unless the silo sets it.\n"
-                "    http-request set-var(txn.qvt_new) uuid unless again || { var(txn.qvt_id) -m found }\n"
-                "%s var(txn.qvt_new),base64\n"
-                "    http-response add-header set-cookie \"%s=%%[var(txn.qvt_new)]; Path=/; HttpOnly; SameSite=Lax\" "
-                "if { var(txn.qvt_new) -m found } !{ res.cook(%s) -m found }\n",
-                set, config->cookie, config->cookie);
-    }
-}
-
-/* The hash is of the type, a zero byte and the id. HAProxy's texts cannot have a zero byte, so both parts are joined in base64.
- * Bytes in front make the first part a multiple of three bytes long. */
-static void print_slot_rules(FILE *out, const char *actor_type)
-{
-    const size_t filler = 2 - strlen(actor_type) % 3;
-    struct buf head = BUF_INIT, encoded = BUF_INIT;
-    if (buf_printf(&head, "%.*s%s%c", (int)filler, "..", actor_type, '\0') != QVT_OK ||
-        base64_encode_padded(&encoded, buf_slice(&head)) != QVT_OK) {
-        command_end_without_memory();
-    }
-    fprintf(out,
-
-            "    http-request set-var(txn.qvt_slot,ifnotset) str(%.*s),concat(,txn.qvt_id),b64dec,bytes(%zu),xxh64,"
-            "and(1023) if { var(txn.qvt_id) -m found }\n"
-            "    http-request set-var(txn.qvt_slot,ifnotset) rand(1024)\n"
-            "    http-request set-header qvt-slot %%[var(txn.qvt_slot)]\n",
-            (int)encoded.len, (const char *)encoded.data, filler);
-    buf_deinit(&head);
-    buf_deinit(&encoded);
-}
 
 static bool has_rescue(const struct haproxy_config *config)
 {
@@ -211,38 +162,40 @@ static bool has_rescue(const struct haproxy_config *config)
 
 static void print_server_rules(const struct printing *printing)
 {
-    fputs("\n    # The map has the slot's server. A request waits while the map is empty, or while the slot's state "
-          "moves.\n"
-          "    acl no_server var(txn.qvt_server) -m str -- " HAPROXY_NO_SERVER " " HAPROXY_WAIT "\n"
-          "    http-request del-header qvt-hops unless again\n",
-          printing->out);
-    print_map(printing, "    http-request set-var(txn.qvt_server) 'var(txn.qvt_slot),concat(,txn.qvt_hops)",
-              "," HAPROXY_NO_SERVER ")'");
     fprintf(
         printing->out,
+        "\n    # The map has the slot's server. A request waits while the map is empty, or while the slot's state "
+        "moves.\n"
+        "    acl no_server var(txn.qvt_server) -m str -- " HAPROXY_NO_SERVER " " HAPROXY_WAIT "\n"
+        "    http-request del-header qvt-hops unless again\n"
+        "    http-request set-var(txn.qvt_server) 'var(txn.qvt_slot),concat(,txn.qvt_hops),%s," HAPROXY_NO_SERVER ")'\n"
         "    # The arguments are the frontend's maxconn or 0, and the server for the case that the map stays empty.\n"
-        "    http-request lua.%s.wait %u %s if no_server\n"
-        "    http-request return status 503 content-type text/plain string \"no silo serves this actor now\\n\" "
-        "if no_server\n",
-        printing->names.file, printing->config->max_connections,
+        "    http-request lua.%s.wait %u %s if no_server\n",
+        printing->map, printing->names.file, printing->config->max_connections,
         has_rescue(printing->config) ? HAPROXY_RESCUE_SERVER : HAPROXY_NO_SERVER);
+    affinity_print_server_rules(printing->out, printing->config, printing->map);
+    fputs("    http-request return status 503 content-type text/plain string \"no silo serves this actor now\\n\" "
+          "if no_server\n",
+          printing->out);
 }
 
 static void print_tracking_rules(const struct printing *printing)
 {
     const struct haproxy_config *config = printing->config;
     FILE *out = printing->out;
-    fputs("\n    # qvtctl reads which slots of a type with homes have requests in flight, and which requests are "
-          "streams.\n"
-          "    stick-table type integer size 2k expire 1h store conn_cur\n",
-          out);
-    print_map(printing, "    http-request track-sc1 var(txn.qvt_slot) if { 'str(" HAPROXY_HOMES_KEY ")",
-              ")' -m found }");
     fprintf(out,
-            "    http-response set-var-fmt(txn.qvt_stream) %%[var(txn.qvt_slot)]/%%s/%%ci:%%cp/%%rt "
-            "if { status 101 } || { res.hdr(content-type) -m beg text/event-stream }\n"
-            "    http-response track-sc2 var(txn.qvt_stream) table %s" HAPROXY_STREAMS "\n",
-            config->backend);
+            "\n    # qvtctl reads which slots of a type with homes have requests in flight, and which requests are "
+            "streams.\n"
+            "    stick-table type integer size 2k expire 1h store conn_cur\n"
+            "    http-request track-sc1 var(txn.qvt_slot) if { 'str(" HAPROXY_HOMES_KEY "),%s)' -m found }\n"
+            "    http-response set-var-fmt(txn.qvt_stream) %%[var(txn.qvt_slot)]/%%s/%%[fc_src]:%%[fc_src_port]/%%rt "
+            "if { status 101 } || { res.hdr(content-type) -i -m beg text/event-stream } { method GET }\n",
+            printing->map);
+    if (haproxy_config_has_rooms(config)) {
+        fputs("    http-response set-var(txn.qvt_stream) var(txn.qvt_stream),concat(/room,txn.qvt_user) if room\n",
+              out);
+    }
+    fprintf(out, "    http-response track-sc2 var(txn.qvt_stream) table %s" HAPROXY_STREAMS "\n", config->backend);
     if (config->is_grpc) {
         fputs("    http-response set-var(txn.qvt_grpc) res.hdr_val(grpc-status)\n", out);
     }
@@ -330,12 +283,11 @@ static void print_backend(const struct printing *printing)
             "    timeout tunnel 24d\n"
             "    option forwardfor%s%s\n"
             "    option abortonclose\n"
-            "    acl again fe_name -m str %s" HAPROXY_AGAIN "\n\n"
-            "    # The actor's id decides the slot. A request without an id gets any slot.\n",
+            "    acl again fe_name -m str %s" HAPROXY_AGAIN "\n",
             printing->again_ip[0] == '\0' ? "" : " except ", printing->again_ip, config->backend);
-    print_id_rules(out, config);
-    print_slot_rules(out, config->actor_type);
+    affinity_print_slot_rules(out, config);
     print_server_rules(printing);
+    affinity_print_answer_rules(out, config, printing->map);
     print_tracking_rules(printing);
     print_checks(out, config);
     print_servers(printing);
@@ -384,6 +336,7 @@ void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_sl
                                 .names = haproxy_names_of(config->backend),
                                 .idle_ms = config->is_grpc ? 3600000 : 60000};
     const size_t global_at = find_global(own_lines);
+    snprintf(printing.map, sizeof printing.map, "map_str(\"%s/%s.map\"", config->folder, printing.names.file);
     place_second_frontend(&printing, config->is_run && global_at == own_lines.len);
     print_global(&printing);
     print_own_lines(out, own_lines, global_at, own_lines.len);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "client/cli/output/report.h"
 #include "client/cli/session.h"
 #include "client/proxy/haproxy/checks.h"
@@ -11,6 +12,7 @@
 enum {
     START_PAUSE_MS = 20,
     CHECKS_PAUSE_MS = 100, /* between two readings of the checks; each server adds 1 ms */
+    ROOMS_PAUSE_MAX_MS = 10000,
     SURVEY_REST_FACTOR = 4 /* HAProxy spends at most a fifth of its time on surveys */
 };
 
@@ -22,12 +24,13 @@ static void adopt_worker(struct driver *driver, struct worker *worker)
         (void)report(EXIT_DONE,
                      "warning: an earlier release printed HAProxy's configuration; until you print it again, %s",
                      worker->printed_by == PRINTED_BY_0_3
-                         ? "the proxy does not check the silos"
+                         ? "the proxy does not check the silos, and knows no testers"
                          : "the tracker does not count these requests, and drains and moves do not wait for them");
     }
     worker->older = driver->newest;
     driver->newest = worker;
     driver->is_current = worker->printed_by != PRINTED_BY_0_2;
+    driver->has_pins = worker->has_pins;
     memcpy(driver->fallback, worker->fallback, sizeof driver->fallback);
 }
 
@@ -77,6 +80,7 @@ enum exit_code driver_start(struct driver *driver)
     qvt_status status;
     qvt_error error;
     driver->is_current = true;
+    driver->has_pins = driver->config->has_pins;
     snprintf(driver->fallback, sizeof driver->fallback, "%s", command_or_empty(driver->config->fallback));
     if (driver->config->is_run) {
         return EXIT_DONE;
@@ -102,6 +106,7 @@ void driver_deinit(struct driver *driver)
 
 /* ---- the plan ---- */
 
+/* A request of a room may become a stream long after its slot has changed its silo. So surveys go on, with growing pauses. */
 static qvt_status survey_if_due(struct driver *driver, const struct plan *plan, struct roster *roster, bool is_changed,
                                 qvt_error *error)
 {
@@ -109,7 +114,11 @@ static qvt_status survey_if_due(struct driver *driver, const struct plan *plan, 
     for (size_t i = 0; is_changed && i < roster->count; i++) {
         roster->entries[i]->is_cleared = false;
     }
-    const bool is_wanted = driver->is_ending || usage_is_wanted(driver->newest, plan, roster);
+    if (is_changed) {
+        driver->changed_ms = driver->rooms_due_ms = began_ms;
+    }
+    const bool is_wanted = driver->is_ending || (driver->newest->has_rooms && began_ms >= driver->rooms_due_ms) ||
+                           usage_is_wanted(driver->newest, plan, roster);
     bool is_busy = false;
     if (is_changed || !is_wanted) {
         roster_forget_usage(roster);
@@ -119,6 +128,7 @@ static qvt_status survey_if_due(struct driver *driver, const struct plan *plan, 
     }
     QVT_TRY(usage_survey(driver->newest, plan, roster, &is_busy, error));
     driver->survey_due_ms = session_now_ms() + (session_now_ms() - began_ms) * SURVEY_REST_FACTOR;
+    driver->rooms_due_ms = began_ms + shorter_of((began_ms - driver->changed_ms) / 2, ROOMS_PAUSE_MAX_MS);
     driver->busy_ms = is_busy ? driver->survey_due_ms : driver->busy_ms;
     return QVT_OK;
 }
@@ -139,9 +149,10 @@ static qvt_status follow_plan(struct driver *driver, struct plan *plan, struct r
     }
     plan->is_translated = driver->has_routes = true;
     out->was_empty = newest->was_empty;
-    if (newest->printed_by == PRINTED_BY_0_4 && !newest->is_stopping && session_now_ms() >= driver->checks_due_ms) {
+    if (newest->printed_by == PRINTED_BY_0_4 && session_now_ms() >= driver->checks_due_ms) {
         driver->checks_due_ms = session_now_ms() + CHECKS_PAUSE_MS + plan->server_count;
-        QVT_TRY(checks_follow(newest, plan, roster, &out->needs_plan, error));
+        QVT_TRY(newest->is_stopping ? QVT_OK : checks_follow(newest, plan, roster, &out->needs_plan, error));
+        QVT_TRY(plan->has_pins ? checks_note_connections(newest, roster, error) : QVT_OK);
     }
     return survey_if_due(driver, plan, roster, out->is_changed, error);
 }
@@ -159,6 +170,7 @@ qvt_status driver_apply(struct driver *driver, struct plan *plan, struct roster 
                         qvt_error *error)
 {
     char fallback[sizeof driver->fallback];
+    const bool had_pins = driver->has_pins;
     *out = (struct driver_news){.was_empty = false};
     memcpy(fallback, driver->fallback, sizeof fallback);
     QVT_TRY(refresh_workers(driver, plan, roster, error));
@@ -166,7 +178,7 @@ qvt_status driver_apply(struct driver *driver, struct plan *plan, struct roster 
     if (driver->newest == NULL || (status != QVT_OK && status != QVT_UNAVAILABLE)) {
         return status;
     }
-    out->needs_plan = strcmp(fallback, driver->fallback) != 0;
+    out->needs_plan = strcmp(fallback, driver->fallback) != 0 || had_pins != driver->has_pins;
     return plan != NULL ? follow_plan(driver, plan, roster, out, error) : await_plan(driver, out, error);
 }
 

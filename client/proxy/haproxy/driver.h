@@ -13,10 +13,12 @@ struct driver {
     bool is_ending;        /* the router sets this when it waits for the last requests */
     int64_t busy_ms;       /* when a survey last saw an open request */
     int64_t survey_due_ms, checks_due_ms;
+    int64_t changed_ms, rooms_due_ms; /* when the map last changed, and when the streams of rooms are looked at next */
 
     /* These tell of the newest process that there was. */
-    bool is_current;                     /* its configuration is new enough to log requests and to hold them */
-    bool has_routes;                     /* its map is not empty */
+    bool is_current; /* its configuration is new enough to log requests and to hold them */
+    bool has_routes; /* its map is not empty */
+    bool has_pins;
     char fallback[HAPROXY_NAME_MAX + 1]; /* HOST:PORT, or empty */
 };
 
@@ -24,7 +26,7 @@ struct driver {
 struct driver_news {
     bool was_empty;  /* HAProxy had no routes, so it has started or reloaded */
     bool is_changed; /* it had other routes */
-    bool needs_plan; /* the health of a silo or the fallback has changed */
+    bool needs_plan; /* the health of a silo, the fallback or has_pins has changed */
 };
 
 /* If somebody else runs HAProxy, this waits for it, and checks that it has the backend. Any result but EXIT_DONE was reported. */

@@ -11,8 +11,8 @@
 
 enum { INCLUDE_BYTES_MAX = 1 << 20 };
 
-/* HAProxy may end the action without notice if the client gives up. So waiting requests are counted by their deadlines. */
-static const char WAIT_ACTION[] =
+/* HAProxy may end an action without notice if the client gives up. So waiting requests are counted by their deadlines. */
+static const char ACTIONS[] =
     "local waiting = {} -- for each second: how many requests wait until then\n"
     "\n"
     "-- Waiting requests may take half of the frontend's maxconn, or of the global one if that is 0.\n"
@@ -32,7 +32,7 @@ static const char WAIT_ACTION[] =
     "end\n"
     "\n"
     "-- Waits 3 s for qvtctl to fill the map, and 20 s for a slot that moves.\n"
-    "core.register_action(name, { 'http-req' }, function(txn, maxconn, without_map)\n"
+    "core.register_action(name .. '.wait', { 'http-req' }, function(txn, maxconn, without_map)\n"
     "  for _ = 1, 150 do\n"
     "    if map:lookup('" HAPROXY_DIGEST_KEY "') then break end\n"
     "    core.msleep(20)\n"
@@ -48,7 +48,33 @@ static const char WAIT_ACTION[] =
     "    waiting[deadline] = (waiting[deadline] or 1) - 1\n"
     "  end\n"
     "  txn:set_var('txn.qvt_server', server)\n"
-    "end, 2)\n";
+    "end, 2)\n"
+    "\n"
+    "-- Returns the token of a tester's link. The silo gets the query without it.\n"
+    "local function take_link(txn)\n"
+    "  local before, token, after = ('&' .. txn.sf:query()):match('^(.-)&qvt%-tester=([^&]*)(.*)')\n"
+    "  if token then\n"
+    "    local query = (before .. after):sub(2)\n"
+    "    txn.http:req_set_uri(txn.sf:url():match('^[^?]*') .. (query == '' and '' or '?') .. query)\n"
+    "  end\n"
+    "  return token\n"
+    "end\n"
+    "\n"
+    "-- A wrong token counts as none. If the proxy cannot tell whether it is wrong, the request gets no server.\n"
+    "core.register_action(name .. '.tester', { 'http-req' }, function(txn, cookie)\n"
+    "  local link = take_link(txn)\n"
+    "  local token = (link or txn.f:req_hdr('qvt-tester') or txn.sf:req_cook(cookie)):match('^%x+$')\n"
+    "  local key = token and '" HAPROXY_TESTERS "' .. token\n"
+    "  local is_tester = key and (map:lookup(key) or not map:lookup('" HAPROXY_TESTERS "'))\n"
+    "  txn.http:req_set_header('qvt-tester', is_tester and token or 'off')\n"
+    "  if link then txn:set_var('txn.qvt_link', is_tester and token or '') end\n"
+    "  if link or is_tester then txn:set_var('txn.qvt_private', true) end\n"
+    "  if is_tester then\n"
+    "    txn:set_var('txn.qvt_user', '" HAPROXY_USER_TESTER "')\n"
+    "    txn:set_var('txn.qvt_server', map:lookup(key .. (txn:get_var('txn.qvt_hops') or '')) or '" HAPROXY_NO_SERVER
+    "')\n"
+    "  end\n"
+    "end, 1)\n";
 
 static bool read_own_lines(struct buf *lines, const char *path)
 {
@@ -108,8 +134,8 @@ bool files_write(const struct haproxy_config *config)
     char map[PATH_MAX], lua[PATH_MAX], head[2 * PATH_MAX];
     snprintf(map, sizeof map, "%s/%s.map", config->folder, names.file);
     snprintf(lua, sizeof lua, "%s/%s.lua", config->folder, names.file);
-    snprintf(head, sizeof head, "local name, map = '%s.wait', Map.new('%s', Map._str)\n", names.file, map);
+    snprintf(head, sizeof head, "local name, map = '%s', Map.new('%s', Map._str)\n", names.file, map);
     return write_file(map, "",
                       "# This file stays empty. `qvtctl route haproxy` fills the map in HAProxy's memory.\n") &&
-           write_file(lua, head, WAIT_ACTION);
+           write_file(lua, head, ACTIONS);
 }

@@ -16,6 +16,20 @@
 #define HAPROXY_HOMES_KEY "homes" /* exists if the type has homes */
 #define HAPROXY_READS "/reads"    /* behind a held slot: has the server for GET and HEAD */
 
+/* With pins, a server's name has the pin for its new users, and a TAG has its server. So has BUILD/TAG, also if the pin holds only
+ * within the build. */
+#define HAPROXY_BUILD "/build"    /* behind a server's name: has its BUILD */
+#define HAPROXY_TESTERS "tester/" /* before a token: is like a slot. Alone: exists if the proxy knows the rollouts */
+
+/* What the log says of a request's user. For a pin that holds, it has the pin's rollout instead. */
+#define HAPROXY_USER_TESTER "tester"
+#define HAPROXY_USER_NEW "new"       /* the answer has the user's first pin */
+#define HAPROXY_USER_BROKEN "broken" /* the request's pin did not hold */
+#define HAPROXY_USER_ISSUED "issued" /* without pins: the silo has answered with a new id */
+
+/* Behind the name of the variable: a second variable, which has the words `cookie` and `header` for pins, and `rooms`. */
+#define HAPROXY_AFFINITY "_AFFINITY"
+
 /* The servers of the configuration. */
 #define HAPROXY_NEXT_SERVER "qvt:next"       /* with a number; leads back into HAProxy, for another try */
 #define HAPROXY_OPTIONS_SERVER "qvt:options" /* gets no requests; it loads the files of the server options */
@@ -25,7 +39,7 @@
 #define HAPROXY_IN ":in"
 #define HAPROXY_AGAIN ":again"
 #define HAPROXY_PROBES ":probes"
-#define HAPROXY_STREAMS ":streams" /* its table has the keys SLOT/SERVER/CLIENT-ADDRESS:PORT/REQUEST-NUMBER */
+#define HAPROXY_STREAMS ":streams" /* its table has the keys SLOT/SERVER/CLIENT:PORT/REQUEST-NUMBER[/room[USER]] */
 
 /* Short names for the things that belong to one backend. */
 struct haproxy_names {

@@ -13,6 +13,7 @@ struct attempt {
     const char *chosen; /* the server that the map chose */
     const char *server; /* the server that got the request */
     const char *ending; /* HAProxy's letters for how it ended */
+    const char *user;   /* one of HAPROXY_USER_*, the rollout of a pin that holds, or - */
     long slot, status, grpc_status;
     long answer_ms;     /* until the headers of the answer came */
     long total_ms;      /* until the request ended; a stream has none */
@@ -37,55 +38,86 @@ static bool has_failed(const struct attempt *attempt)
     return attempt->status >= 500 || (is_broken && attempt->status != 101) || is_grpc_failure(attempt->grpc_status);
 }
 
-static void add_call(struct roster_entry *entry, bool is_failure, long took_ms)
+static void add_call(struct comparison_calls *calls, bool is_failure, long took_ms)
 {
     size_t bucket = 0;
     while (bucket + 1 < COMPARISON_BUCKETS && took_ms >= 1L << bucket) {
         bucket++;
     }
-    entry->totals.ok += !is_failure;
-    entry->totals.failed += is_failure;
-    entry->totals.buckets[bucket] += took_ms >= 0;
+    calls->ok += !is_failure;
+    calls->failed += is_failure;
+    calls->buckets[bucket] += took_ms >= 0;
+}
+
+static bool is_pinned(const struct attempt *attempt)
+{
+    return attempt->user[0] >= '0' && attempt->user[0] <= '9';
+}
+
+static bool is_uncompared(const struct attempt *attempt)
+{
+    return strcmp(attempt->user, HAPROXY_USER_TESTER) == 0 || strcmp(attempt->user, HAPROXY_USER_BROKEN) == 0;
+}
+
+/* Returns the sum that the attempt belongs to. If the guard compares it, this notes its slot too. */
+static struct comparison_calls *choose_sum(struct roster_entry *entry, const struct attempt *attempt,
+                                           const struct plan *plan, int64_t now_ms)
+{
+    if (is_uncompared(attempt)) {
+        return &entry->uncompared;
+    }
+    if (is_pinned(attempt) && plan->rollout != 0 && strtoull(attempt->user, NULL, 10) != plan->rollout) {
+        return &entry->earlier_users;
+    }
+    entry->called_s[attempt->slot] = roster_seconds(now_ms);
+    entry->placed += plan->has_pins && !is_pinned(attempt);
+    return &entry->totals;
 }
 
 /* If the client ended the request, the silo is to blame only if it had the whole request (the second letter is H) and let the
  * client wait. */
-static void count_request(struct roster_entry *entry, const struct attempt *attempt, int64_t now_ms)
+static void count_request(struct roster_entry *entry, const struct attempt *attempt, const struct plan *plan,
+                          int64_t now_ms)
 {
     const long answer_ms = attempt->answer_ms, total_ms = attempt->total_ms;
     const char *ending = attempt->ending;
     if (answer_ms >= 0 || (ending[0] != 'C' && ending[0] != 'c')) {
-        add_call(entry, has_failed(attempt), answer_ms >= 0 && total_ms >= 0 ? total_ms : answer_ms);
+        add_call(choose_sum(entry, attempt, plan, now_ms), has_failed(attempt),
+                 answer_ms >= 0 && total_ms >= 0 ? total_ms : answer_ms);
     } else if (ending[1] == 'H' && total_ms >= HANG_MS) {
-        add_call(entry, true, -1);
+        add_call(choose_sum(entry, attempt, plan, now_ms), true, -1);
     }
     if (answer_ms >= 0) {
         entry->answered_ms = now_ms;
     } else if (ending[1] == 'H') {
         entry->hung_ms = now_ms;
     }
+    if (plan->has_pins &&
+        (is_pinned(attempt) || is_uncompared(attempt) || strcmp(attempt->user, HAPROXY_USER_NEW) == 0)) {
+        entry->pinned_ms = now_ms;
+    }
 }
 
-/* If another server got the request, the chosen one has refused it. The next try has a line of its own. */
+/* If another server got the request, the chosen one has refused it. The next try has a line of its own. A build that a slot has
+ * left is blamed only for the requests that it would have got. */
 static void count_attempt(const struct attempt *attempt, const struct plan *plan, struct roster *roster, int64_t now_ms)
 {
     struct roster_entry *entry = roster_find(roster, attempt->chosen);
     if (entry == NULL || plan == NULL || attempt->slot < 0 || attempt->slot >= (long)QVT_ROUTES_SLOTS) {
         return;
     }
-    entry->called_s[attempt->slot] = roster_seconds(now_ms);
     if (strcmp(attempt->chosen, attempt->server) != 0) {
         if (attempt->is_last_there && haproxy_is_next_server(attempt->server)) {
-            add_call(entry, true, -1);
+            add_call(choose_sum(entry, attempt, plan, now_ms), true, -1);
         }
         return;
     }
-    count_request(entry, attempt, now_ms);
+    count_request(entry, attempt, plan, now_ms);
+    roster->has_issued_ids |= strcmp(attempt->user, HAPROXY_USER_ISSUED) == 0;
     const uint16_t blamed = plan->slots[attempt->slot].blamed;
     struct roster_entry *left = blamed == PLAN_NO_SERVER ? NULL : roster_find(roster, plan->servers[blamed].name);
-    if (left != NULL && left != entry) {
-        left->called_s[attempt->slot] = roster_seconds(now_ms);
-        add_call(left, true, -1);
+    if (left != NULL && left != entry && !is_pinned(attempt) && !is_uncompared(attempt)) {
+        add_call(choose_sum(left, attempt, plan, now_ms), true, -1);
     }
 }
 
@@ -117,15 +149,19 @@ static bool read_line(struct attempt *out, char *line, const char *backend)
 {
     enum { FRONTEND = 2, SERVER, TIMES, STATUS, ENDING = 9, VALUES = 12, FIELDS };
     enum { REQUEST_MS, ANSWER_MS = 3, ACTIVE_MS, TIME_COUNT };
-    enum { SLOT, CHOSEN, STREAM, GRPC_STATUS, VALUE_COUNT };
-    char *fields[FIELDS], *names[2], *times[TIME_COUNT], *values[VALUE_COUNT];
+    enum { SLOT, CHOSEN, STREAM, GRPC_STATUS, USER, VALUE_COUNT };
+    char *fields[FIELDS], *names[2], *times[TIME_COUNT], *values[VALUE_COUNT] = {NULL};
     if (!split(line, ' ', fields, FIELDS) || !split(fields[SERVER], '/', names, 2) || strcmp(names[0], backend) != 0 ||
-        !split(fields[TIMES], '/', times, TIME_COUNT) || fields[VALUES][0] != '{' ||
-        !split(fields[VALUES] + 1, '|', values, VALUE_COUNT)) {
+        !split(fields[TIMES], '/', times, TIME_COUNT) || fields[VALUES][0] != '{') {
+        return false;
+    }
+    fields[VALUES][strcspn(fields[VALUES], "}")] = '\0';
+    if (!split(fields[VALUES] + 1, '|', values, VALUE_COUNT) && values[GRPC_STATUS] == NULL) {
         return false;
     }
     *out = (struct attempt){.chosen = values[CHOSEN],
                             .server = names[1],
+                            .user = values[USER] != NULL ? values[USER] : "-",
                             .ending = fields[ENDING],
                             .slot = number_of(values[SLOT]),
                             .status = number_of(fields[STATUS]),
@@ -147,6 +183,7 @@ static bool read_earlier_line(struct attempt *out, char *line)
     }
     *out = (struct attempt){.chosen = fields[CHOSEN],
                             .server = fields[SERVER],
+                            .user = "-",
                             .ending = fields[ENDING],
                             .slot = number_of(fields[SLOT]),
                             .status = number_of(fields[STATUS]),

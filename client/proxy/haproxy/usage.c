@@ -65,6 +65,12 @@ static char *cut_value(char **rest, const char *name)
     return value;
 }
 
+/* The clients of a Unix socket have no address and no port. */
+static const char *client_of(const char *text)
+{
+    return text == NULL || strncmp(text, "unix:", strlen("unix:")) == 0 ? ":" : text;
+}
+
 static int compare_clients(const void *a, const void *b)
 {
     return strcmp(((const struct session_line *)a)->client, ((const struct session_line *)b)->client);
@@ -90,7 +96,7 @@ static void read_session(struct survey *survey, char *line)
 {
     char *rest = line;
     const char *client = cut_value(&rest, "src="), *backend = cut_value(&rest, "be=");
-    struct session_line session = {line, client != NULL ? client : "", cut_value(&rest, "srv="), FATE_STAYS};
+    struct session_line session = {line, client_of(client), cut_value(&rest, "srv="), FATE_STAYS};
     survey->is_busy |= backend != NULL && strcmp(backend, "<NONE>") != 0;
     if (backend != NULL && session.server != NULL && strcmp(backend, survey->backend) == 0) {
         struct roster_entry *entry = roster_find(survey->roster, session.server);
@@ -161,19 +167,33 @@ static void doom_sessions(struct survey *survey, const char *client, const char 
     }
 }
 
+/* `room` is the last part of the stream's key, or NULL. A room that no other silo can take stays where it is. */
+static bool must_close(const struct survey *survey, const struct plan_slot *slot, const char *server, const char *room)
+{
+    const struct roster_entry *entry = roster_find(survey->roster, server);
+    const struct plan_server *first = slot->count == 0 ? NULL : &survey->plan->servers[slot->servers[0]];
+    if (slot->is_held && !survey->roster->is_new) {
+        return true;
+    }
+    if (entry != NULL && entry->is_rolled_back && (first == NULL || first->build != entry->build)) {
+        return true;
+    }
+    return room != NULL && first != NULL && strcmp(first->name, server) != 0 && !haproxy_is_next_server(server) &&
+           (strstr(room, HAPROXY_USER_TESTER) == NULL || survey->plan->tester_token[0] == '\0');
+}
+
 static void take_stream(struct survey *survey, char *key, long requests)
 {
     char *rest;
     const char *number = strtok_r(key, "/", &rest), *server = strtok_r(NULL, "/", &rest);
-    const char *client = strtok_r(NULL, "/", &rest);
-    struct roster_entry *entry = client == NULL ? NULL : roster_find(survey->roster, server);
+    const char *client = strtok_r(NULL, "/", &rest), *request = strtok_r(NULL, "/", &rest);
     if (client == NULL || survey->count == 0) {
         return;
     }
+    struct roster_entry *entry = roster_find(survey->roster, server);
     const struct plan_slot *slot = &survey->plan->slots[strtoul(number, NULL, 10) % QVT_ROUTES_SLOTS];
-    const bool has_left = slot->count == 0 || strcmp(survey->plan->servers[slot->servers[0]].name, server) != 0;
-    if ((slot->is_held && !survey->roster->is_new) || (has_left && entry != NULL && entry->is_rolled_back)) {
-        doom_sessions(survey, client, server, strtok_r(NULL, "/", &rest));
+    if (must_close(survey, slot, server, strtok_r(NULL, "/", &rest))) {
+        doom_sessions(survey, client_of(client), server, request);
     } else if (entry != NULL && !slot->is_held) {
         entry->open -= requests;
     }
@@ -270,7 +290,8 @@ bool usage_is_wanted(const struct worker *newest, const struct plan *plan, const
     bool is_wanted = newest->others.len > 0 || roster->count > plan->server_count;
     for (size_t i = 0; i < roster->count; i++) {
         const struct roster_entry *entry = roster->entries[i];
-        is_wanted |= entry->is_draining || (entry->is_rolled_back && !entry->is_cleared);
+        is_wanted |= entry->is_draining && !entry->takes_pins && !(entry->is_unused && entry->is_idle);
+        is_wanted |= entry->is_rolled_back && !entry->is_cleared;
     }
     for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         is_wanted |= slot->is_held || (slot->move != 0 && slot->count == 0);

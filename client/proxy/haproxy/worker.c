@@ -71,6 +71,11 @@ static qvt_status read_flags(struct worker *worker, const struct haproxy_names *
     snprintf(worker->fallback, sizeof worker->fallback, "%s", config->fallback != NULL ? config->fallback : fallback);
     snprintf(worker->server_options, sizeof worker->server_options, "%s%s", is_grpc ? "proto h2 " : "",
              config->server_options[0] != '\0' ? config->server_options : options);
+    QVT_TRY(haproxy_ask(&worker->socket, error, "show env %s" HAPROXY_AFFINITY, names->variable));
+    const char *words = worker->printed_by == PRINTED_BY_0_4 ? worker->socket.answer : "";
+    worker->pins_by_cookie = strstr(words, "cookie") != NULL;
+    worker->has_pins = worker->pins_by_cookie || strstr(words, "header") != NULL;
+    worker->has_rooms = strstr(words, "rooms") != NULL;
     return QVT_OK;
 }
 

@@ -37,6 +37,9 @@ qvt_script_test(integration_qvtctl_apply
 qvt_script_test(integration_qvtctl_settings
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_settings.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_pins
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_pins.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_choice
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_choice.py"
     LABELS integration slow)

@@ -103,9 +103,9 @@ class Calls(ProxyCase):
             found = re.search(rf"(?m)^qvt_actor_call_duration_seconds_{name}.* (\d+)$", self.server.curl("GET", "/metrics").body)
             return int(found[1]) if found else 0
 
-        for count, kind in enumerate(("event-stream", "html"), 1):
+        for count, (method, kind) in enumerate((("GET", "event-stream"), ("GET", "html"), ("POST", "event-stream")), 1):
             with Caller(self.port) as impatient:
-                impatient.connection.request("GET", f"/stall/{kind}", headers={"qvt-actor": "x"})
+                impatient.connection.request(method, f"/stall/{kind}", headers={"qvt-actor": "x"})
                 answer = impatient.connection.getresponse()  # so HAProxy has begun to time the request
                 impatient.connection.sock.settimeout(2.3)
                 self.assertRaises(TimeoutError, answer.read)
