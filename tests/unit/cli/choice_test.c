@@ -1,5 +1,5 @@
 /* The proxy's choice of a silo, for random services. */
-#include "client/proxy/choice.h"
+#include "client/proxy/pins.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -211,6 +211,68 @@ static void a_slot_with_a_home_lists_only_its_holder(void)
     CU_ASSERT(slots[0].count == 1 && slots[0].servers[0] == 1 && slots[0].move == 9 && slots[1].count == 0);
 }
 
+static const struct plan *plan_pins(void)
+{
+    static struct plan plan;
+    choose();
+    plan = (struct plan){.has_pins = true, .server_count = (uint16_t)(known->count + 1)};
+    for (uint32_t i = 0; i <= known->count; i++) {
+        plan.servers[i] = (struct plan_server){.has_slots = load_of(i) > 0,
+                                               .build = i < known->count ? known->silos[i].build : BUILDS};
+    }
+    pins_plan(&plan, known, servers);
+    return &plan;
+}
+
+/* Silo 0 has the current build, and the two others have the target. Silo 2 is the oldest. */
+static void begin_with_target(uint32_t share)
+{
+    begin(3);
+    for (uint32_t i = 0; i < 3; i++) {
+        known->silos[i].grade = i == 0 ? GRADE_CURRENT : GRADE_UNTRIED;
+        known->silos[i].incarnation = 9 - i;
+    }
+    route(share);
+}
+
+static void pins_on_a_rejected_build_end_with_its_slots(void)
+{
+    for (uint32_t share = 0; share <= 1; share++) {
+        begin_with_target(share);
+        CU_ASSERT(plan_pins()->servers[1].pins == PINS_HOLD);
+        known->silos[1].grade = known->silos[2].grade = GRADE_REJECTED;
+        CU_ASSERT(plan_pins()->servers[1].pins == (share == 0 ? PINS_END : PINS_FOLLOW_BUILD));
+    }
+}
+
+static void a_pin_does_not_lead_a_one_way_slot_to_a_silo_that_cannot_read_it(void)
+{
+    begin_with_target(100);
+    known->is_one_way = true;
+    known->slots[5].schema = 2;
+    known->silos[1].schema = state_schema_make(1, 2, 2);
+    CU_ASSERT(plan_pins()->servers[0].pins == PINS_FOLLOW_BUILD && plan_pins()->servers[1].pins == PINS_HOLD);
+}
+
+static void a_failing_silo_keeps_its_pins_only_if_all_fail(void)
+{
+    begin_with_target(100);
+    servers[0].is_failing = servers[1].is_failing = servers[3].is_failing = true;
+    CU_ASSERT(plan_pins()->servers[0].pins == PINS_END);
+    servers[2].is_failing = true;
+    CU_ASSERT(plan_pins()->servers[0].pins == PINS_HOLD);
+}
+
+static void a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots(void)
+{
+    begin_with_target(SLOTS);
+    known->rollout =
+        (struct type_rollout){.number = 7, .target_key = GRADE_UNTRIED, .is_for_testers = true, .tester_token = "ab"};
+    const struct plan *plan = plan_pins();
+    CU_ASSERT(load_of(0) == SLOTS && slots[0].servers[1] == 3 && slots[0].count == 4);
+    CU_ASSERT(plan->testers.count == 2 && plan->testers.servers[0] == 2 && plan->servers[2].pins == PINS_FOLLOW_BUILD);
+}
+
 SUITE_MAIN("proxy/choice",
            SUITE_CASE(while_all_is_well_a_slot_follows_its_route_and_lists_another_build_and_the_fallback),
            SUITE_CASE(a_slot_gets_the_best_server_that_answers_and_blames_the_build_that_it_leaves),
@@ -218,4 +280,8 @@ SUITE_MAIN("proxy/choice",
            SUITE_CASE(a_lost_silo_takes_the_slots_of_a_rejected_build_within_max_load),
            SUITE_CASE(lost_silos_serve_if_the_heard_ones_are_too_few),
            SUITE_CASE(a_one_way_slot_lists_only_silos_that_read_its_states),
-           SUITE_CASE(a_slot_with_a_home_lists_only_its_holder))
+           SUITE_CASE(a_slot_with_a_home_lists_only_its_holder),
+           SUITE_CASE(pins_on_a_rejected_build_end_with_its_slots),
+           SUITE_CASE(a_pin_does_not_lead_a_one_way_slot_to_a_silo_that_cannot_read_it),
+           SUITE_CASE(a_failing_silo_keeps_its_pins_only_if_all_fail),
+           SUITE_CASE(a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots))
