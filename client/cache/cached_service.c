@@ -17,6 +17,7 @@ qvt_status cached_service_new(struct cached_service **out, const char *name, con
     service->unlisted =
         (struct placement_build){.service = service, .trust = PLACEMENT_UNLISTED, .standing = STANDING_UNTRIED};
     service->rollout = told->rollout;
+    service->target = told->target;
     service->count = told->build_count;
     for (uint32_t i = 0; i < told->build_count; i++) {
         const struct told_build *build = &told->builds[i];

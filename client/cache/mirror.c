@@ -71,7 +71,7 @@ void mirror_deinit(struct mirror *mirror)
 {
     table_release_all(&mirror->silos, free_silo);
     table_release_all(&mirror->policies, free);
-    table_release_all(&mirror->one_way, free);
+    table_release_all(&mirror->rollouts, free);
     table_release_all(&mirror->services, free_service);
     table_release_all(&mirror->types, free_type);
     version_pool_deinit(&mirror->pool);
@@ -369,33 +369,38 @@ static qvt_status put_service(struct mirror *mirror, const struct told_state *to
 
 /* ---- what proxies need of rollouts ---- */
 
-static bool is_number(const void *item, const void *number)
+static bool has_number(const void *item, const void *number)
 {
-    return *(const uint64_t *)item == *(const uint64_t *)number;
+    return ((const struct told_rollout *)item)->number == *(const uint64_t *)number;
 }
 
-static uint64_t *find_one_way(const struct mirror *mirror, uint64_t number)
+static struct told_rollout *find_rollout(const struct mirror *mirror, uint64_t number)
 {
-    return table_find(&mirror->one_way, number, is_number, &number);
+    return table_find(&mirror->rollouts, number, has_number, &number);
 }
 
-static qvt_status put_rollout(struct mirror *mirror, const struct told_state *told)
+/* Most changes of a rollout are notes, which need no new tables. */
+static qvt_status put_rollout(struct mirror *mirror, const struct told_rollout *told)
 {
-    uint64_t *number = find_one_way(mirror, told->rollout);
-    if (told->is_one_way == (number != NULL)) {
+    struct told_rollout *kept = find_rollout(mirror, told->number);
+    if (kept == NULL
+            ? !told->is_open
+            : told->is_open && told->is_one_way == kept->is_one_way && told->is_for_testers == kept->is_for_testers &&
+                  strcmp(told->tester_token, kept->tester_token) == 0) {
         return QVT_OK;
     }
     set_governed_dirty(mirror, "");
-    if (number != NULL) {
-        table_remove(&mirror->one_way, *number, number);
-        free(number);
-        return QVT_OK;
+    if (kept != NULL) {
+        table_remove(&mirror->rollouts, kept->number, kept);
+        free(kept);
     }
-    if (table_reserve(&mirror->one_way, 1) != QVT_OK || (number = malloc(sizeof *number)) == NULL) {
-        return QVT_NO_MEMORY;
+    if (told->is_open) {
+        if (table_reserve(&mirror->rollouts, 1) != QVT_OK || (kept = malloc(sizeof *kept)) == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        *kept = *told;
+        table_add(&mirror->rollouts, kept->number, kept);
     }
-    *number = told->rollout;
-    table_add(&mirror->one_way, *number, number);
     return QVT_OK;
 }
 
@@ -410,11 +415,19 @@ static void add_rollouts(const struct mirror *mirror, struct type_table *table)
     const struct placement_state *state = rollout_state_placement(table->state);
     const double own = max_load_of(mirror, table->actor_type);
     table->max_load = own > 0 ? own : max_load_of(mirror, "");
-    table->is_one_way = placement_has_rollout(state) && find_one_way(mirror, state->rollout) != NULL;
-    for (uint32_t i = 0; mirror->one_way.count > 0 && i < table->count; i++) {
+    const struct told_rollout *open = placement_has_rollout(state) ? find_rollout(mirror, state->rollout) : NULL;
+    table->is_one_way = open != NULL && open->is_one_way;
+    for (uint32_t i = 0; mirror->rollouts.count > 0 && i < table->count; i++) {
         const struct placement_build *build = table->candidates[i].build;
         const struct cached_service *service = build == NULL ? NULL : build->service;
-        table->is_one_way |= service != NULL && find_one_way(mirror, service->rollout) != NULL;
+        open = service == NULL ? NULL : find_rollout(mirror, service->rollout);
+        table->is_one_way |= open != NULL && open->is_one_way;
+        /* If several services offer the type, the newest rollout counts. A type with homes has no testers. */
+        if (open != NULL && open->number > table->rollout.number) {
+            table->rollout = (struct type_rollout){open->number, service->target, open->is_for_testers, ""};
+            memcpy(table->rollout.tester_token, open->tester_token,
+                   table->slots == NULL ? sizeof open->tester_token : 0);
+        }
     }
 }
 
@@ -493,8 +506,8 @@ void mirror_take_lost(struct mirror *mirror, struct mirror *earlier)
 qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told)
 {
     struct rollout_state *state;
-    if (told->is_rollout) {
-        return put_rollout(mirror, told);
+    if (told->of_rollout.number != 0) {
+        return put_rollout(mirror, &told->of_rollout);
     }
     if (told->service != NULL) {
         return put_service(mirror, told);
@@ -546,11 +559,11 @@ qvt_status mirror_refresh(struct mirror *mirror, struct mirror_type *type, struc
     }
     QVT_TRY(type_table_new(&table, type->name, type->members, type->count, &rules));
     table->state = rollout_state_ref(type->state);
-    add_rollouts(mirror, table);
     if ((type->slots != NULL ? type_table_add_homes(table, type->slots) : type_table_add_groups(table)) != QVT_OK) {
         type_table_unref(table);
         return QVT_NO_MEMORY;
     }
+    add_rollouts(mirror, table);
     *old = type->table;
     type->table = table;
     list_remove(&type->dirty);

@@ -26,8 +26,8 @@ struct mirror {
     struct table silos;
     struct table policies;
     struct table services;
-    struct table one_way; /* the numbers of the one-way rollouts, each a uint64_t */
-    struct list adopters; /* the services that count silos without a service as a build */
+    struct table rollouts; /* the open ones, each a struct told_rollout */
+    struct list adopters;  /* the services that count silos without a service as a build */
     struct table types;
     struct list dirty;
     struct version_pool pool;

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/hex.h"
 #include "base/wire.h"
 #include "client/codec/pack.h"
 #include "client/codec/field_tables.h"
@@ -89,18 +90,42 @@ static bool decode_service(pb_istream_t *stream, struct told_state *out)
     return service != NULL && binder_decode(stream, &service_fields, service);
 }
 
-/* nanopb skips the rollout of a record. */
-static bool read_rollout(qvt_slice encoded, struct told_state *out)
+/* Returns the first field with this number. It is all zero if the message has none. */
+static struct wire_field first_field(qvt_slice message, uint32_t number)
 {
-    struct wire_field record[RECORD_FIELD_ROLLOUT + 1], rollout[ROLLOUT_FIELD_ONE_WAY + 1];
-    if (!wire_read_fields(encoded, record, RECORD_FIELD_ROLLOUT + 1) ||
-        !wire_read_fields(record[RECORD_FIELD_ROLLOUT].bytes, rollout, ROLLOUT_FIELD_ONE_WAY + 1)) {
+    struct wire_field field;
+    while (wire_next(&message, &field)) {
+        if (field.number == number) {
+            return field;
+        }
+    }
+    return (struct wire_field){.number = 0};
+}
+
+/* nanopb skips the rollout of a record. Proxies put the token into their commands, so only hex digits pass. */
+static bool read_rollout(qvt_slice record, struct told_rollout *out)
+{
+    const qvt_slice encoded = first_field(record, RECORD_FIELD_ROLLOUT).bytes;
+    const qvt_slice first_step = first_field(encoded, ROLLOUT_FIELD_STEPS).bytes;
+    struct wire_field rollout[ROLLOUT_FIELD_TESTER_TOKEN + 1];
+    uint8_t token[TESTER_TOKEN_BYTES];
+    if (!wire_read_fields(encoded, rollout, ROLLOUT_FIELD_TESTER_TOKEN + 1)) {
         return false;
     }
-    *out = (struct told_state){.is_rollout = true,
-                               .rollout = rollout[ROLLOUT_FIELD_NUMBER].value,
-                               .is_one_way = rollout[ROLLOUT_FIELD_ONE_WAY].value != 0};
-    return out->rollout != 0;
+    const enum proto_rollout_state state = (enum proto_rollout_state)rollout[ROLLOUT_FIELD_STATE].value;
+    *out = (struct told_rollout){
+        .number = rollout[ROLLOUT_FIELD_NUMBER].value,
+        .is_open = rollout_is_open(state),
+        .is_one_way = rollout[ROLLOUT_FIELD_ONE_WAY].value != 0,
+        .is_for_testers =
+            rollout[ROLLOUT_FIELD_STEP].value == 0 &&
+            first_field(first_step, ROLLOUT_STEP_FIELD_BASIS_POINTS).value == 0 &&
+            first_field(rollout[ROLLOUT_FIELD_STEP_STATE].bytes, STEP_STATE_FIELD_BASIS_POINTS).value == 0};
+    if (!rollout_bars_target(state, rollout[ROLLOUT_FIELD_DECISION].number != 0) &&
+        hex_read(token, sizeof token, rollout[ROLLOUT_FIELD_TESTER_TOKEN].bytes)) {
+        (void)hex_write(out->tester_token, token, sizeof token);
+    }
+    return out->number != 0;
 }
 
 struct record_reader {
@@ -156,7 +181,7 @@ static bool decode_record(pb_istream_t *stream, qvt_record *out, struct decode_l
         return false;
     }
     out->kind = (qvt_record_kind)decode_enum((int)record.kind, QVT_RECORD_SERVICE);
-    reader.has_state |= out->kind == QVT_RECORD_ROLLOUT && read_rollout(encoded, &reader.state);
+    reader.has_state |= out->kind == QVT_RECORD_ROLLOUT && read_rollout(encoded, &reader.state.of_rollout);
     qvt_slice actor_type = qvt_slice_text(out->key);
     if (reader.state.slots != NULL && !home_key_read(actor_type, &actor_type, &reader.state.block)) {
         return false;

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "client/codec/decode.h"
 #include "rules/home.h"
+#include "rules/rollout_plan.h"
 
 /* What finds need of a Build and of a Service. */
 struct told_build {
@@ -25,6 +26,15 @@ struct told_service {
     uint64_t slot_order;
 };
 
+/* What proxies need of a Rollout. */
+struct told_rollout {
+    uint64_t number;
+    bool is_open;
+    bool is_one_way;
+    bool is_for_testers;                           /* its step gives the target 0 % */
+    char tester_token[2 * TESTER_TOKEN_BYTES + 1]; /* hex digits; empty: it has no testers */
+};
+
 /* A Service, a Rollout, or a record about an actor type: one HomeBlock, or its ActorTypeState. Only the library uses these records. They are not
  * part of qvt_record, because programs read arrays of that struct, so it cannot grow. All pointers are borrowed. */
 struct told_state {
@@ -41,8 +51,7 @@ struct told_state {
     uint32_t basis_points;
     uint32_t state_floor;
     bool overflows;
-    bool is_rollout; /* the record is a Rollout, and only `rollout` and is_one_way are set */
-    bool is_one_way;
+    struct told_rollout of_rollout; /* if it has a number, the record is a Rollout, and nothing else is set */
 };
 
 /* One message of the tracker; texts and arrays are in the arena it was decoded into. */

@@ -10,9 +10,18 @@
 #include "rules/rollout.h"
 #include "rules/shares.h"
 
+enum { TESTER_TOKEN_BYTES = 16 };
+
 static inline bool rollout_is_open(enum proto_rollout_state state)
 {
     return state >= ROLLOUT_STATE_RUNNING && state <= ROLLOUT_STATE_FROZEN;
+}
+
+/* Whether the rollout is frozen without a finding. That happens if a build cannot read the saved states, or if the rollout could not
+ * begin. Its target then gets neither actors nor testers. */
+static inline bool rollout_bars_target(enum proto_rollout_state state, bool has_decision)
+{
+    return state == ROLLOUT_STATE_FROZEN && !has_decision;
 }
 
 /* What is known of the target version of one actor type. */

@@ -163,7 +163,8 @@ typedef struct _quark_version_v1_ActorTypeState {
 
 /* One step of a rollout: how many actors belong to the target version, and for how long at least. */
 typedef struct _quark_version_v1_RolloutStep {
-    /* In hundredths of a percent: 1 to 10000. Each step has more than the one before, and the last one has 10000. */
+    /* In hundredths of a percent: 1 to 10000. Each step has more than the one before, and the last one has 10000.
+ The first step of a service may have 0, if it has `approval`. Only testers reach the target then. */
     uint32_t basis_points;
     /* Left out: 2 minutes. */
     bool has_time;
@@ -413,6 +414,9 @@ typedef struct _quark_version_v1_Rollout {
     /* Output only: the same for the current version. */
     bool has_current_run_time;
     google_protobuf_Duration current_run_time;
+    /* Output only, while the rollout of a service is open: 32 random hex digits. Proxies send requests that have them to the target.
+ The audit log leaves them out. */
+    pb_callback_t tester_token;
     /* Only in a request: the time of all steps that come from a policy or are built in, and of the request's steps that have none.
  With it, a single empty step counts as no steps. Trackers up to 0.3.0 ignore this field, and refuse such a step. */
     bool has_step_time;
@@ -544,7 +548,7 @@ extern "C" {
 #define quark_version_v1_Crash_init_default      {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -561,7 +565,7 @@ extern "C" {
 #define quark_version_v1_Crash_init_zero         {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
@@ -691,6 +695,7 @@ extern "C" {
 #define quark_version_v1_Rollout_tolerate_tag    30
 #define quark_version_v1_Rollout_target_run_time_tag 31
 #define quark_version_v1_Rollout_current_run_time_tag 32
+#define quark_version_v1_Rollout_tester_token_tag 33
 #define quark_version_v1_Rollout_step_time_tag   40
 #define quark_version_v1_Rollout_zero_keys_tag   41
 #define quark_version_v1_Rollout_admitted_tag    60
@@ -931,6 +936,7 @@ X(a, STATIC,   SINGULAR, BOOL,     absolute,         29) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  tolerate,         30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  target_run_time,  31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  current_run_time,  32) \
+X(a, CALLBACK, SINGULAR, STRING,   tester_token,     33) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  step_time,        40) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  zero_keys,        41) \
 X(a, STATIC,   SINGULAR, UINT32,   admitted,         60) \

@@ -1210,6 +1210,13 @@ typedef struct _quark_version_v1_RolloutProgress {
     uint32_t called_basis_points;
     /* What the rollout waits for. Older trackers leave it out. */
     quark_version_v1_RolloutWait wait;
+    /* "/?qvt-tester=TOKEN". Behind the address of the site, it sends a browser to the target. It is set in a step of 0 %, and while
+ a proxy reports the service. */
+    pb_callback_t tester_link;
+    /* With `tester_link`: "qvt-tester: TOKEN". This header does the same for one request. */
+    pb_callback_t tester_header;
+    /* For people, in place of these two: why the rollout has no testers. */
+    pb_callback_t no_testers_reason;
 } quark_version_v1_RolloutProgress;
 
 typedef struct _quark_version_v1_GetRolloutRequest {
@@ -2426,7 +2433,7 @@ extern "C" {
 #define quark_version_v1_ListServicesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, 0}
-#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN}
+#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetTrafficRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_TrafficPeriod_MIN, false, quark_version_v1_Position_init_default, 0}
@@ -2562,7 +2569,7 @@ extern "C" {
 #define quark_version_v1_ListServicesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, 0}
-#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN}
+#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetTrafficRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_TrafficPeriod_MIN, false, quark_version_v1_Position_init_zero, 0}
@@ -3002,6 +3009,9 @@ extern "C" {
 #define quark_version_v1_RolloutProgress_stalled_tag 6
 #define quark_version_v1_RolloutProgress_called_basis_points_tag 7
 #define quark_version_v1_RolloutProgress_wait_tag 8
+#define quark_version_v1_RolloutProgress_tester_link_tag 20
+#define quark_version_v1_RolloutProgress_tester_header_tag 21
+#define quark_version_v1_RolloutProgress_no_testers_reason_tag 22
 #define quark_version_v1_GetRolloutRequest_cluster_tag 1
 #define quark_version_v1_GetRolloutRequest_actor_type_tag 2
 #define quark_version_v1_GetRolloutRequest_number_tag 3
@@ -4204,7 +4214,10 @@ X(a, STATIC,   SINGULAR, UINT32,   target_silos_needed,   4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  comparisons,       5) \
 X(a, STATIC,   SINGULAR, BOOL,     stalled,           6) \
 X(a, STATIC,   OPTIONAL, UINT32,   called_basis_points,   7) \
-X(a, STATIC,   SINGULAR, UENUM,    wait,              8)
+X(a, STATIC,   SINGULAR, UENUM,    wait,              8) \
+X(a, CALLBACK, SINGULAR, STRING,   tester_link,      20) \
+X(a, CALLBACK, SINGULAR, STRING,   tester_header,    21) \
+X(a, CALLBACK, SINGULAR, STRING,   no_testers_reason,  22)
 #define quark_version_v1_RolloutProgress_CALLBACK pb_default_field_callback
 #define quark_version_v1_RolloutProgress_DEFAULT NULL
 #define quark_version_v1_RolloutProgress_step_left_MSGTYPE google_protobuf_Duration

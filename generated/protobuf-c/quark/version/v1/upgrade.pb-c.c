@@ -2373,7 +2373,7 @@ const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
   (ProtobufCMessageInit) quark__version__v1__step_state__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[38] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[39] =
 {
   {
     "number",
@@ -2760,6 +2760,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "tester_token",
+    33,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, tester_token),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "step_time",
     40,
     PROTOBUF_C_LABEL_NONE,
@@ -2835,8 +2847,8 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
 static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   28,   /* field[28] = absolute */
   2,   /* field[2] = actor_types */
-  37,   /* field[37] = actor_types_left_out */
-  34,   /* field[34] = admitted */
+  38,   /* field[38] = actor_types_left_out */
+  35,   /* field[35] = admitted */
   21,   /* field[21] = automatic */
   7,   /* field[7] = changed_at */
   15,   /* field[15] = crashes */
@@ -2855,30 +2867,31 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   10,   /* field[10] = require_comparison */
   13,   /* field[13] = rolled_back_as */
   24,   /* field[24] = service */
-  36,   /* field[36] = service_deleted */
-  35,   /* field[35] = skipped */
+  37,   /* field[37] = service_deleted */
+  36,   /* field[36] = skipped */
   6,   /* field[6] = started_at */
   5,   /* field[5] = state */
   4,   /* field[4] = step */
   8,   /* field[8] = step_spent */
   14,   /* field[14] = step_state */
-  32,   /* field[32] = step_time */
+  33,   /* field[33] = step_time */
   3,   /* field[3] = steps */
   25,   /* field[25] = target_build */
   30,   /* field[30] = target_run_time */
   1,   /* field[1] = target_version */
+  32,   /* field[32] = tester_token */
   29,   /* field[29] = tolerate */
   27,   /* field[27] = undone */
   20,   /* field[20] = whole_build */
-  33,   /* field[33] = zero_keys */
+  34,   /* field[34] = zero_keys */
 };
 static const ProtobufCIntRange quark__version__v1__rollout__number_ranges[4 + 1] =
 {
   { 1, 0 },
-  { 40, 32 },
-  { 60, 34 },
-  { 70, 37 },
-  { 0, 38 }
+  { 40, 33 },
+  { 60, 35 },
+  { 70, 38 },
+  { 0, 39 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
 {
@@ -2888,7 +2901,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   "Quark__Version__V1__Rollout",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Rollout),
-  38,
+  39,
   quark__version__v1__rollout__field_descriptors,
   quark__version__v1__rollout__field_indices_by_name,
   4,  quark__version__v1__rollout__number_ranges,

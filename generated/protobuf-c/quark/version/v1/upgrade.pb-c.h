@@ -392,6 +392,7 @@ struct  Quark__Version__V1__RolloutStep
   ProtobufCMessage base;
   /*
    * In hundredths of a percent: 1 to 10000. Each step has more than the one before, and the last one has 10000.
+   * The first step of a service may have 0, if it has `approval`. Only testers reach the target then.
    */
   uint32_t basis_points;
   /*
@@ -813,6 +814,11 @@ struct  Quark__Version__V1__Rollout
    */
   Google__Protobuf__FieldMask *zero_keys;
   /*
+   * Output only, while the rollout of a service is open: 32 random hex digits. Proxies send requests that have them to the target.
+   * The audit log leaves them out.
+   */
+  char *tester_token;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -824,7 +830,7 @@ struct  Quark__Version__V1__Rollout
 };
 #define QUARK__VERSION__V1__ROLLOUT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
 
 
 /*

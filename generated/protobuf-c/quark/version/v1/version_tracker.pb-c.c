@@ -12599,7 +12599,7 @@ const ProtobufCMessageDescriptor quark__version__v1__start_rollout_response__des
   (ProtobufCMessageInit) quark__version__v1__start_rollout_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[11] =
 {
   {
     "waits_for",
@@ -12697,21 +12697,61 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__fiel
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "tester_link",
+    20,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutProgress, tester_link),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "tester_header",
+    21,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutProgress, tester_header),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "no_testers_reason",
+    22,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutProgress, no_testers_reason),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout_progress__field_indices_by_name[] = {
   6,   /* field[6] = called_basis_points */
   4,   /* field[4] = comparisons */
+  10,   /* field[10] = no_testers_reason */
   5,   /* field[5] = stalled */
   1,   /* field[1] = step_left */
   2,   /* field[2] = target_silos */
   3,   /* field[3] = target_silos_needed */
+  9,   /* field[9] = tester_header */
+  8,   /* field[8] = tester_link */
   7,   /* field[7] = wait */
   0,   /* field[0] = waits_for */
 };
-static const ProtobufCIntRange quark__version__v1__rollout_progress__number_ranges[1 + 1] =
+static const ProtobufCIntRange quark__version__v1__rollout_progress__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 20, 8 },
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descriptor =
 {
@@ -12721,10 +12761,10 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descripto
   "Quark__Version__V1__RolloutProgress",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutProgress),
-  8,
+  11,
   quark__version__v1__rollout_progress__field_descriptors,
   quark__version__v1__rollout_progress__field_indices_by_name,
-  1,  quark__version__v1__rollout_progress__number_ranges,
+  2,  quark__version__v1__rollout_progress__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__rollout_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -2239,6 +2239,19 @@ struct  Quark__Version__V1__RolloutProgress
    * What the rollout waits for. Older trackers leave it out.
    */
   Quark__Version__V1__RolloutWait wait;
+  /*
+   * "/?qvt-tester=TOKEN". Behind the address of the site, it sends a browser to the target. It is set in a step of 0 %, and while
+   * a proxy reports the service.
+   */
+  char *tester_link;
+  /*
+   * With `tester_link`: "qvt-tester: TOKEN". This header does the same for one request.
+   */
+  char *tester_header;
+  /*
+   * For people, in place of these two: why the rollout has no testers.
+   */
+  char *no_testers_reason;
   Quark__Version__V1__RolloutProgress__CalledBasisPointsCase _called_basis_points_case;
   union {
     /*
@@ -2249,7 +2262,7 @@ struct  Quark__Version__V1__RolloutProgress
 };
 #define QUARK__VERSION__V1__ROLLOUT_PROGRESS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_progress__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED, QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__GetRolloutRequest

@@ -205,6 +205,7 @@ static const struct json_field quark_version_v1_rollout_fields[] = {
     {"tolerate", ",\"tolerate\":", &quark_version_v1_tolerance_json_type, NULL},
     {"targetRunTime", ",\"targetRunTime\":", &google_protobuf_duration_json_type, NULL},
     {"currentRunTime", ",\"currentRunTime\":", &google_protobuf_duration_json_type, NULL},
+    {"testerToken", ",\"testerToken\":", NULL, NULL},
     {"stepTime", ",\"stepTime\":", &google_protobuf_duration_json_type, NULL},
     {"zeroKeys", ",\"zeroKeys\":", &google_protobuf_field_mask_json_type, NULL},
     {"admitted", ",\"admitted\":", NULL, NULL},

@@ -723,6 +723,9 @@ static const struct json_field quark_version_v1_rollout_progress_fields[] = {
     {"stalled", ",\"stalled\":", NULL, NULL},
     {"calledBasisPoints", ",\"calledBasisPoints\":", NULL, NULL},
     {"wait", ",\"wait\":", NULL, NULL},
+    {"testerLink", ",\"testerLink\":", NULL, NULL},
+    {"testerHeader", ",\"testerHeader\":", NULL, NULL},
+    {"noTestersReason", ",\"noTestersReason\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_progress_json_type = {
     &quark__version__v1__rollout_progress__descriptor, quark_version_v1_rollout_progress_fields, false, NULL, NULL};
