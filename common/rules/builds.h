@@ -74,6 +74,7 @@ struct lineup_rollout {
     int64_t lacked_us;              /* for so long the target has had fewer silos than it needs */
     bool is_one_way;
     bool is_by_hand;
+    bool is_for_testers; /* its step is 0 %, and testers may reach the target */
 };
 
 struct lineup {

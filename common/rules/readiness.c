@@ -22,7 +22,7 @@ enum readiness readiness_judge(const struct lineup *lineup, const struct build *
         /* The deployment may have gone back to this build. It can only go on if these silos are ready again. */
         return was_ready && (!lineup_is_open(lineup) || lineup_is_stuck(lineup)) ? READINESS_READY : READINESS_UNTRIED;
     }
-    if (was_ready) {
+    if (was_ready && !lineup->rollout.is_for_testers) {
         return READINESS_READY;
     }
     return lineup->keeps_current         ? READINESS_KEEPS_CURRENT

@@ -5,7 +5,7 @@ uint32_t rollout_silos_needed(const struct rollout_plan_type *type, uint32_t bas
     uint32_t share = shares_needed(type->size, basis_points);
     uint32_t least = type->min_ready < type->size ? type->min_ready : type->size;
     uint32_t needed = share > least ? share : least;
-    return needed > 0 ? needed : 1;
+    return needed > 0 && basis_points > 0 ? needed : 1;
 }
 
 /* If every silo of the target is suspect, nobody knows how its calls end. */
@@ -104,13 +104,15 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (question->is_held) {
         return ROLLOUT_WAITS_FOR_HOLDER;
     }
-    if (find_flagged(question, ROLLOUT_SILENT, plan)) {
+    const bool expects_calls = question->step_basis_points > 0;
+    if (expects_calls && find_flagged(question, ROLLOUT_SILENT, plan)) {
         return ROLLOUT_WAITS_FOR_ANSWERS;
     }
     if (question->lacks_type && question->next_basis_points == 0) {
         return ROLLOUT_WAITS_FOR_CALLERS;
     }
-    if (question->require_comparison && !question->has_passed && find_flagged(question, ROLLOUT_UNCOMPARED, plan)) {
+    if (expects_calls && question->require_comparison && !question->has_passed &&
+        find_flagged(question, ROLLOUT_UNCOMPARED, plan)) {
         return ROLLOUT_WAITS_FOR_COMPARISON;
     }
     /* The approval comes last, so that nobody is asked for it while the step still lacks evidence. */

@@ -116,7 +116,7 @@ struct rollout_plan {
 };
 
 /* How many silos of the target a share needs: that share of the size, and at least min_ready. A type that is smaller than
- * min_ready needs only its size. Every type needs one silo. */
+ * min_ready needs only its size. Every type needs one silo, and a share of 0 needs no more. */
 uint32_t rollout_silos_needed(const struct rollout_plan_type *type, uint32_t basis_points);
 
 /* How many silos of the target count. Suspect and unhealthy ones do not, unless the current version's silos are no better. */

@@ -104,6 +104,7 @@ enum part {
     FROZEN = 32,
     REJECTED = 64,
     LAST_RESORT = 128,
+    FOR_TESTERS = 256,
     PROVEN = CURRENT | REVERTED_TO | STANDBY
 };
 
@@ -123,7 +124,10 @@ static unsigned part_of(const struct lineup *lineup, const struct build *build)
     }
     if (lineup_is_target(lineup, build)) {
         bool is_barred = lineup->rollout.basis_points == 0 || (build->is_barred && !lineup->rollout.is_one_way);
-        return is_barred ? LAST_RESORT : lineup->rollout.state == ROLLOUT_STATE_FROZEN ? FROZEN : TARGET;
+        return lineup->rollout.is_for_testers                  ? FOR_TESTERS
+               : is_barred                                     ? LAST_RESORT
+               : lineup->rollout.state == ROLLOUT_STATE_FROZEN ? FROZEN
+                                                               : TARGET;
     }
     if (build->is_absolute || (build->is_barred && build != lineup_current(lineup))) {
         return LAST_RESORT;
@@ -218,8 +222,9 @@ static void give_rounds(struct giving *giving)
     give(giving, UNTRIED, ALL);
     give(giving, TARGET, ALL);
     give(giving, FROZEN | REJECTED, ALL);
-    divide(giving, ~(unsigned)LAST_RESORT, giving->left);
+    divide(giving, ~(unsigned)(LAST_RESORT | FOR_TESTERS), giving->left);
     divide(giving, LAST_RESORT, giving->left);
+    divide(giving, FOR_TESTERS, giving->left);
     if (lineup_current(lineup) != NULL) {
         giving->lineup->builds[0].basis_points += giving->left;
     }

@@ -152,7 +152,7 @@ export function command(name, operands = [], flags = {}) {
   return commandBox(['qvtctl', name, ...rest].join(' '));
 }
 
-/** @param {string} text a command that is ready for a shell */
+/** @param {string} text a command that is ready for a shell, or another text to copy */
 export function commandBox(text) {
   /** @param {{ target: HTMLElement }} event */
   const copy = ({ target }) => navigator.clipboard.writeText(text).then(() => target.classList.add('done'));

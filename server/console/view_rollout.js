@@ -10,7 +10,7 @@ import { h } from './dom.js';
 import { findingKindOf } from './finding_kinds.js';
 import { decisionOf } from './findings.js';
 import { byName, count, number, percent, sentence, time, words } from './format.js';
-import { badge, card, command, heading, note, row, serviceLink, table, typeLink, whenAnswered } from './parts.js';
+import { badge, card, command, commandBox, heading, note, row, serviceLink, table, typeLink, whenAnswered } from './parts.js';
 import { badges, fromTo, mainType, shareNow, steps } from './release.js';
 import { rolloutActions } from './rollout_actions.js';
 import { sideColours, trafficCard } from './rollout_charts.js';
@@ -58,6 +58,14 @@ function actorsLeft(rollout) {
 /** @param {Rollout} rollout */
 const sharesCard = rollout => isLast(rollout) && loadsOf(rollout).length > 0
   && card('Where the actors go now', sharesTables(loadsOf(rollout), nounOf(rollout)));
+
+/** @param {Rollout} rollout */
+function testersCard(rollout) {
+  const { testerLink, testerHeader = '', noTestersReason } = (isOpen(rollout) && progressOf(rollout)) || {};
+  if (!testerLink) return noTestersReason && card('Testers', note(`There are no testers, because ${noTestersReason}.`));
+  return card('Testers', note('To try the new build, put this link behind the address of your site:'), commandBox(testerLink),
+    note('A smoke test sends this header. Both end with the rollout.'), commandBox(testerHeader));
+}
 
 /** @param {Rollout} rollout */
 function figures(rollout) {
@@ -147,6 +155,7 @@ export function rolloutView() {
     h('div.row.heading', {}, row(h('h1', {}, rollout.service ? serviceLink(rollout.service) : typeLink(first.actorType), ', ',
       fromTo(rollout, first, sideColours(rollout, first)), moreTypes(rollout)), note(`Rollout ${wanted}`), badges(rollout)), buttons(rolloutActions(rollout))),
     h('section.card', {}, headline(rollout), actorsLeft(rollout), isOpen(rollout) && notices(rollout), steps(rollout), figures(rollout)),
+    testersCard(rollout),
     sharesCard(rollout),
     trafficCard(rollout, answer.value ?? []),
     silosCard(rollout),

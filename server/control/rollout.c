@@ -371,6 +371,10 @@ static void judge_type(struct measure *measure, size_t index)
     };
     measure->evidence.types[index] =
         (struct rollout_type_evidence){counts.step, verdict_make(&type->memory, &question)};
+    /* At 0 %, the target's calls come from testers, who have no vote. */
+    if (question.basis_points == 0) {
+        verdict_spare_target(&measure->evidence.types[index].verdict, record->suspicion != NULL, true);
+    }
 }
 
 /* Spares the target if a stop or a control would send its actors to a build that fails clearly more. Silos report at

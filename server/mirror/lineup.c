@@ -41,17 +41,17 @@ static void read_record(struct build *build, const build_message *record)
     }
 }
 
-/* Tells the lineup about its open rollout. The target gets no actors if the rollout is frozen without a finding of the
- * guard. That happens if the current build cannot read the target's states, or if the rollout could not begin. */
+/* Tells the lineup about its open rollout. */
 static void open_rollout(struct lineup *lineup, const rollout_message *rollout, uint64_t target)
 {
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
-    const bool is_at_zero = state == ROLLOUT_STATE_FROZEN && rollout->decision == NULL;
+    const bool is_at_zero = rollout_bars_target(state, rollout->decision != NULL);
     lineup_open(lineup, (struct lineup_rollout){.target = target,
                                                 .state = state,
                                                 .basis_points = is_at_zero ? 0 : rollout_basis_points(rollout),
                                                 .is_one_way = rollout->one_way,
-                                                .is_by_hand = !rollout->automatic});
+                                                .is_by_hand = !rollout->automatic,
+                                                .is_for_testers = !is_at_zero && rollout_basis_points(rollout) == 0});
 }
 
 /* Trusts the build that a completed rollout came from, because that rollout is rolled back. A later rollout can be open

@@ -138,6 +138,12 @@ bool rollout_lacks_approval(const rollout_message *rollout)
     return rollout->steps[rollout->step]->approval && !rollout->skipped && (step == NULL || !step->approved);
 }
 
+bool rollout_lacks_token(const rollout_message *rollout)
+{
+    return rollout_has_service(rollout) && rollout_is_open((enum proto_rollout_state)rollout->state) &&
+           rollout->tester_token[0] == '\0';
+}
+
 uint32_t rollout_count_approvals(const rollout_message *rollout)
 {
     uint32_t count = 0;
@@ -393,7 +399,8 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     }
     unsigned crashes = crashes_too_often(rollout, evidence) ? ROLLOUT_CRASHES : 0u;
     bool is_uncompared = evidence != NULL && lacks_comparison(rollout, evidence);
-    view->needs_update = evidence != NULL && is_time_to_note(rollout, evidence);
+    const bool needs_token = view->question.basis_points == 0 && rollout_lacks_token(rollout);
+    view->needs_update = evidence != NULL && (needs_token || is_time_to_note(rollout, evidence));
     rollout_read_types(registry, rollout, view->types);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         view->types[i].flags |= crashes | (rollout->actor_types[i]->suspicion != NULL ? ROLLOUT_SUSPECTED : 0u);

@@ -77,6 +77,9 @@ uint32_t rollout_control_basis_points(const rollout_message *rollout);
 /* Whether the step needs an approval that nobody has given. */
 bool rollout_lacks_approval(const rollout_message *rollout);
 
+/* Whether the rollout still needs its tester token: it is new, or an older tracker has started it. */
+bool rollout_lacks_token(const rollout_message *rollout);
+
 /* How many steps with an approval the rollout has behind it. The step that runs counts once it is approved. */
 uint32_t rollout_count_approvals(const rollout_message *rollout);
 

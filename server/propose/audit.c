@@ -101,6 +101,9 @@ static void put_rollout(struct encoder *encoder, const struct image *image, bool
     struct wire_field field;
     size_t types = 0, bytes = 0, left_out = 0;
     while (wire_next(&rest, &field)) {
+        if (field.number == ROLLOUT_FIELD_TESTER_TOKEN) {
+            continue;
+        }
         const rollout_type_message *type =
             field.number == ROLLOUT_FIELD_ACTOR_TYPES ? rollout->actor_types[types++] : NULL;
         bytes += type == NULL ? 0 : field.raw.len;

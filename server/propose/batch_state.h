@@ -110,6 +110,7 @@ enum audit_scope {
 struct draft {
     struct batch *batch;
     int64_t now_us;
+    const struct entropy *entropy;
     qvt_error *error;
     struct change change; /* its arrays are owned by the draft, its images too */
     struct table indexed; /* the first images of change.puts by kind and key; empty while it has few */
@@ -262,6 +263,8 @@ QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t eve
 
 /* INVALID_ARGUMENT, with a field below policy.rollout. */
 QVT_MUST_CHECK qvt_status policy_check_steps(const Quark__Version__V1__Policy *policy, qvt_error *error);
+
+#define ZERO_STEP_NEEDS_SERVICE "only a service may begin with 0%%, and \"%s\" is an actor type: give it other steps"
 
 /* ---- type_rollout.c ---- */
 

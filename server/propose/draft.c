@@ -74,7 +74,8 @@ static qvt_status request_hash(const ProtobufCMessage *request, struct buf *scra
 void draft_init(struct draft *draft, struct batch *batch, int64_t now_us, const struct entropy *entropy,
                 qvt_error *error)
 {
-    *draft = (struct draft){.batch = batch, .now_us = now_us, .error = error, .moves = batch->moves};
+    *draft =
+        (struct draft){.batch = batch, .now_us = now_us, .entropy = entropy, .error = error, .moves = batch->moves};
     draft->change.position = batch->head;
     if (batch->head.revision == 0) {
         position_make_store_id(draft->change.position.store_id, entropy);

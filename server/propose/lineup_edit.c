@@ -240,8 +240,8 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
         return QVT_OK;
     }
     const struct build *target = lineup_target(lineup);
-    const bool saves =
-        target != NULL && target->sample != NULL && target->basis_points > 0 && !lineup->rollout.is_one_way;
+    const bool saves = target != NULL && target->sample != NULL && !lineup->rollout.is_one_way &&
+                       (target->basis_points > 0 || (lineup->rollout.is_for_testers && !target->is_barred));
     QVT_TRY(draft_put_anew(edit->draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service.name),
                            &service.base));
     return saves ? draft_note_schemas(edit->draft, target->sample, false) : QVT_OK;

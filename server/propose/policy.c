@@ -105,7 +105,15 @@ qvt_status policy_check_asked(const struct draft *draft, const policy_message *p
         QVT_TRY(validate_actor_type(actor_type, type_field, draft->error));
     }
     QVT_TRY(draft_check_type(draft, actor_type, type_field));
-    return policy_check(policy, draft->error);
+    QVT_TRY(policy_check(policy, draft->error));
+    /* A name without silos may still become that of a service. */
+    if (policy->rollout != NULL && policy->rollout->n_steps > 0 && policy->rollout->steps[0]->basis_points == 0 &&
+        policy->service[0] == '\0' && (policy->inherited == NULL || policy->inherited->n_steps == 0) &&
+        registry_service(draft->batch->registry, actor_type) == NULL &&
+        OWNER_TYPE.has_silos(draft->batch->registry, actor_type)) {
+        return qvt_error_field(draft->error, "policy.rollout.steps", ZERO_STEP_NEEDS_SERVICE, UTF8_SHORT(actor_type));
+    }
+    return QVT_OK;
 }
 
 /* A ramp as records have it. */

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/hex.h"
 #include "base/message.h"
 #include "base/utf8.h"
 #include "server/mirror/type_rollout.h"
@@ -152,6 +153,9 @@ void rollout_draft_set_state(struct rollout_draft *edit, enum proto_rollout_stat
     if (state != ROLLOUT_STATE_RUNNING && state != ROLLOUT_STATE_PAUSED) {
         drop_suspicions(edit->rollout);
     }
+    if (!rollout_is_open(state)) {
+        edit->rollout->tester_token = edit->nothing;
+    }
 }
 
 /* Whether some type had enough calls for a comparison in all steps together. */
@@ -257,6 +261,12 @@ static qvt_status put_records(struct rollout_draft *edit, bool is_note)
     edit->step_state.step = rollout->step;
     edit->step_state.time = &edit->step_time;
     rollout->step_state = &edit->step_state;
+    if (rollout_lacks_token(rollout)) {
+        uint8_t token[TESTER_TOKEN_BYTES];
+        entropy_fill(draft->entropy, token, sizeof token);
+        *hex_write(edit->tester_token, token, sizeof token) = '\0';
+        rollout->tester_token = edit->tester_token;
+    }
     if (!is_note) {
         edit->changed_at = timestamp_of(draft->now_us);
         rollout->changed_at = &edit->changed_at;
@@ -377,6 +387,7 @@ static qvt_status put_replaced(struct rollout_draft *edit, const rollout_message
 qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event)
 {
     if (edit->before == NULL) {
+        QVT_TRY(rollout_check_first_step(edit));
         QVT_TRY(rollout_check_baselines(edit));
     }
     if (edit->before == NULL && !rollout_has_service(edit->rollout)) {

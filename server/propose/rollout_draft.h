@@ -20,7 +20,8 @@ struct rollout_draft {
     Google__Protobuf__Timestamp changed_at;
     step_state_message step_state;        /* of the rollout */
     Google__Protobuf__Duration step_time; /* of step_state */
-    char nothing[1];                      /* the empty text */
+    char tester_token[2 * TESTER_TOKEN_BYTES + 1];
+    char nothing[1]; /* the empty text */
 };
 
 /* ---- the records as the batch leaves them; borrowed ---- */
@@ -124,6 +125,9 @@ QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_draft *edit, const s
 /* Call it when all types have joined a new rollout. If it requires a comparison that it can never make, it fails or is frozen, as with
  * rollout_start_type. */
 QVT_MUST_CHECK qvt_status rollout_check_baselines(struct rollout_draft *edit);
+
+/* The same for a step of 0 % in a rollout without a service. */
+QVT_MUST_CHECK qvt_status rollout_check_first_step(struct rollout_draft *edit);
 
 /* A start may come before any silo has told the target's schemas. If this silo is the first to tell them, and cannot read the
  * states of a target that the rollout replaced, the rollout is frozen at 0 %. NO_MEMORY. */

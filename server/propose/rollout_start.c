@@ -85,10 +85,14 @@ static qvt_status check_step(const char *root, const rollout_message *rollout, s
     const step_message *step = rollout->steps[i];
     uint32_t before = i == 0 ? 0 : rollout->steps[i - 1]->basis_points;
     struct rollout_path path = rollout_path(root, "steps", i, "basis_points");
-    if (step->basis_points == 0 || step->basis_points > ROLLOUT_BASIS_POINTS_ALL) {
+    if (step->basis_points == 0 && (i > 0 || !step->approval)) {
+        return qvt_error_field(error, path.text,
+                               "0%%: a step has 0.01%% to 100%%; only the first step of a service may be 0%%:approval");
+    }
+    if (step->basis_points > ROLLOUT_BASIS_POINTS_ALL) {
         return qvt_error_field(error, path.text, "%s: a step has 0.01%% to 100%%", AMOUNT_PERCENT(step->basis_points));
     }
-    if (step->basis_points <= before) {
+    if (i > 0 && step->basis_points <= before) {
         return qvt_error_field(error, path.text, "%s: must be more than in the step before, which has %s",
                                AMOUNT_PERCENT(step->basis_points), AMOUNT_PERCENT(before));
     }
@@ -359,6 +363,23 @@ qvt_status rollout_start_type(struct rollout_draft *edit, const struct silo_view
     qvt_status status = add_type(edit, offer, from, edit->freezes_if_refused ? &error : edit->draft->error);
     bool is_refused = status == QVT_FAILED_PRECONDITION || status == QVT_INVALID_ARGUMENT;
     return is_refused && edit->freezes_if_refused ? freeze_at_zero(edit, error.message) : status;
+}
+
+/* The step may come from the cluster's default. A rollout that starts by itself then leaves it out, and is frozen. So its
+ * target still gets no actors until somebody agrees. */
+qvt_status rollout_check_first_step(struct rollout_draft *edit)
+{
+    rollout_message *rollout = edit->rollout;
+    if (rollout_has_service(rollout) || rollout->steps[0]->basis_points > 0) {
+        return QVT_OK;
+    }
+    if (!edit->freezes_if_refused) {
+        return qvt_error_field(edit->draft->error, "rollout.steps", ZERO_STEP_NEEDS_SERVICE,
+                               UTF8_SHORT_TEXT(rollout->actor_types[0]->actor_type));
+    }
+    rollout->steps++;
+    rollout->n_steps--;
+    return freeze_at_zero(edit, "its policy begins with 0%, and only a service may have that step");
 }
 
 /* With a single step of 100 %, the current version gets no calls. So the target can be compared only with the

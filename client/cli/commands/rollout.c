@@ -205,6 +205,7 @@ const struct command command_rollout_start = {
     .details = "Each step gives the version to a larger share of the actors. An actor that got the version keeps it.\n"
                "The silos with the version may come later; steps wait for them.\n"
                "A step with `approval` waits for `qvtctl rollout approve`. It has no time, unless you give it one.\n"
+               "A service may begin with 0%:approval. `qvtctl rollout status` then has a link for testers.\n"
                "Without --steps, the steps are the policy's, or else 5%,25%,50%,100% for a service and 1%,5%,25%,100% "
                "for types.\n"
                "--step-time then replaces only their times, and keeps their approvals.\n"

@@ -387,6 +387,12 @@ static void add_progress(struct table *table, const rollout_answer *answer)
         table_add_styled(table, STYLE_BAD, "yes: it has waited for longer than the tracker's --stalled-after");
     }
     table_add_pair(table, "waits for", progress->waits_for);
+    if (progress->tester_link[0] != '\0') {
+        table_add(table, "tester link");
+        table_add_format(table, "%s (behind the address of your site)", progress->tester_link);
+    }
+    table_add_pair(table, "tester header", progress->tester_header);
+    table_add_pair(table, "no testers", progress->no_testers_reason);
     bool says_time = progress->wait == QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_TIME;
     if (!says_time && progress->step_left != NULL && progress->step_left->seconds > 0) {
         table_add_pair(table, "time left", show_duration(progress->step_left, room));
@@ -407,6 +413,10 @@ static void add_progress(struct table *table, const rollout_answer *answer)
     if (progress->_called_basis_points_case != QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET) {
         table_add(table, "share of calls");
         add_share(table, progress->called_basis_points);
+    }
+    if (answer->rollout->step == 0 && answer->rollout->n_steps > 0 && answer->rollout->steps[0]->basis_points == 0 &&
+        (step == NULL || !step->passed)) {
+        return; /* The guard compares nothing at 0 %. */
     }
     if (is_summed_up(answer->rollout)) {
         add_comparisons_in_short(table, answer);

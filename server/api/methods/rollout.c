@@ -22,6 +22,7 @@
 #include "server/api/problems/problems.h"
 #include "server/api/write.h"
 #include "server/control/cut_off.h"
+#include "server/mirror/homes.h"
 
 /* ---- reads ---- */
 
@@ -64,6 +65,31 @@ static void encode_calls(struct encoder *encoder, const rollout_message *rollout
     }
 }
 
+static void encode_testers(struct read *read, const rollout_message *rollout)
+{
+    struct encoder *encoder = &read->encoder;
+    bool is_shown = rollout->steps[rollout->step]->basis_points == 0, has_only_homes = true;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const char *actor_type = rollout->actor_types[i]->actor_type;
+        is_shown |= proxies_next(controller_proxies(read->cluster->controller), actor_type, &(size_t){0}) != NULL;
+        has_only_homes &= registry_type_has_homes(read->registry, qvt_slice_text(actor_type));
+    }
+    if (!is_shown || rollout->tester_token[0] == '\0') {
+        return;
+    }
+    if (has_only_homes || rollout_bars_target((enum proto_rollout_state)rollout->state, rollout->decision != NULL)) {
+        encode_text(encoder, ROLLOUT_PROGRESS_FIELD_NO_TESTERS_REASON,
+                    has_only_homes ? "all actor types of the service have homes"
+                                   : "the target must get no requests during this freeze");
+        return;
+    }
+    char text[64];
+    (void)utf8_format(text, sizeof text, "/?qvt-tester=%s", rollout->tester_token);
+    encode_text(encoder, ROLLOUT_PROGRESS_FIELD_TESTER_LINK, text);
+    (void)utf8_format(text, sizeof text, "qvt-tester: %s", rollout->tester_token);
+    encode_text(encoder, ROLLOUT_PROGRESS_FIELD_TESTER_HEADER, text);
+}
+
 static void encode_progress(struct read *read, const rollout_message *rollout, const struct rollout_status *status)
 {
     const struct rollout_view *view = &status->view;
@@ -74,6 +100,7 @@ static void encode_progress(struct read *read, const rollout_message *rollout, c
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS, view->plan.silos);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS_NEEDED, view->plan.needed);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_STALLED, status->is_stalled);
+    encode_testers(read, rollout);
     encode_calls(encoder, rollout, view->evidence);
     encode_end(encoder, GET_ROLLOUT_RESPONSE_FIELD_PROGRESS, offset);
 }

@@ -183,6 +183,9 @@ static void append_ways_on(struct encoder *encoder, const char *cluster, const r
     if (view->plan.waits_for == ROLLOUT_WAITS_FOR_CALLERS) {
         const struct advice advance = {"rollout advance", .arguments = {owner}};
         advice_append_within(encoder, "; ", &advance, cluster, " completes it all the same");
+    } else if (view->plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL && view->question.basis_points == 0) {
+        const struct advice status = {"rollout status", .arguments = {owner}};
+        advice_append_within(encoder, "; for testers, see ", &status, cluster, "");
     } else if (view->plan.waits_for == ROLLOUT_WAITS_FOR_OPERATOR && view->plan.next == ROLLOUT_STAYS) {
         const struct advice rollback = {"rollout rollback", .arguments = {owner}};
         const struct advice resume = {"rollout resume", .arguments = {owner}};

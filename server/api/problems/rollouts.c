@@ -154,10 +154,12 @@ static void add_wait(const struct subject *subject, const struct rollout_status 
         problems_add(subject->problems, &problem, "%s is stalled; it waits for %s", subject->title, wait);
     } else if (plan->waits_for == ROLLOUT_WAITS_FOR_APPROVAL) {
         struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_NEEDS_APPROVAL, SEVERITY_WARNING);
+        const uint32_t share = rollout_basis_points(subject->rollout);
         problem.command = advise_control(subject, "rollout approve");
         problems_add(subject->problems, &problem,
-                     "%s waits for approval in the step of %g%%: compare the %ss, and then approve it or roll it back",
-                     subject->title, rollout_basis_points(subject->rollout) / 100.0, subject->words.noun);
+                     "%s waits for approval in the step of %g%%: %s %s%s, and then approve it or roll it back",
+                     subject->title, share / 100.0, share == 0 ? "test the" : "compare the", subject->words.noun,
+                     share == 0 ? "" : "s");
     } else if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_WARNING);
         problems_add(subject->problems, &problem, "%s waits for %s", subject->title, wait);

@@ -30,7 +30,8 @@ def builds(server):
 
 
 def rollout(server):
-    return get(server, "actor-types/orders/rollout")["rollout"]
+    """Without the token of testers, which the earlier tracker keeps but does not show."""
+    return {key: value for key, value in get(server, "actor-types/orders/rollout")["rollout"].items() if key != "testerToken"}
 
 
 def policy(server):
@@ -77,6 +78,28 @@ class Services(Case):
         self.assertEqual(written, read)
         self.finish_release(writer, server)
         self.assertEqual(0, server.stop())
+
+    def test_the_earlier_tracker_keeps_a_step_for_testers_and_their_token(self):
+        def run(release, act):
+            server = self.run_tracker(release, f"sqlite:{self.folder}/testers.db")
+            result = act(server)
+            self.assertEqual(0, server.stop())
+            return result
+
+        def start(server):
+            register_build(server, "first")
+            until(lambda: builds(server) == ["first proven"])
+            register_build(server, "next")
+            return [build.get("slots", 0) for build in get(server, "services")["services"][0]["builds"]]
+
+        def link(server):
+            return until(lambda: get(server, "actor-types/orders/rollout")["progress"].get("testerLink"))
+
+        run(TODAY, lambda server: qvtctl(TODAY, server, "policy", "set", "orders", "--steps=0%:approval,100%"))
+        self.assertEqual([1024, 0], run(BEFORE, start))
+        first = run(TODAY, link)
+        run(BEFORE, lambda server: qvtctl(BEFORE, server, "rollout", "pause", "orders"))
+        self.assertEqual(first, run(TODAY, link))
 
     def test_either_tracker_goes_on_with_the_sqlite_file_of_the_other(self):
         for number, (writer, reader) in enumerate(BOTH_WAYS):

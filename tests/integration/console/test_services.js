@@ -107,6 +107,19 @@ scenes({
     await see(row(page, 'rollout frozen'), `orders, ${OLD} to ${NEW}`);
   },
 
+  async 'the page of a rollout has the link and the header for testers until it ends'({ start, open }) {
+    const tracker = await start();
+    await setSteps(tracker, [{ approval: true }, { basisPoints: 10000, time: '0s' }]);
+    for (const build of [OLD, NEW]) await deploy(tracker, build, 0);
+    const { rollout } = await tracker.call('GET', 'rollouts/1');
+    const page = await open(tracker, '#rollout?number=1');
+    await see(card(page, 'Testers'), `/?qvt-tester=${rollout.testerToken}`);
+    await see(card(page, 'Testers'), `qvt-tester: ${rollout.testerToken}`);
+    await inspect(page, 'rollout-testers');
+    await act(page, `Approve orders ${NEW}`);
+    await seeNo(page, 'qvt-tester');
+  },
+
   async 'an operator lets a fix skip its steps, and rejects it'({ start, open }) {
     const tracker = await start();
     const why = dialog => dialog.getByLabel('Why').fill('an incident');

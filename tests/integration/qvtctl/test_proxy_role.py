@@ -59,6 +59,15 @@ class Role(ProxyCase):
         self.assertEqual(128 + signal.SIGTERM, new.wrapper.wait(PATIENCE_S))
         self.assertNotRegex(self.server.log(), "ROLE_TOO_LOW|NOT_ALLOWED")
 
+    def test_a_proxy_learns_the_token_of_testers(self):
+        self.ctl("policy", "set", "Order", "--steps=0%:approval,100%")
+        for name in ("old", "new"):
+            self.ctl("silo", "register", name, f"--address=127.0.0.1:{self.service(name).port}", "--service=Order",
+                     f"--build={name}")
+        self.route("Order", f"--token-file={self.folder}/proxy").until_says("silos ")
+        link = json.loads(self.ctl("rollout", "status", "Order", "-o", "json"))["progress"]["testerLink"]
+        self.assertEqual(["old", "new"], [self.get("x", path) for path in ("/", link)])
+
     def test_a_proxy_reads_only_the_routes_of_its_types(self):
         self.assertEqual("ACTOR_TYPE_NOT_ALLOWED", self.refusal(self.watch(actor_types=["Order", "Pay"])))
         for more in ({"silo_ids": ["a"]}, {"silo_id_prefixes": ["a"]}, {"actor_type_prefixes": ["Order"]},

@@ -18,7 +18,7 @@ static void silos_needed_are_min_ready_and_the_share_rounded_up(void)
         {3, 2, 2500, 2},    {3, 2, 10000, 3},     {2, 2, 500, 2},
         {1, 2, 500, 1},     {1, 2, 10000, 1},     {0, 2, 10000, 1},
         {5, 9, 500, 5},     {5, 0, 500, 1},       {5, 0, 0, 1},
-        {5, 2, 0, 2},       {1, 2, 0, 1},         {4000000000u, 2, 10000, 4000000000u},
+        {5, 2, 0, 1},       {1, 2, 0, 1},         {4000000000u, 2, 10000, 4000000000u},
     };
     for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
         const struct rollout_plan_type type = {.size = TABLE[i].silos, .min_ready = TABLE[i].min_ready};
