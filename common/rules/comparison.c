@@ -39,6 +39,9 @@ void comparison_join(struct comparison_calls *sum, const struct comparison_calls
 {
     sum->ok += calls->ok;
     sum->failed += calls->failed;
+    sum->pinned += calls->pinned;
+    sum->pinned_timed += calls->pinned_timed;
+    sum->left_out += calls->left_out;
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
         sum->buckets[i] += calls->buckets[i];
     }
@@ -55,10 +58,18 @@ static uint64_t gain(uint64_t now, uint64_t before)
     return now > before ? now - before : 0;
 }
 
+uint64_t comparison_count_placed(const struct comparison_calls *calls)
+{
+    return gain(comparison_count(calls), calls->pinned);
+}
+
 struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
                                                const struct comparison_calls *before)
 {
     struct comparison_calls calls = {.ok = gain(sum->ok, before->ok), .failed = gain(sum->failed, before->failed)};
+    calls.pinned = gain(sum->pinned, before->pinned);
+    calls.pinned_timed = gain(sum->pinned_timed, before->pinned_timed);
+    calls.left_out = gain(sum->left_out, before->left_out);
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
         calls.buckets[i] = gain(sum->buckets[i], before->buckets[i]);
     }
@@ -71,16 +82,24 @@ struct comparison_sides comparison_since(const struct comparison_sides *sum, con
                                      comparison_calls_since(&sum->current, &before->current)};
 }
 
-struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target)
+static struct comparison_calls drop_latencies(const struct comparison_calls *calls, uint64_t kept, bool drops_slowest)
 {
     struct comparison_calls out = *calls;
-    uint64_t surplus = calls->failed == 0 ? 0 : gain(comparison_count_timed(calls), calls->ok);
+    uint64_t surplus = gain(comparison_count_timed(calls), kept);
+    if (surplus > 0) {
+        out.pinned_timed = (uint64_t)llround((double)calls->pinned_timed * (double)kept / (double)(kept + surplus));
+    }
     for (size_t i = 0; surplus > 0 && i < COMPARISON_BUCKETS; i++) {
-        const size_t bucket = is_target ? COMPARISON_BUCKETS - 1 - i : i;
+        const size_t bucket = drops_slowest ? COMPARISON_BUCKETS - 1 - i : i;
         out.buckets[bucket] = gain(calls->buckets[bucket], surplus);
         surplus = gain(surplus, calls->buckets[bucket]);
     }
     return out;
+}
+
+struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target)
+{
+    return calls->failed == 0 ? *calls : drop_latencies(calls, calls->ok, is_target);
 }
 
 /* A sum above the number of calls shows that they are counted in all later buckets too. */
@@ -207,6 +226,41 @@ static bool is_larger(struct share a, struct share b, double ratio, double neede
     return a.bad >= COMPARISON_BAD_MIN && odds(a) >= ratio * odds(b) && evidence(a, b) >= needed;
 }
 
+static bool is_hopeless(struct share target)
+{
+    return target.bad >= 4 * COMPARISON_BAD_MIN && target.bad >= 0.9 * target.all;
+}
+
+/* ---- pins ---- */
+
+/* How many of `all` calls remain if each newcomer has at most as many pinned calls as in the judged calls. It counts one
+ * newcomer more, so that some calls remain if there was none. */
+static uint64_t count_matching(uint64_t all, uint64_t pinned, uint64_t judged, uint64_t judged_pinned)
+{
+    const double placed = (double)gain(all, pinned), judged_placed = (double)gain(judged, judged_pinned);
+    const double most =
+        judged_placed == 0 ? (double)all : placed + (placed + 1) * (double)judged_pinned / judged_placed;
+    return most < (double)all ? (uint64_t)most : all;
+}
+
+/* Newcomers log in, so their calls may be slower and fail more often. If the control has a smaller part of newcomers
+ * than the judged calls, it loses its best calls until the parts are equal. This excuses no hopeless version. */
+static struct comparison_calls match_newcomers(const struct comparison_calls *control,
+                                               const struct comparison_calls *judged)
+{
+    if (control->pinned == 0 || is_hopeless(share_of(judged, (struct measure){.kind = COMPARISON_FAILS_MORE}))) {
+        return *control;
+    }
+    const uint64_t all =
+        count_matching(comparison_count(control), control->pinned, comparison_count(judged), judged->pinned);
+    const uint64_t timed = count_matching(comparison_count_timed(control), control->pinned_timed,
+                                          comparison_count_timed(judged), judged->pinned_timed);
+    struct comparison_calls out = drop_latencies(control, timed, false);
+    out.ok = gain(all, out.failed);
+    out.failed = all - out.ok;
+    return out;
+}
+
 /* ---- the comparison ---- */
 
 static struct comparison count_bad_calls(const struct comparison_calls *target, const struct comparison_calls *current,
@@ -243,7 +297,8 @@ struct comparison comparison_make(const struct comparison_calls *target, const s
 
 bool comparison_has_control(const struct comparison_sides *sides)
 {
-    return comparison_count(&sides->current) * CONTROL_PART >= comparison_count(&sides->target);
+    const struct comparison_calls current = match_newcomers(&sides->current, &sides->target);
+    return comparison_count(&current) * CONTROL_PART >= comparison_count(&sides->target);
 }
 
 /* The calls of the current version during the rollout, and those of the baseline. */
@@ -260,8 +315,9 @@ static struct comparison_calls join_past(const struct comparison_past *past, boo
 /* The calls of a cold control say nothing about speed. */
 static bool uses_control(const struct comparison_sides *sides, const struct comparison_test *test)
 {
-    const bool is_cold = test->kind == COMPARISON_SLOWER && comparison_count_timed(&sides->current) * CONTROL_PART <
-                                                                comparison_count_timed(&sides->target);
+    const struct comparison_calls current = match_newcomers(&sides->current, &sides->target);
+    const bool is_cold = test->kind == COMPARISON_SLOWER &&
+                         comparison_count_timed(&current) * CONTROL_PART < comparison_count_timed(&sides->target);
     return (comparison_has_control(sides) && !is_cold) ||
            (test->takes_any_control && comparison_count(&sides->current) > 0);
 }
@@ -311,11 +367,6 @@ static bool adds_bad_calls(struct share target, struct share current, struct sha
     return excess >= 0.25 * expected && whole.bad - expected >= 0.5 * excess && is_certain;
 }
 
-static bool is_hopeless(struct share target)
-{
-    return target.bad >= 4 * COMPARISON_BAD_MIN && target.bad >= 0.9 * target.all;
-}
-
 static double rate_of(struct share share)
 {
     return share.all == 0 ? 0 : share.bad / share.all;
@@ -350,9 +401,13 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
     for (size_t mark = 0; mark < count_marks(test); mark++) {
         bool is_spoiled = is_baseline_spoiled(sides, past, test, mark);
         const struct comparison_calls control = find_control(sides, past, test, !is_spoiled);
-        struct measure measure = measure_by(&control, test, mark);
+        const struct comparison_calls matched = match_newcomers(&control, &sides->target);
+        struct measure measure = measure_by(&matched, test, mark);
         struct share usual = is_spoiled ? whole_type(&past->steps, measure) : share_of(&past->baseline, measure);
-        if (is_worse_than(sides, share_of(&control, measure), usual, test, measure)) {
+        if (past->baseline.pinned > comparison_count_placed(&past->baseline)) {
+            usual = (struct share){0, 0}; /* pinned users do not move, so their bad calls excuse nothing */
+        }
+        if (is_worse_than(sides, share_of(&matched, measure), usual, test, measure)) {
             *out = is_speed ? count_bad_calls(&sides->target, &control, measure.first_slow)
                             : comparison_make(&sides->target, &control);
             out->verdict = test->kind;
@@ -365,7 +420,7 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
 bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
                             const struct comparison_test *test)
 {
-    const struct comparison_calls before = join_past(past, true);
+    const struct comparison_calls earlier = join_past(past, true), before = match_newcomers(&earlier, current);
     for (size_t mark = 0; mark < count_marks(test); mark++) {
         struct measure measure = measure_by(&before, test, mark);
         if (is_larger(share_of(current, measure), share_of(&before, measure), RATIO_TO_PAST_MIN, test->needed)) {
@@ -379,7 +434,8 @@ bool comparison_is_harmed(const struct comparison_calls *calls, const struct com
                           const struct comparison_test *test)
 {
     const struct measure failures = {.kind = COMPARISON_FAILS_MORE};
-    const struct share now = share_of(calls, failures), before = share_of(usual, failures);
+    const struct comparison_calls matched = match_newcomers(usual, calls);
+    const struct share now = share_of(calls, failures), before = share_of(&matched, failures);
     return rate_of(now) - rate_of(before) > fmax(HARM_MIN, test->tolerance.failures) &&
            is_larger(now, before, RATIO_TO_PAST_MIN, test->needed);
 }

@@ -25,6 +25,9 @@ struct comparison_calls {
     uint64_t ok;
     uint64_t failed;
     uint64_t buckets[COMPARISON_BUCKETS];
+    uint64_t pinned;       /* how many of the calls came with a proxy's pin */
+    uint64_t pinned_timed; /* the same for the calls in the buckets */
+    uint64_t left_out;     /* further calls, which are not compared: of earlier users, testers and broken pins */
 };
 
 /* The calls of both versions in the same time. */
@@ -113,6 +116,9 @@ static inline uint64_t comparison_count(const struct comparison_calls *calls)
 {
     return calls->ok + calls->failed;
 }
+
+/* How many of the calls came without a pin, so that the shares chose their version. */
+uint64_t comparison_count_placed(const struct comparison_calls *calls);
 
 /* How many of the calls have a latency. */
 uint64_t comparison_count_timed(const struct comparison_calls *calls);

@@ -48,7 +48,10 @@ static int64_t grace_us(int64_t interval_us)
 void verdict_count(struct verdict_counts *counts, const struct verdict_report *report, struct verdict_cold cold,
                    int64_t suspected_us)
 {
-    const struct comparison_calls untimed = {.ok = report->calls.ok, .failed = report->calls.failed};
+    const struct comparison_calls untimed = {.ok = report->calls.ok,
+                                             .failed = report->calls.failed,
+                                             .pinned = report->calls.pinned,
+                                             .left_out = report->calls.left_out};
     const struct comparison_calls timed = comparison_drop_failed_latencies(&report->calls, report->is_target);
     int64_t cold_since_us = report->first_calls_us > cold.since_us ? report->first_calls_us : cold.since_us;
     const struct comparison_calls *calls = report->began_us < cold_since_us + cold.time_us ? &untimed : &timed;
@@ -61,6 +64,10 @@ void verdict_count(struct verdict_counts *counts, const struct verdict_report *r
     }
     if (report->interval_us > counts->interval_us) {
         counts->interval_us = report->interval_us;
+    }
+    if (report->is_target && (report->pins >= counts->pins || report->began_us >= counts->pins_us)) {
+        counts->pins = report->pins;
+        counts->pins_us = report->ended_us;
     }
 }
 
@@ -137,7 +144,7 @@ static void remember(struct verdict_memory *memory, const struct verdict_questio
         memory->called = comparison_count(&question->counts->doubted.target);
         memory->called_us = question->now_us;
     }
-    uint64_t seen = comparison_count(&step->current);
+    uint64_t seen = comparison_count_placed(&step->current);
     memory->served += question->has_silos && seen > memory->seen ? seen - memory->seen : 0;
     memory->seen = seen;
 }
@@ -375,7 +382,7 @@ static bool has_answered(const struct comparison_calls *target)
 
 void verdict_recall_silence(struct verdict_memory *memory, const struct comparison_sides *noted)
 {
-    memory->served = has_answered(&noted->target) ? 0 : comparison_count(&noted->current);
+    memory->served = has_answered(&noted->target) ? 0 : comparison_count_placed(&noted->current);
 }
 
 static bool misses_share(const struct comparison_calls *target, double current_calls, double share)
@@ -396,7 +403,13 @@ static bool is_silent(const struct verdict_memory *memory, const struct verdict_
     double share = (double)question->basis_points / ROLLOUT_BASIS_POINTS_ALL;
     double actors = question->actors == 0 ? VERDICT_MANY_ACTORS : question->actors;
     bool is_last_step = question->basis_points == ROLLOUT_BASIS_POINTS_ALL;
-    if ((is_last_step || question->is_alone) && actors >= SILENT_ACTORS_MIN && misses_baseline(question)) {
+    if (question->counts->pins == VERDICT_PINS_WAITING && share > 0 && !has_answered(&step->target)) {
+        return true;
+    }
+    /* With pins, the baseline does not say whether newcomers will come. */
+    bool expects_baseline = question->counts->pins == VERDICT_NO_PINS || memory->served >= COMPARISON_CALLS_MIN;
+    if ((is_last_step || question->is_alone) && expects_baseline && actors >= SILENT_ACTORS_MIN &&
+        misses_baseline(question)) {
         return true;
     }
     if (is_last_step || actors * share < SILENT_ACTORS_MIN) {
@@ -405,7 +418,7 @@ static bool is_silent(const struct verdict_memory *memory, const struct verdict_
     const struct comparison_sides last = last_30_s(memory, question);
     double served = (double)memory->served;
     return misses_share(&step->target, served, share) ||
-           misses_share(&last.target, fmin(served, (double)comparison_count(&last.current)), share);
+           misses_share(&last.target, fmin(served, (double)comparison_count_placed(&last.current)), share);
 }
 
 /* ---- the verdict ---- */
@@ -422,6 +435,7 @@ struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_
     follow_harm(memory, question);
     struct verdict verdict = {.step = comparison_make(&step->target, &current),
                               .is_silent = is_silent(memory, question),
+                              .has_pins = question->counts->pins != VERDICT_NO_PINS || step->current.left_out > 0,
                               .is_harmed = memory->harm > 0 && (question->accepted & 1u << COMPARISON_FAILS_MORE) == 0};
     verdict.move = judge(memory, question, &verdict.reason);
     return verdict;

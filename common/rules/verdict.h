@@ -13,12 +13,17 @@
 
 /* ---- counting ---- */
 
+/* Whether a proxy that pins users reports on a silo, and whether it waits for an answer. Trackers exchange the numbers. */
+enum verdict_pins { VERDICT_NO_PINS, VERDICT_PINS, VERDICT_PINS_WAITING };
+
 /* What silos have reported in a step. Start from all zero. */
 struct verdict_counts {
     struct comparison_sides step;
     struct comparison_sides doubted; /* the part that was reported since the suspicion */
     struct comparison_sides fresh;   /* the part of that which has no calls from before the suspicion */
     int64_t interval_us;             /* the longest regular time between two reports of a silo */
+    enum verdict_pins pins;          /* the highest in the last reports of the target's silos */
+    int64_t pins_us;                 /* when that was reported */
 };
 
 /* The calls that one silo reports with one heartbeat. */
@@ -29,6 +34,7 @@ struct verdict_report {
     int64_t ended_us;
     int64_t interval_us;    /* between the silo's reports; 0: not known */
     int64_t first_calls_us; /* when the silo's process had its first calls */
+    enum verdict_pins pins;
 };
 
 /* Calls are not judged for speed while caches are cold. */
@@ -61,7 +67,7 @@ struct verdict_memory {
     int64_t suspected_us;
     int64_t called_us; /* when the target last had a call under suspicion */
     uint64_t called;   /* how many it had then */
-    uint64_t seen;     /* the current version's calls at the last verdict */
+    uint64_t seen;     /* the current version's calls without a pin at the last verdict */
     uint64_t served;   /* those of them that came while the target had silos */
     unsigned clearings;
     bool is_trouble_shared;         /* the current version has had the suspected trouble too */
@@ -107,6 +113,7 @@ struct verdict {
     struct comparison step;   /* of all calls of the step. Its verdict is never against the target */
     bool is_silent;           /* the target has answered no call, although many were to be expected */
     bool is_harmed;           /* both versions fail far more than the baseline */
+    bool has_pins;            /* a proxy pins the users of the type */
 };
 
 struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_question *question);

@@ -71,9 +71,10 @@ function testersCard(rollout) {
 function figures(rollout) {
   const progress = isOpen(rollout) ? progressOf(rollout) : undefined;
   const all = {
-    'Share that is set': isOpen(rollout) && `${percent(basisPointsOf(rollout))} of the actors`,
+    'Share that is set': isOpen(rollout) && `${percent(basisPointsOf(rollout))} of the ${progress?.pins ? 'newcomers' : 'actors'}`,
     Control: isOpen(rollout) && controlOf(rollout) > 0 && `the old ${nounOf(rollout)} has ${percent(controlOf(rollout))} back, for a comparison`,
     'Real share in this step': progress && (progress.calledBasisPoints === undefined ? 'no calls yet' : `${percent(progress.calledBasisPoints)} of the calls`),
+    'Real share of newcomers': progress?.pins && (progress.newcomerBasisPoints === undefined ? 'none came yet' : percent(progress.newcomerBasisPoints)),
     'New silos': progress && silosText(rollout),
     'If it does worse': isOpen(rollout) && ifWorse(rollout),
     Started: time(rollout.startedAt),

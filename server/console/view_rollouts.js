@@ -51,6 +51,7 @@ export function openRollout(rollout) {
     facts({
       'Waits for': waitText(rollout),
       'New silos': progress && silosText(rollout),
+      'Share of newcomers': progress?.newcomerBasisPoints !== undefined && percent(progress.newcomerBasisPoints),
       'Share of calls': progress?.calledBasisPoints !== undefined
         && `the new ${nounOf(rollout)} got ${percent(progress.calledBasisPoints)} of the calls in this step`,
       Crashes: !(isFrozen && findingKindOf(rollout.decision?.verdict)?.byCrashes) && crashesOf(rollout),

@@ -27,8 +27,9 @@ struct report_facts {
     bool is_repeated; /* they were counted already */
     int64_t began_us; /* they lie between these times */
     int64_t ended_us;
-    int64_t interval_us;    /* between the silo's heartbeats; 0: not known */
-    int64_t first_calls_us; /* as in verdict_report */
+    int64_t interval_us;       /* between the silo's heartbeats; 0: not known */
+    int64_t first_calls_us;    /* as in verdict_report, if the heartbeat has calls */
+    struct reporter *reporter; /* NULL: there was no room */
 };
 
 /* One process of a silo. */
@@ -106,16 +107,6 @@ static int64_t find_age_us(const struct reports *reports, const struct registry_
     return age_us < 0 ? 0 : age_us;
 }
 
-static bool has_calls(const Quark__Version__V1__HeartbeatRequest *heartbeat)
-{
-    for (size_t i = 0; i < heartbeat->n_calls; i++) {
-        if ((heartbeat->calls[i]->ok | heartbeat->calls[i]->failed) != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Notes an answered heartbeat, and returns what it means for its calls. If this tracker has not heard the process
  * before, its calls may date from its start. A lower number of the report is a repeat, unless the silo has no instance
  * id and may be a new process. The interval is the shorter of the last two, so that one late heartbeat does not stretch
@@ -132,14 +123,12 @@ static struct report_facts reports_note(struct reports *reports, const struct re
     struct report_facts facts = {.began_us =
                                      is_first ? now_us - shorter_of(now_us - before_us, due_every_us(silo)) : before_us,
                                  .ended_us = now_us,
-                                 .first_calls_us = before_us};
+                                 .first_calls_us = before_us,
+                                 .reporter = reporter};
     if (reporter == NULL) {
         return facts;
     }
-    if (reporter->first_calls_us == INT64_MAX && has_calls(heartbeat)) {
-        reporter->first_calls_us = before_us;
-    }
-    facts.first_calls_us = reporter->first_calls_us;
+    facts.first_calls_us = earlier_of(reporter->first_calls_us, before_us);
     facts.is_repeated =
         number != 0 && (number == reporter->number || (number < reporter->number && silo->instance_id.len > 0));
     if (is_first) {
@@ -240,7 +229,7 @@ static const struct registry *registry_of(const struct calls *calls)
 
 /* ---- what trackers tell each other ---- */
 
-enum { TYPE_FIELDS = COUNTED_STEP_FIELD_FRESH_CURRENT + 1 };
+enum { TYPE_FIELDS = COUNTED_STEP_FIELD_PINS + 1 };
 
 static uint32_t share_of(const struct calls *calls, const struct calls_of_type *type)
 {
@@ -268,6 +257,7 @@ static void tell_type(const struct calls *calls, const struct calls_of_type *typ
     encode_uint(encoder, COUNTED_STEP_FIELD_SUSPICION, type->suspicion);
     tell_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted);
     tell_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh);
+    encode_uint(encoder, COUNTED_STEP_FIELD_PINS, type->own.pins);
     encode_end(encoder, CALLS_FIELD_TYPES, offset);
 }
 
@@ -313,6 +303,9 @@ static void hear_type(struct calls *calls, qvt_slice message)
     hear_sides(&type->others.step, &fields[COUNTED_STEP_FIELD_TARGET]);
     if ((int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value > type->others.interval_us) {
         type->others.interval_us = (int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value;
+    }
+    if (fields[COUNTED_STEP_FIELD_PINS].value > type->others.pins) {
+        type->others.pins = (enum verdict_pins)fields[COUNTED_STEP_FIELD_PINS].value;
     }
     if (fields[COUNTED_STEP_FIELD_SUSPICION].value == type->suspicion) {
         hear_sides(&type->others.doubted, &fields[COUNTED_STEP_FIELD_DOUBTED_TARGET]);
@@ -392,10 +385,10 @@ static void count_for_rollout(struct calls *calls, const struct registry_silo *s
 }
 
 /* Returns how many actors were called. Older silos do not report that, so their actors in memory count instead. */
-static uint32_t count_actors(const Quark__Version__V1__CallCount *count, const Quark__Version__V1__Activity *activity)
+static uint32_t count_actors(uint32_t called, const Quark__Version__V1__Activity *activity)
 {
     uint32_t in_memory = activity == NULL ? 0 : activity->actors;
-    return count->actors > 0 ? count->actors : in_memory > 0 ? in_memory : VERDICT_MANY_ACTORS;
+    return called > 0 ? called : in_memory > 0 ? in_memory : VERDICT_MANY_ACTORS;
 }
 
 /* Without credentials, silos count as one team if their first actor type is the same. */
@@ -405,34 +398,66 @@ static uint8_t team_of(const struct registry_silo *silo)
     return silo->team == 0 && silo_view_next_type(&versions, &first) ? silo_view_team(first) : silo->team;
 }
 
-void calls_note(struct calls *calls, const struct registry_silo *silo,
+static void count_calls(struct calls *calls, const struct registry_silo *silo, const struct traffic_names *names,
+                        const struct report_facts *facts, const struct joined_calls *joined,
+                        const Quark__Version__V1__Activity *activity)
+{
+    struct verdict_report report = {.calls = joined->visitors,
+                                    .began_us = facts->began_us,
+                                    .ended_us = facts->ended_us,
+                                    .interval_us = facts->interval_us,
+                                    .first_calls_us = facts->first_calls_us,
+                                    .pins = joined->pins};
+    if (comparison_count(&report.calls) > 0) {
+        traffic_note(&calls->traffic, names, team_of(silo), &report, count_actors(joined->actors, activity));
+        if (facts->reporter != NULL) {
+            facts->reporter->first_calls_us = facts->first_calls_us;
+        }
+    }
+    report.calls = joined->compared;
+    report.interval_us = comparison_count(&report.calls) > 0 ? report.interval_us : 0;
+    count_for_rollout(calls, silo, names->actor_type, &report);
+}
+
+void calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
                 const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
     const struct report_facts facts = reports_note(&calls->reports, registry_of(calls), silo, heartbeat);
     const struct placement_build *build = registry_silo_build(registry_of(calls), silo);
+    const bool has_proxies = proxies != NULL && proxies_begin_heartbeat(proxies);
     struct traffic_names names = {.service = {NULL, 0}};
-    if (build != NULL && !build->is_unnamed && heartbeat->n_calls > 0) {
+    if (build != NULL && !build->is_unnamed && (heartbeat->n_calls > 0 || has_proxies)) {
         const struct silo_build own = silo_view_build(silo);
         names = (struct traffic_names){.service = own.service,
                                        .build = own.build_id.len > 0 ? own.build_id : silo_main_version(silo)};
     }
-    for (size_t i = 0; !facts.is_repeated && i < heartbeat->n_calls; i++) {
+    for (size_t i = 0; i < heartbeat->n_calls; i++) {
         const Quark__Version__V1__CallCount *count = heartbeat->calls[i];
-        qvt_slice actor_type = qvt_slice_text(count->actor_type);
         struct semver version;
+        names.actor_type = qvt_slice_text(count->actor_type);
         names.version = qvt_slice_text(count->version[0] == '\0' && silo->has_service ? "0" : count->version);
         if ((count->ok | count->failed) == 0 || !semver_read(&version, names.version) ||
-            !placement_is(registry_silo_semver(registry_of(calls), silo, actor_type), &version)) {
+            !placement_is(registry_silo_semver(registry_of(calls), silo, names.actor_type), &version)) {
             continue;
         }
-        struct verdict_report report = {.began_us = facts.began_us,
-                                        .ended_us = facts.ended_us,
-                                        .interval_us = facts.interval_us,
-                                        .first_calls_us = facts.first_calls_us};
-        comparison_add(&report.calls, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
-        names.actor_type = actor_type;
-        traffic_note(&calls->traffic, &names, team_of(silo), &report, count_actors(count, heartbeat->activity));
-        count_for_rollout(calls, silo, actor_type, &report);
+        struct joined_calls joined = {.actors = count->actors};
+        comparison_add(&joined.visitors, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
+        joined.compared = joined.visitors;
+        if (has_proxies) {
+            (void)proxies_join_calls(proxies, silo, names.actor_type, heartbeat->report, &joined);
+        }
+        if (!facts.is_repeated) {
+            count_calls(calls, silo, &names, &facts, &joined, heartbeat->activity);
+        }
+    }
+    struct silo_view_version offer;
+    for (qvt_slice rest = silo->versions; has_proxies && silo_view_next_version(&rest, &offer);) {
+        struct joined_calls joined = {.actors = 0};
+        names.actor_type = offer.actor_type;
+        names.version = offer.plain.len > 0 ? offer.plain : qvt_slice_text("0");
+        if (proxies_join_calls(proxies, silo, offer.actor_type, heartbeat->report, &joined) && !facts.is_repeated) {
+            count_calls(calls, silo, &names, &facts, &joined, heartbeat->activity);
+        }
     }
 }
 
@@ -443,5 +468,6 @@ struct verdict_counts calls_sum(const struct calls_of_type *type)
     comparison_join_sides(&sum.doubted, &type->others.doubted);
     comparison_join_sides(&sum.fresh, &type->others.fresh);
     sum.interval_us = type->others.interval_us > sum.interval_us ? type->others.interval_us : sum.interval_us;
+    sum.pins = type->others.pins > sum.pins ? type->others.pins : sum.pins;
     return sum;
 }

@@ -6,6 +6,7 @@
 #include "server/mirror/registry.h"
 #include "server/record/table.h"
 #include "server/store/store.h"
+#include "server/control/proxies.h"
 #include "server/control/traffic.h"
 
 /* When each process of a silo sent heartbeats to this tracker, and which of its reports were counted. Times:
@@ -56,8 +57,9 @@ int64_t calls_deadline_us(const struct calls *calls);
 void calls_add(struct calls *calls, struct calls_of_type *type);
 void calls_remove(struct calls *calls, const struct calls_of_type *type);
 
-/* The heartbeat of the silo was answered. Calls of a type count only if the silo offers the type at this version. */
-void calls_note(struct calls *calls, const struct registry_silo *silo,
+/* The heartbeat of the silo was answered. Calls of a type count only if the silo offers the type at this version.
+ * The proxies add the calls that they have seen. They may be NULL. */
+void calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
                 const Quark__Version__V1__HeartbeatRequest *heartbeat);
 
 /* The counts of all trackers. */

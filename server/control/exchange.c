@@ -117,6 +117,9 @@ void exchange_put_calls(struct encoder *encoder, uint32_t field, const struct co
     for (uint32_t i = 0; i < COMPARISON_BUCKETS; i++) {
         encode_uint(encoder, CALL_TOTALS_FIELD_BUCKET_0 + i, calls->buckets[i]);
     }
+    encode_uint(encoder, CALL_TOTALS_FIELD_PINNED, calls->pinned);
+    encode_uint(encoder, CALL_TOTALS_FIELD_PINNED_TIMED, calls->pinned_timed);
+    encode_uint(encoder, CALL_TOTALS_FIELD_LEFT_OUT, calls->left_out);
     encode_end(encoder, field, offset);
 }
 
@@ -128,6 +131,12 @@ void exchange_add_calls(struct comparison_calls *sum, qvt_slice message)
             sum->ok += field.value;
         } else if (field.number == CALL_TOTALS_FIELD_FAILED) {
             sum->failed += field.value;
+        } else if (field.number == CALL_TOTALS_FIELD_PINNED) {
+            sum->pinned += field.value;
+        } else if (field.number == CALL_TOTALS_FIELD_PINNED_TIMED) {
+            sum->pinned_timed += field.value;
+        } else if (field.number == CALL_TOTALS_FIELD_LEFT_OUT) {
+            sum->left_out += field.value;
         } else if (field.number - CALL_TOTALS_FIELD_BUCKET_0 < COMPARISON_BUCKETS) {
             sum->buckets[field.number - CALL_TOTALS_FIELD_BUCKET_0] += field.value;
         }

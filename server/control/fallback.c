@@ -58,6 +58,9 @@ struct fallback_type fallback_read_type(const struct traffic *traffic, const rol
     if (comparison_count(&out.fallback) == 0) {
         out.fallback = past.baseline;
     }
+    if (counts->step.current.left_out > 0 && comparison_count(&counts->step.current) >= FALLBACK_CALLS_MIN) {
+        out.fallback = counts->step.current; /* the table has the calls of earlier users too */
+    }
     prefer_newer(&out.fallback, &counts->step.current, COMPARISON_CALLS_MIN);
     prefer_newer(&out.target, &counts->step.target, COMPARISON_CALLS_MIN);
     prefer_newer(&out.fallback, &counts->fresh.current, FALLBACK_CALLS_MIN);

@@ -15,18 +15,18 @@
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
 #include "server/mirror/homes.h"
-#include "server/record/silo_view.h"
+#include "server/mirror/service.h"
 
 #define SECOND_US INT64_C(1000000)
-#define LISTEN_US (3 * SECOND_US) /* within this time, each proxy has found a new tracker */
-#define HURRY_US INT64_C(50000)   /* between two questions to the other trackers, while a silo waits */
-#define KEPT_US (60 * SECOND_US)  /* a ledger that gets no report, and the lead of one count over the other */
+#define LISTEN_US (3 * SECOND_US)    /* within this time, each proxy has found a new tracker */
+#define HURRY_US INT64_C(50000)      /* between two questions to the other trackers, while a silo waits */
+#define KEPT_US (60 * SECOND_US)     /* a ledger that gets no report, and the lead of one count over the other */
+#define PROXY_LAG_US (2 * SECOND_US) /* a proxy may report a call so much later than the silo */
+#define SILO_LAG_US (30 * SECOND_US) /* a silo may report a call so much later than the proxy */
 #define REPORTS_BYTES_MAX ((size_t)16 << 20)
 #define GROWTH_MAX (UINT64_C(1) << 40) /* of one count in one report; it keeps the sums from overflowing */
 
 typedef Quark__Version__V1__ProxiedCalls proxied_calls;
-typedef Quark__Version__V1__CallCount call_count;
-typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
 
 static int64_t now_us(const struct proxies *proxies)
 {
@@ -41,16 +41,24 @@ struct lead {
     int64_t since_us; /* since when the same count has been ahead */
 };
 
+struct leads {
+    struct lead all, failed;
+};
+
 /* The calls of one type on one incarnation of a silo. */
 struct ledger {
     uint64_t key;
-    struct comparison_calls waiting; /* for the next heartbeat */
+    struct comparison_calls totals, earlier_users, uncompared; /* as in ProxiedCalls; for the next heartbeat */
+    struct comparison_calls held;                              /* the silo's own calls that were not compared yet */
+    int64_t mixed_until_us; /* until then, its own calls may have some that must not be compared */
+    bool has_own_times;
     uint32_t busy_slots;
     bool has_report; /* since the last heartbeat */
-    struct lead all, failed;
-    uint64_t number;  /* of the report in the last heartbeat */
-    int64_t taken_us; /* when that came */
-    int64_t noted_us; /* when a proxy last listed the silo */
+    struct leads leads, compared_leads;
+    uint64_t heartbeat; /* proxies.heartbeats at the last heartbeat */
+    uint64_t number;    /* of the report in the last heartbeat */
+    int64_t taken_us;   /* when that came */
+    int64_t noted_us;   /* when a proxy last listed the silo */
 };
 
 static uint64_t key_of(uint64_t incarnation, qvt_slice actor_type)
@@ -103,18 +111,22 @@ static uint64_t growth_of(uint64_t total, uint64_t before)
     return total <= before ? 0 : total - before < GROWTH_MAX ? total - before : GROWTH_MAX;
 }
 
-/* before may be NULL. */
+/* Both sums may be NULL. placed: how many of the new calls came without a pin; UINT64_MAX: all. */
 static void add_growth(struct comparison_calls *sum, const Quark__Version__V1__CallSum *totals,
-                       const Quark__Version__V1__CallSum *before)
+                       const Quark__Version__V1__CallSum *before, uint64_t placed)
 {
     static const Quark__Version__V1__CallSum none = QUARK__VERSION__V1__CALL_SUM__INIT;
+    totals = totals != NULL ? totals : &none;
     before = before != NULL ? before : &none;
-    sum->ok += growth_of(totals->ok, before->ok);
-    sum->failed += growth_of(totals->failed, before->failed);
+    struct comparison_calls more = {.ok = growth_of(totals->ok, before->ok),
+                                    .failed = growth_of(totals->failed, before->failed)};
     for (size_t i = 0; i < totals->n_latency_buckets && i < COMPARISON_BUCKETS; i++) {
-        sum->buckets[i] +=
+        more.buckets[i] =
             growth_of(totals->latency_buckets[i], i < before->n_latency_buckets ? before->latency_buckets[i] : 0);
     }
+    more.pinned = growth_of(comparison_count(&more), placed);
+    more.pinned_timed = growth_of(comparison_count_timed(&more), placed);
+    comparison_join(sum, &more);
 }
 
 /* Adds to the ledgers what the totals have grown by. A proxy's first report adds nothing, because its totals may have
@@ -127,9 +139,14 @@ static void fill_ledgers(struct proxies *proxies, const proxy_report *report, co
         if (ledger == NULL) {
             continue;
         }
-        if (before != NULL && calls->totals != NULL) {
-            const proxied_calls *earlier = proxy_report_find(before, calls->incarnation);
-            add_growth(&ledger->waiting, calls->totals, earlier != NULL ? earlier->totals : NULL);
+        if (before != NULL) {
+            static const proxied_calls none = QUARK__VERSION__V1__PROXIED_CALLS__INIT;
+            const proxied_calls *last = proxy_report_find(before, calls->incarnation);
+            last = last != NULL ? last : &none;
+            add_growth(&ledger->totals, calls->totals, last->totals,
+                       report->pins ? growth_of(calls->placed, last->placed) : UINT64_MAX);
+            add_growth(&ledger->earlier_users, calls->earlier_users, last->earlier_users, 0);
+            add_growth(&ledger->uncompared, calls->uncompared, last->uncompared, UINT64_MAX);
         }
         if (!ledger->has_report || calls->busy_slots > ledger->busy_slots) {
             ledger->busy_slots = calls->busy_slots;
@@ -327,7 +344,6 @@ static const struct exchange_subject SUBJECT = {
 void proxies_init(struct proxies *proxies, struct replica *replica, struct store *store, const char *tracker)
 {
     *proxies = (struct proxies){.began_us = store_monotonic_us(store), .others_heard_us = INT64_MIN};
-    arena_init(&proxies->scratch, SIZE_MAX / 2);
     exchange_init(&proxies->exchange, &SUBJECT, proxies, replica, store, tracker);
 }
 
@@ -339,7 +355,6 @@ void proxies_deinit(struct proxies *proxies)
     attendance_clear(&proxies->attendance);
     forget_ledgers(proxies, INT64_MAX);
     table_deinit(&proxies->ledgers);
-    arena_deinit(&proxies->scratch);
 }
 
 /* ---- heartbeats ---- */
@@ -357,106 +372,111 @@ static uint64_t join_counts(struct lead *lead, uint64_t own, uint64_t proxied, i
     return (uint64_t)((int64_t)growth_of(proxied, 0) + (after > 0 ? after : 0) - (before > 0 ? before : 0));
 }
 
-/* Sets the times of the joined calls: the silo's own if it has any, or else the proxies'. If the buckets have more
- * calls than the count, they are scaled down. */
-static void join_times(call_count *count, uint64_t *buckets, const struct comparison_calls *own,
-                       const struct comparison_calls *proxied)
+/* The result has the latencies of `times`. If these are more than its calls, they are scaled down. */
+static struct comparison_calls join_calls(struct leads *leads, const struct comparison_calls *own,
+                                          const struct comparison_calls *proxied, const struct comparison_calls *times,
+                                          int64_t at_us)
 {
-    const uint64_t *times = count->n_latency_buckets > 0 ? own->buckets : proxied->buckets;
-    const double calls = (double)(count->ok + count->failed);
-    double timed = 0;
+    struct comparison_calls out = *proxied;
+    const uint64_t all = join_counts(&leads->all, comparison_count(own), comparison_count(proxied), at_us);
+    out.failed = join_counts(&leads->failed, own->failed, proxied->failed, at_us);
+    out.ok = growth_of(all, out.failed);
+    const double calls = (double)comparison_count(&out), timed = (double)comparison_count_timed(times);
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        timed += (double)times[i];
+        out.buckets[i] = timed > calls ? (uint64_t)((double)times->buckets[i] * calls / timed) : times->buckets[i];
     }
-    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        buckets[i] = timed > calls ? (uint64_t)((double)times[i] * calls / timed) : times[i];
-    }
-    count->latency_buckets = buckets;
-    count->n_latency_buckets = COMPARISON_BUCKETS;
+    return out;
 }
 
-static void join_calls(struct ledger *ledger, call_count *count, uint64_t *buckets, int64_t at_us)
+static bool has_just_taken_lead(const struct lead *lead, int64_t at_us)
 {
-    const struct comparison_calls *proxied = &ledger->waiting;
-    struct comparison_calls own = {.ok = 0};
-    comparison_add(&own, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
-    const uint64_t all = join_counts(&ledger->all, own.ok + own.failed, proxied->ok + proxied->failed, at_us);
-    count->failed = join_counts(&ledger->failed, own.failed, proxied->failed, at_us);
-    count->ok = growth_of(all, count->failed);
-    count->actors = count->actors > 0 ? count->actors : ledger->busy_slots;
-    join_times(count, buckets, &own, proxied);
+    return lead->calls > 0 && at_us - lead->since_us < PROXY_LAG_US;
 }
 
-/* Finds or appends the count of the type. The heartbeat has room for it. NULL: out of memory. */
-static call_count *open_count(struct arena *arena, heartbeat_request *heartbeat, const struct silo_view_version *offer)
+/* A silo counts its testers too. So its own calls are not compared while it has testers. If a silo that may have
+ * testers reports calls first, they are held until the proxies could report them. */
+static struct comparison_calls join_compared(struct ledger *ledger, const struct comparison_calls *own,
+                                             bool may_have_testers, int64_t at_us)
 {
-    for (size_t i = 0; i < heartbeat->n_calls; i++) {
-        if (qvt_slice_equal(qvt_slice_text(heartbeat->calls[i]->actor_type), offer->actor_type)) {
-            return heartbeat->calls[i];
-        }
+    struct comparison_calls released = {.ok = 0};
+    const bool is_early =
+        has_just_taken_lead(&ledger->leads.all, at_us) || has_just_taken_lead(&ledger->leads.failed, at_us);
+    const bool is_mixed = at_us < ledger->mixed_until_us;
+    comparison_join(&ledger->held, own);
+    if (is_mixed || !is_early || !may_have_testers) {
+        released = is_mixed ? released : ledger->held;
+        ledger->held = (struct comparison_calls){.ok = 0};
     }
-    call_count *count = arena_alloc(arena, sizeof *count);
-    if (count == NULL) {
-        return NULL;
-    }
-    quark__version__v1__call_count__init(count);
-    count->actor_type = arena_copy_text(arena, offer->actor_type);
-    count->version = arena_copy_text(arena, offer->plain);
-    if (count->actor_type == NULL || count->version == NULL) {
-        return NULL;
-    }
-    heartbeat->calls[heartbeat->n_calls++] = count;
-    return count;
+    return join_calls(&ledger->compared_leads, &released, &ledger->totals,
+                      ledger->has_own_times ? &released : &ledger->totals, at_us);
 }
 
-/* A copy with room for one more count. NULL: out of memory. */
-static heartbeat_request *copy_with_room(struct arena *arena, const heartbeat_request *heartbeat)
+/* With pins, only the proxies can tell newcomers from earlier users. So only their calls are compared, on all builds. */
+static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at_us, struct joined_calls *calls)
 {
-    heartbeat_request *copy = message_clone(arena, &heartbeat->base);
-    call_count **counts = arena_alloc(arena, (heartbeat->n_calls + 1) * sizeof(call_count *));
-    if (copy == NULL || counts == NULL) {
-        return NULL;
+    const struct comparison_calls own = calls->visitors;
+    const uint64_t left_out = comparison_count(&ledger->earlier_users) + comparison_count(&ledger->uncompared);
+    const bool has_pins = calls->pins != VERDICT_NO_PINS || ledger->totals.pinned > 0;
+    struct comparison_calls proxied = ledger->totals;
+    comparison_join(&proxied, &ledger->earlier_users);
+    comparison_join(&proxied, &ledger->uncompared);
+    ledger->mixed_until_us = left_out > 0 ? at_us + SILO_LAG_US : ledger->mixed_until_us;
+    ledger->has_own_times = !has_pins && (ledger->has_own_times || comparison_count_timed(&own) > 0);
+    const struct comparison_calls all =
+        join_calls(&ledger->leads, &own, &proxied, ledger->has_own_times ? &own : &proxied, at_us);
+    calls->visitors = comparison_calls_since(&all, &ledger->uncompared);
+    if (has_pins) {
+        const uint64_t placed = comparison_count_placed(&ledger->totals);
+        calls->visitors.pinned = growth_of(comparison_count(&calls->visitors), placed);
+        calls->visitors.pinned_timed = growth_of(comparison_count_timed(&calls->visitors), placed);
     }
-    for (size_t i = 0; i < copy->n_calls; i++) {
-        counts[i] = copy->calls[i];
-    }
-    copy->calls = counts;
-    return copy;
+    calls->compared = has_pins ? ledger->totals : join_compared(ledger, &own, may_have_testers, at_us);
+    calls->compared.left_out = left_out;
+    calls->actors = calls->actors > 0 ? calls->actors : ledger->busy_slots;
 }
 
-/* Returns the heartbeat with the waiting calls of the ledger. If this tracker has not heard the silo for a lease time,
- * it drops them, because another tracker has counted them. */
-static const heartbeat_request *take_ledger(struct proxies *proxies, struct ledger *ledger,
-                                            const struct registry_silo *silo, const struct silo_view_version *offer,
-                                            const heartbeat_request *heartbeat)
+/* An open request does not count as waiting if it may be that of a tester or an earlier user. */
+static enum verdict_pins find_pins(const struct proxies *proxies, const struct ledger *ledger, uint64_t incarnation)
 {
-    const bool was_elsewhere = store_is_shared(proxies->exchange.store) &&
-                               now_us(proxies) - ledger->taken_us > (int64_t)silo->lease_ttl_ms * 1000;
-    heartbeat_request *joined = was_elsewhere ? NULL : copy_with_room(&proxies->scratch, heartbeat);
-    uint64_t *buckets = arena_alloc(&proxies->scratch, sizeof ledger->waiting.buckets);
-    call_count *count = joined == NULL || buckets == NULL ? NULL : open_count(&proxies->scratch, joined, offer);
-    if (count != NULL) {
-        join_calls(ledger, count, buckets, now_us(proxies));
+    const bool has_others = comparison_count(&ledger->earlier_users) + comparison_count(&ledger->uncompared) > 0;
+    enum verdict_pins pins = VERDICT_NO_PINS;
+    for (size_t i = 0; i < proxies->count && pins != VERDICT_PINS_WAITING; i++) {
+        const proxy_report *report = proxies->list[i].report;
+        const bool counts = report->pins && key_of(incarnation, qvt_slice_text(report->actor_type)) == ledger->key;
+        const proxied_calls *calls = counts ? proxy_report_find(report, incarnation) : NULL;
+        pins = calls == NULL ? pins : calls->idle || has_others ? VERDICT_PINS : VERDICT_PINS_WAITING;
     }
-    ledger->waiting = (struct comparison_calls){.ok = 0};
-    ledger->has_report = false;
-    ledger->number = heartbeat->report;
-    ledger->taken_us = now_us(proxies);
-    return count != NULL ? joined : heartbeat;
+    return pins;
 }
 
-/* A repeated heartbeat takes nothing from a ledger, because its calls are not counted. */
-const heartbeat_request *proxies_join_calls(struct proxies *proxies, const struct registry_silo *silo,
-                                            const heartbeat_request *heartbeat)
+bool proxies_begin_heartbeat(struct proxies *proxies)
 {
-    struct silo_view_version offer;
     proxies_turn(proxies);
-    arena_reset(&proxies->scratch);
-    for (qvt_slice rest = silo->versions; proxies->ledgers.count > 0 && silo_view_next_version(&rest, &offer);) {
-        struct ledger *ledger = find_ledger(proxies, key_of(silo->incarnation, offer.actor_type));
-        if (ledger != NULL && (heartbeat->report == 0 || heartbeat->report != ledger->number)) {
-            heartbeat = take_ledger(proxies, ledger, silo, &offer, heartbeat);
-        }
+    proxies->heartbeats++;
+    return proxies->ledgers.count > 0;
+}
+
+/* A repeated heartbeat takes nothing from a ledger, because its calls are not counted. If this tracker has not heard
+ * the silo for a lease time, it drops the ledger's calls, because another tracker has counted them. */
+bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *silo, qvt_slice actor_type,
+                        uint64_t number, struct joined_calls *calls)
+{
+    struct ledger *ledger = find_ledger(proxies, key_of(silo->incarnation, actor_type));
+    if (ledger == NULL || ledger->heartbeat == proxies->heartbeats || (number != 0 && number == ledger->number)) {
+        return false;
     }
-    return heartbeat;
+    const struct placement_build *build = registry_silo_build(replica_registry(proxies->exchange.replica), silo);
+    calls->pins = find_pins(proxies, ledger, silo->incarnation);
+    if (!store_is_shared(proxies->exchange.store) ||
+        now_us(proxies) - ledger->taken_us <= (int64_t)silo->lease_ttl_ms * 1000) {
+        join_ledger(ledger, build != NULL && build->standing != STANDING_PROVEN, now_us(proxies), calls);
+    } else if (calls->pins != VERDICT_NO_PINS || comparison_count(&ledger->uncompared) > 0) {
+        calls->compared = (struct comparison_calls){.ok = 0};
+    }
+    ledger->totals = ledger->earlier_users = ledger->uncompared = (struct comparison_calls){.ok = 0};
+    ledger->has_report = false;
+    ledger->heartbeat = proxies->heartbeats;
+    ledger->number = number;
+    ledger->taken_us = now_us(proxies);
+    return true;
 }

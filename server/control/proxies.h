@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_CONTROL_PROXIES_H
 #define QVT_SERVER_CONTROL_PROXIES_H
 
-#include "base/arena.h"
+#include "rules/verdict.h"
 #include "server/mirror/registry.h"
 #include "server/record/table.h"
 #include "server/control/attendance.h"
@@ -23,7 +23,7 @@ struct proxies {
     } list[PROXIES_MAX];
     size_t count;
     struct table ledgers; /* struct ledger */
-    struct arena scratch; /* for the result of proxies_join_calls */
+    uint64_t heartbeats;  /* how many have begun */
     struct exchange exchange;
     struct attendance attendance;
     int64_t began_us;   /* when the tracker started, or went on after a pause */
@@ -52,10 +52,20 @@ const proxy_report *proxies_next(const struct proxies *proxies, const char *acto
 /* What the report says of the silo, or NULL. */
 const Quark__Version__V1__ProxiedCalls *proxy_report_find(const proxy_report *report, uint64_t incarnation);
 
-/* The heartbeat of the silo was answered. Returns it with the calls that proxies have reported since the last one. A call that
- * the silo has counted too is in the result once. The result is valid until the next call. */
-const Quark__Version__V1__HeartbeatRequest *proxies_join_calls(struct proxies *proxies,
-                                                               const struct registry_silo *silo,
-                                                               const Quark__Version__V1__HeartbeatRequest *heartbeat);
+/* The calls of one type that count with one heartbeat. */
+struct joined_calls {
+    struct comparison_calls visitors; /* for baselines, charts and metrics */
+    struct comparison_calls compared; /* for the step of a rollout */
+    uint32_t actors;                  /* how many were called; 0: not known */
+    enum verdict_pins pins;
+};
+
+/* A heartbeat was answered. False: no proxy has reported on any silo. */
+bool proxies_begin_heartbeat(struct proxies *proxies);
+
+/* Joins the silo's own calls in *calls with those that proxies have reported since its last heartbeat. No call counts
+ * twice. number: the heartbeat's `report`. False: *calls is unchanged, as when this heartbeat has joined the type before. */
+bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *silo, qvt_slice actor_type,
+                        uint64_t number, struct joined_calls *calls);
 
 #endif

@@ -410,6 +410,13 @@ static void add_progress(struct table *table, const rollout_answer *answer)
         table_add_format(table, "%u, and %s step needs %u", (unsigned)progress->target_silos,
                          step != NULL && step->passed ? "the next" : "this", (unsigned)progress->target_silos_needed);
     }
+    if (progress->_newcomer_basis_points_case !=
+        QUARK__VERSION__V1__ROLLOUT_PROGRESS___NEWCOMER_BASIS_POINTS__NOT_SET) {
+        table_add(table, "share of newcomers");
+        add_share(table, progress->newcomer_basis_points);
+    } else if (progress->pins) {
+        table_add_pair(table, "share of newcomers", "none came in this step");
+    }
     if (progress->_called_basis_points_case != QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET) {
         table_add(table, "share of calls");
         add_share(table, progress->called_basis_points);

@@ -74,8 +74,8 @@ static struct encoder encode(const struct beat *beat, const struct replica_heart
     struct api *api = beat->cluster->api;
     api->metrics.heartbeats++;
     if (heartbeat->silo != NULL) {
-        calls_note(controller_calls(beat->cluster->controller), heartbeat->silo,
-                   proxies_join_calls(controller_proxies(beat->cluster->controller), heartbeat->silo, beat->request));
+        calls_note(controller_calls(beat->cluster->controller), controller_proxies(beat->cluster->controller),
+                   heartbeat->silo, beat->request);
         loads_note(controller_loads(beat->cluster->controller), heartbeat->silo, beat->request);
         cluster_touch(beat->cluster);
     }

@@ -110,7 +110,7 @@ static void report_calls(struct calls *calls)
     heartbeat.n_calls = 1;
     CU_ASSERT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
     world_advance_ms(&world, 1000);
-    calls_note(calls, world_silo(&world, "a"), &heartbeat);
+    calls_note(calls, NULL, world_silo(&world, "a"), &heartbeat);
 }
 
 static void a_baseline_decodes_by_the_schema(void)

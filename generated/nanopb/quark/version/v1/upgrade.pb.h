@@ -179,6 +179,12 @@ typedef struct _quark_version_v1_CallSum {
     uint64_t failed;
     /* Bucket i counts the calls that took less than 2^i ms and are in no earlier bucket. */
     pb_callback_t latency_buckets;
+    /* Output only: how many of the calls came with a proxy's pin. */
+    uint64_t pinned;
+    /* Output only: the same for the calls in `latency_buckets`. */
+    uint64_t pinned_timed;
+    /* Output only: further calls, which the guard does not compare. See `ProxiedCalls`. */
+    uint64_t left_out;
 } quark_version_v1_CallSum;
 
 /* The calls of both versions in one step. */
@@ -538,7 +544,7 @@ extern "C" {
 #define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_default {0, false, google_protobuf_Duration_init_default, 0}
-#define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}}
+#define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_StepCalls_init_default  {0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default}
 #define quark_version_v1_Baseline_init_default   {false, quark_version_v1_CallSum_init_default, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}, 0}
@@ -555,7 +561,7 @@ extern "C" {
 #define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero, 0}
-#define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}}
+#define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_StepCalls_init_zero     {0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero}
 #define quark_version_v1_Baseline_init_zero      {false, quark_version_v1_CallSum_init_zero, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}, 0}
@@ -607,6 +613,9 @@ extern "C" {
 #define quark_version_v1_CallSum_ok_tag          1
 #define quark_version_v1_CallSum_failed_tag      2
 #define quark_version_v1_CallSum_latency_buckets_tag 3
+#define quark_version_v1_CallSum_pinned_tag      4
+#define quark_version_v1_CallSum_pinned_timed_tag 5
+#define quark_version_v1_CallSum_left_out_tag    6
 #define quark_version_v1_StepCalls_step_tag      1
 #define quark_version_v1_StepCalls_target_tag    2
 #define quark_version_v1_StepCalls_current_tag   3
@@ -806,7 +815,10 @@ X(a, STATIC,   SINGULAR, BOOL,     approval,          3)
 #define quark_version_v1_CallSum_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   ok,                1) \
 X(a, STATIC,   SINGULAR, UINT64,   failed,            2) \
-X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   3)
+X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   3) \
+X(a, STATIC,   SINGULAR, UINT64,   pinned,            4) \
+X(a, STATIC,   SINGULAR, UINT64,   pinned_timed,      5) \
+X(a, STATIC,   SINGULAR, UINT64,   left_out,          6)
 #define quark_version_v1_CallSum_CALLBACK pb_default_field_callback
 #define quark_version_v1_CallSum_DEFAULT NULL
 

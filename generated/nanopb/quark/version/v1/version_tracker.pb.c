@@ -393,7 +393,7 @@ PB_BIND(quark_version_v1_WatchEnd, quark_version_v1_WatchEnd, AUTO)
 PB_BIND(quark_version_v1_WatchProgress, quark_version_v1_WatchProgress, AUTO)
 
 
-PB_BIND(quark_version_v1_ProxiedCalls, quark_version_v1_ProxiedCalls, AUTO)
+PB_BIND(quark_version_v1_ProxiedCalls, quark_version_v1_ProxiedCalls, 2)
 
 
 PB_BIND(quark_version_v1_QuietMove, quark_version_v1_QuietMove, AUTO)

@@ -1210,6 +1210,11 @@ typedef struct _quark_version_v1_RolloutProgress {
     uint32_t called_basis_points;
     /* What the rollout waits for. Older trackers leave it out. */
     quark_version_v1_RolloutWait wait;
+    /* A proxy pins users, so the step's share is a share of the newcomers. */
+    bool pins;
+    /* With `pins`: as `called_basis_points`, but only of the requests that came without a pin. */
+    bool has_newcomer_basis_points;
+    uint32_t newcomer_basis_points;
     /* "/?qvt-tester=TOKEN". Behind the address of the site, it sends a browser to the target. It is set in a step of 0 %, and while
  a proxy reports the service. */
     pb_callback_t tester_link;
@@ -2433,7 +2438,7 @@ extern "C" {
 #define quark_version_v1_ListServicesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, 0}
-#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetTrafficRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_TrafficPeriod_MIN, false, quark_version_v1_Position_init_default, 0}
@@ -2569,7 +2574,7 @@ extern "C" {
 #define quark_version_v1_ListServicesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, 0}
-#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetTrafficRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_TrafficPeriod_MIN, false, quark_version_v1_Position_init_zero, 0}
@@ -3009,6 +3014,8 @@ extern "C" {
 #define quark_version_v1_RolloutProgress_stalled_tag 6
 #define quark_version_v1_RolloutProgress_called_basis_points_tag 7
 #define quark_version_v1_RolloutProgress_wait_tag 8
+#define quark_version_v1_RolloutProgress_pins_tag 9
+#define quark_version_v1_RolloutProgress_newcomer_basis_points_tag 10
 #define quark_version_v1_RolloutProgress_tester_link_tag 20
 #define quark_version_v1_RolloutProgress_tester_header_tag 21
 #define quark_version_v1_RolloutProgress_no_testers_reason_tag 22
@@ -4215,6 +4222,8 @@ X(a, CALLBACK, REPEATED, MESSAGE,  comparisons,       5) \
 X(a, STATIC,   SINGULAR, BOOL,     stalled,           6) \
 X(a, STATIC,   OPTIONAL, UINT32,   called_basis_points,   7) \
 X(a, STATIC,   SINGULAR, UENUM,    wait,              8) \
+X(a, STATIC,   SINGULAR, BOOL,     pins,              9) \
+X(a, STATIC,   OPTIONAL, UINT32,   newcomer_basis_points,  10) \
 X(a, CALLBACK, SINGULAR, STRING,   tester_link,      20) \
 X(a, CALLBACK, SINGULAR, STRING,   tester_header,    21) \
 X(a, CALLBACK, SINGULAR, STRING,   no_testers_reason,  22)

@@ -1536,7 +1536,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_step__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout_step__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__call_sum__field_descriptors[3] =
+static const ProtobufCFieldDescriptor quark__version__v1__call_sum__field_descriptors[6] =
 {
   {
     "ok",
@@ -1574,16 +1574,55 @@ static const ProtobufCFieldDescriptor quark__version__v1__call_sum__field_descri
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "pinned",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CallSum, pinned),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "pinned_timed",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CallSum, pinned_timed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "left_out",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CallSum, left_out),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__call_sum__field_indices_by_name[] = {
   1,   /* field[1] = failed */
   2,   /* field[2] = latency_buckets */
+  5,   /* field[5] = left_out */
   0,   /* field[0] = ok */
+  3,   /* field[3] = pinned */
+  4,   /* field[4] = pinned_timed */
 };
 static const ProtobufCIntRange quark__version__v1__call_sum__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 3 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__call_sum__descriptor =
 {
@@ -1593,7 +1632,7 @@ const ProtobufCMessageDescriptor quark__version__v1__call_sum__descriptor =
   "Quark__Version__V1__CallSum",
   "quark.version.v1",
   sizeof(Quark__Version__V1__CallSum),
-  3,
+  6,
   quark__version__v1__call_sum__field_descriptors,
   quark__version__v1__call_sum__field_indices_by_name,
   1,  quark__version__v1__call_sum__number_ranges,

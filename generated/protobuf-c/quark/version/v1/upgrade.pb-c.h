@@ -422,10 +422,22 @@ struct  Quark__Version__V1__CallSum
    */
   size_t n_latency_buckets;
   uint64_t *latency_buckets;
+  /*
+   * Output only: how many of the calls came with a proxy's pin.
+   */
+  uint64_t pinned;
+  /*
+   * Output only: the same for the calls in `latency_buckets`.
+   */
+  uint64_t pinned_timed;
+  /*
+   * Output only: further calls, which the guard does not compare. See `ProxiedCalls`.
+   */
+  uint64_t left_out;
 };
 #define QUARK__VERSION__V1__CALL_SUM__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__call_sum__descriptor) \
-    , 0, 0, 0,NULL }
+    , 0, 0, 0,NULL, 0, 0, 0 }
 
 
 /*

@@ -12599,7 +12599,7 @@ const ProtobufCMessageDescriptor quark__version__v1__start_rollout_response__des
   (ProtobufCMessageInit) quark__version__v1__start_rollout_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[13] =
 {
   {
     "waits_for",
@@ -12698,6 +12698,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__fiel
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "pins",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutProgress, pins),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "newcomer_basis_points",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Quark__Version__V1__RolloutProgress, _newcomer_basis_points_case),
+    offsetof(Quark__Version__V1__RolloutProgress, newcomer_basis_points),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "tester_link",
     20,
     PROTOBUF_C_LABEL_NONE,
@@ -12737,21 +12761,23 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__fiel
 static const unsigned quark__version__v1__rollout_progress__field_indices_by_name[] = {
   6,   /* field[6] = called_basis_points */
   4,   /* field[4] = comparisons */
-  10,   /* field[10] = no_testers_reason */
+  9,   /* field[9] = newcomer_basis_points */
+  12,   /* field[12] = no_testers_reason */
+  8,   /* field[8] = pins */
   5,   /* field[5] = stalled */
   1,   /* field[1] = step_left */
   2,   /* field[2] = target_silos */
   3,   /* field[3] = target_silos_needed */
-  9,   /* field[9] = tester_header */
-  8,   /* field[8] = tester_link */
+  11,   /* field[11] = tester_header */
+  10,   /* field[10] = tester_link */
   7,   /* field[7] = wait */
   0,   /* field[0] = waits_for */
 };
 static const ProtobufCIntRange quark__version__v1__rollout_progress__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 20, 8 },
-  { 0, 11 }
+  { 20, 10 },
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descriptor =
 {
@@ -12761,7 +12787,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descripto
   "Quark__Version__V1__RolloutProgress",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutProgress),
-  11,
+  13,
   quark__version__v1__rollout_progress__field_descriptors,
   quark__version__v1__rollout_progress__field_indices_by_name,
   2,  quark__version__v1__rollout_progress__number_ranges,

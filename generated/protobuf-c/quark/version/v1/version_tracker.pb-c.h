@@ -2204,6 +2204,12 @@ typedef enum {
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__CASE)
 } Quark__Version__V1__RolloutProgress__CalledBasisPointsCase;
 
+typedef enum {
+  QUARK__VERSION__V1__ROLLOUT_PROGRESS___NEWCOMER_BASIS_POINTS__NOT_SET = 0,
+  QUARK__VERSION__V1__ROLLOUT_PROGRESS___NEWCOMER_BASIS_POINTS_NEWCOMER_BASIS_POINTS = 10
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_PROGRESS___NEWCOMER_BASIS_POINTS__CASE)
+} Quark__Version__V1__RolloutProgress__NewcomerBasisPointsCase;
+
 /*
  * What the step of a rollout waits for.
  */
@@ -2236,6 +2242,10 @@ struct  Quark__Version__V1__RolloutProgress
    */
   protobuf_c_boolean stalled;
   /*
+   * A proxy pins users, so the step's share is a share of the newcomers.
+   */
+  protobuf_c_boolean pins;
+  /*
    * What the rollout waits for. Older trackers leave it out.
    */
   Quark__Version__V1__RolloutWait wait;
@@ -2259,10 +2269,17 @@ struct  Quark__Version__V1__RolloutProgress
      */
     uint32_t called_basis_points;
   };
+  Quark__Version__V1__RolloutProgress__NewcomerBasisPointsCase _newcomer_basis_points_case;
+  union {
+    /*
+     * With `pins`: as `called_basis_points`, but only of the requests that came without a pin.
+     */
+    uint32_t newcomer_basis_points;
+  };
 };
 #define QUARK__VERSION__V1__ROLLOUT_PROGRESS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_progress__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0, 0, QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET, {0}, QUARK__VERSION__V1__ROLLOUT_PROGRESS___NEWCOMER_BASIS_POINTS__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__GetRolloutRequest

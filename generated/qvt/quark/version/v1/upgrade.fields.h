@@ -130,6 +130,9 @@ enum {
     CALL_SUM_FIELD_OK = 1,
     CALL_SUM_FIELD_FAILED = 2,
     CALL_SUM_FIELD_LATENCY_BUCKETS = 3,
+    CALL_SUM_FIELD_PINNED = 4,
+    CALL_SUM_FIELD_PINNED_TIMED = 5,
+    CALL_SUM_FIELD_LEFT_OUT = 6,
 };
 
 /* quark.version.v1.StepCalls */

@@ -81,6 +81,9 @@ static const struct json_field quark_version_v1_call_sum_fields[] = {
     {"ok", ",\"ok\":", NULL, NULL},
     {"failed", ",\"failed\":", NULL, NULL},
     {"latencyBuckets", ",\"latencyBuckets\":", NULL, NULL},
+    {"pinned", ",\"pinned\":", NULL, NULL},
+    {"pinnedTimed", ",\"pinnedTimed\":", NULL, NULL},
+    {"leftOut", ",\"leftOut\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_call_sum_json_type = {
     &quark__version__v1__call_sum__descriptor, quark_version_v1_call_sum_fields, false, NULL, NULL};

@@ -723,6 +723,8 @@ static const struct json_field quark_version_v1_rollout_progress_fields[] = {
     {"stalled", ",\"stalled\":", NULL, NULL},
     {"calledBasisPoints", ",\"calledBasisPoints\":", NULL, NULL},
     {"wait", ",\"wait\":", NULL, NULL},
+    {"pins", ",\"pins\":", NULL, NULL},
+    {"newcomerBasisPoints", ",\"newcomerBasisPoints\":", NULL, NULL},
     {"testerLink", ",\"testerLink\":", NULL, NULL},
     {"testerHeader", ",\"testerHeader\":", NULL, NULL},
     {"noTestersReason", ",\"noTestersReason\":", NULL, NULL},
