@@ -318,7 +318,7 @@ static bool uses_control(const struct comparison_sides *sides, const struct comp
     const struct comparison_calls current = match_newcomers(&sides->current, &sides->target);
     const bool is_cold = test->kind == COMPARISON_SLOWER &&
                          comparison_count_timed(&current) * CONTROL_PART < comparison_count_timed(&sides->target);
-    return (comparison_has_control(sides) && !is_cold) ||
+    return (comparison_has_control(sides) && !is_cold && !test->adds_past) ||
            (test->takes_any_control && comparison_count(&sides->current) > 0);
 }
 

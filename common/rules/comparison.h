@@ -77,6 +77,7 @@ struct comparison_test {
     double needed;                /* the log-likelihood ratio that rules out chance */
     struct comparison_tolerance tolerance;
     bool takes_any_control; /* the current version's calls are the control, however few they are */
+    bool adds_past;         /* without takes_any_control, the past calls are always added to the control */
     bool is_tail_only;      /* speed is judged only at the 99th percentile */
 };
 

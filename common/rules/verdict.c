@@ -244,6 +244,12 @@ static bool is_old_enough_to_confirm(const struct verdict_question *question, in
     return age_us >= reports * counts->interval_us;
 }
 
+/* With pins, all users of a new control have just logged in. So its calls alone would excuse a bad target. */
+static bool is_control_young(const struct verdict_memory *memory, const struct verdict_question *question)
+{
+    return question->asks_control && !memory->is_trouble_shared && question->counts->pins != VERDICT_NO_PINS;
+}
+
 /* The target's fresh calls must be worse than the current version's calls since the suspicion, and than its fresh ones. */
 static bool are_fresh_calls_worse(const struct verdict_memory *memory, const struct verdict_question *question,
                                   int64_t age_us, struct comparison *out)
@@ -254,6 +260,7 @@ static bool are_fresh_calls_worse(const struct verdict_memory *memory, const str
     /* A control may have too few calls to prove anything. If it shows no trouble in six reports, the past takes its place. */
     bool is_control_new = question->asks_control && age_us < REPORTS_IN_TROUBLE * counts->interval_us;
     test.takes_any_control = is_control_new || is_control_troubled(memory, question);
+    test.adds_past = is_control_young(memory, question);
     /* A slow machine may run a larger part of the target than of the current version. That moves the target's median, but the
      * current version's 99th percentile rises with it. So only that mark counts if both versions have become slower. */
     test.is_tail_only = memory->is_trouble_shared;
@@ -282,7 +289,8 @@ static bool has_enough_fresh_calls(const struct verdict_question *question)
 /* The end of a shared trouble may be in the fresh calls of the target alone. So only the newest calls count after one. */
 static bool is_still_worse(const struct verdict_memory *memory, const struct verdict_question *question)
 {
-    const struct comparison_test test = test_of_suspicion(question);
+    struct comparison_test test = test_of_suspicion(question);
+    test.adds_past = is_control_young(memory, question);
     const struct comparison_sides window = memory->is_trouble_shared
                                                ? comparison_since(&question->counts->step, moments_ago(memory))
                                                : question->counts->fresh;

@@ -7,6 +7,7 @@ endforeach()
 qvt_test(rules_builds_stories_test SOURCES builds_stories_test.c workload.c LINK test_support qvt_guard_rules)
 qvt_test(rules_finding_test SOURCES finding_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_verdict_silence_test SOURCES verdict_silence_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_verdict_pins_test SOURCES verdict_pins_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_worlds_test SOURCES verdict_worlds_test.c LINK test_support qvt_guard_rules LABELS slow)
 
 target_link_libraries(rules_placement_walk_test PRIVATE test_alloc)
