@@ -183,6 +183,9 @@ static struct comparison_calls read_sum(const call_sum_message *sum, bool is_tar
     struct comparison_calls calls = {.ok = 0};
     if (sum != NULL) {
         calls = (struct comparison_calls){.ok = sum->ok, .failed = sum->failed};
+        calls.pinned = sum->pinned;
+        calls.pinned_timed = sum->pinned_timed;
+        calls.left_out = sum->left_out;
         for (size_t i = 0; i < sum->n_latency_buckets && i < COMPARISON_BUCKETS; i++) {
             calls.buckets[i] = sum->latency_buckets[i];
         }

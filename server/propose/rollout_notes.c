@@ -27,6 +27,9 @@ static call_sum_message sum_of(struct comparison_calls *calls)
     quark__version__v1__call_sum__init(&sum);
     sum.ok = calls->ok;
     sum.failed = calls->failed;
+    sum.pinned = calls->pinned;
+    sum.pinned_timed = calls->pinned_timed;
+    sum.left_out = calls->left_out;
     sum.latency_buckets = calls->buckets;
     sum.n_latency_buckets = COMPARISON_BUCKETS;
     while (sum.n_latency_buckets > 0 && calls->buckets[sum.n_latency_buckets - 1] == 0) {
@@ -75,7 +78,8 @@ static struct rollout_baseline baseline_of_build(const struct rollout_draft *edi
     rollout_message rollout = *edit->rollout;
     rollout.from_build = build;
     struct rollout_baseline baseline = witness->baseline(witness->data, &rollout, type);
-    baseline.calls = (struct comparison_calls){.ok = baseline.calls.ok, .failed = baseline.calls.failed};
+    baseline.calls = (struct comparison_calls){
+        .ok = baseline.calls.ok, .failed = baseline.calls.failed, .pinned = baseline.calls.pinned};
     return baseline;
 }
 

@@ -44,10 +44,19 @@ static const comparison_message *find_finding(const rollout_message *rollout, co
     return type->suspicion != NULL ? type->suspicion : is_decided ? decision : NULL;
 }
 
+static void encode_share(struct encoder *encoder, uint32_t field, uint64_t target, uint64_t current)
+{
+    if (target + current > 0) {
+        encode_varint(encoder, field,
+                      (uint64_t)((double)target / (double)(target + current) * ROLLOUT_BASIS_POINTS_ALL + 0.5));
+    }
+}
+
 static void encode_calls(struct encoder *encoder, const rollout_message *rollout,
                          const struct rollout_evidence *evidence)
 {
-    double target = 0, all = 0;
+    struct comparison_sides sum = {.target = {.ok = 0}};
+    bool has_pins = false;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const struct rollout_type_evidence *type = &evidence->types[i];
         const comparison_message *finding = find_finding(rollout, rollout->actor_types[i]);
@@ -56,12 +65,16 @@ static void encode_calls(struct encoder *encoder, const rollout_message *rollout
         shown.verdict = finding != NULL ? (enum comparison_verdict)finding->verdict : shown.verdict;
         encode_packed(encoder, ROLLOUT_PROGRESS_FIELD_COMPARISONS,
                       &rollout_comparison_make(&room, rollout->actor_types[i], &shown)->base);
-        target += (double)comparison_count(&type->calls.target);
-        all += (double)comparison_count(&type->calls.target) + (double)comparison_count(&type->calls.current);
+        comparison_join_sides(&sum, &type->calls);
+        has_pins |= type->verdict.has_pins;
     }
-    if (all > 0) {
-        encode_varint(encoder, ROLLOUT_PROGRESS_FIELD_CALLED_BASIS_POINTS,
-                      (uint64_t)(target / all * ROLLOUT_BASIS_POINTS_ALL + 0.5));
+    encode_share(encoder, ROLLOUT_PROGRESS_FIELD_CALLED_BASIS_POINTS,
+                 comparison_count(&sum.target) + sum.target.left_out,
+                 comparison_count(&sum.current) + sum.current.left_out);
+    if (has_pins) {
+        encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_PINS, true);
+        encode_share(encoder, ROLLOUT_PROGRESS_FIELD_NEWCOMER_BASIS_POINTS, comparison_count_placed(&sum.target),
+                     comparison_count_placed(&sum.current));
     }
 }
 
