@@ -13,6 +13,7 @@
 #include "rules/placement.h"
 #include "rules/placement_request.h"
 #include "rules/placement_rules.h"
+#include "rules/rollout_plan.h"
 
 /* What finds need of the state that the tracker keeps for an actor type since its first rollout. Immutable and shared. */
 struct rollout_state {
@@ -45,14 +46,6 @@ struct type_slot {
     qvt_home home;        /* as a find shows it, but is_here is false */
     uint32_t host;        /* the index of the holder; type_table.count: there is no such silo */
     uint64_t target_term; /* 0: the slot is not moving */
-};
-
-/* The open rollout of a service that offers the type. All of it is zero if there is none. */
-struct type_rollout {
-    uint64_t number;
-    uint64_t target_key;   /* as cached_silo.build_key */
-    bool is_for_testers;   /* its step is 0 % */
-    char tester_token[33]; /* hex digits; empty: it has no testers */
 };
 
 /* Invariants: hosts in byte order of silo ids; candidates[i] describes hosts[i]. */

@@ -4,8 +4,8 @@
 #define QVT_CLIENT_PROXY_KNOWN_H
 
 #include "qvt/routes.h"
-#include "client/cache/type_table.h"
 #include "rules/address.h"
+#include "rules/rollout_plan.h"
 #include "rules/validate.h"
 
 #define KNOWN_NONE UINT32_MAX

@@ -4,6 +4,7 @@
 
 #include "qvt/routes.h"
 #include "client/proxy/hosts.h"
+#include "rules/rollout_plan.h"
 
 enum {
     PLAN_PLACES = 6, /* how many servers a request tries */
@@ -27,9 +28,9 @@ struct plan {
     uint32_t unserved_slots;
     uint32_t serving_count; /* the silos with has_slots */
     bool has_homes, has_pins;
-    uint64_t rollout;      /* the number of the service's open rollout, if its step is above 0 %; or 0 */
-    char tester_token[33]; /* empty: there are no testers */
-    bool is_translated;    /* the slots are unchanged since they were last written in the proxy's format */
+    uint64_t rollout; /* the number of the service's open rollout, if its step is above 0 %; or 0 */
+    char tester_token[2 * TESTER_TOKEN_BYTES + 1]; /* empty: there are no testers */
+    bool is_translated; /* the slots are unchanged since they were last written in the proxy's format */
     struct plan_slot {
         uint16_t servers[PLAN_PLACES]; /* indexes, best first */
         uint16_t count;

@@ -12,6 +12,14 @@
 
 enum { TESTER_TOKEN_BYTES = 16 };
 
+/* What a proxy knows of the open rollout of the service that offers its type. All of it is zero if there is none. */
+struct type_rollout {
+    uint64_t number;
+    uint64_t target_key;                           /* the key of its build */
+    bool is_for_testers;                           /* its step is 0 % */
+    char tester_token[2 * TESTER_TOKEN_BYTES + 1]; /* hex digits; empty: it has no testers */
+};
+
 static inline bool rollout_is_open(enum proto_rollout_state state)
 {
     return state >= ROLLOUT_STATE_RUNNING && state <= ROLLOUT_STATE_FROZEN;
