@@ -65,10 +65,7 @@ void verdict_count(struct verdict_counts *counts, const struct verdict_report *r
     if (report->interval_us > counts->interval_us) {
         counts->interval_us = report->interval_us;
     }
-    if (report->is_target && (report->pins >= counts->pins || report->began_us >= counts->pins_us)) {
-        counts->pins = report->pins;
-        counts->pins_us = report->ended_us;
-    }
+    counts->has_pins |= report->is_target && report->has_pins;
 }
 
 int64_t verdict_cold_us(int64_t step_us)
@@ -247,7 +244,7 @@ static bool is_old_enough_to_confirm(const struct verdict_question *question, in
 /* With pins, all users of a new control have just logged in. So its calls alone would excuse a bad target. */
 static bool is_control_young(const struct verdict_memory *memory, const struct verdict_question *question)
 {
-    return question->asks_control && !memory->is_trouble_shared && question->counts->pins != VERDICT_NO_PINS;
+    return question->asks_control && !memory->is_trouble_shared && question->counts->has_pins;
 }
 
 /* The target's fresh calls must be worse than the current version's calls since the suspicion, and than its fresh ones. */
@@ -411,11 +408,8 @@ static bool is_silent(const struct verdict_memory *memory, const struct verdict_
     double share = (double)question->basis_points / ROLLOUT_BASIS_POINTS_ALL;
     double actors = question->actors == 0 ? VERDICT_MANY_ACTORS : question->actors;
     bool is_last_step = question->basis_points == ROLLOUT_BASIS_POINTS_ALL;
-    if (question->counts->pins == VERDICT_PINS_WAITING && share > 0 && !has_answered(&step->target)) {
-        return true;
-    }
     /* With pins, the baseline does not say whether newcomers will come. */
-    bool expects_baseline = question->counts->pins == VERDICT_NO_PINS || memory->served >= COMPARISON_CALLS_MIN;
+    bool expects_baseline = !question->counts->has_pins || memory->served >= COMPARISON_CALLS_MIN;
     if ((is_last_step || question->is_alone) && expects_baseline && actors >= SILENT_ACTORS_MIN &&
         misses_baseline(question)) {
         return true;
@@ -443,7 +437,7 @@ struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_
     follow_harm(memory, question);
     struct verdict verdict = {.step = comparison_make(&step->target, &current),
                               .is_silent = is_silent(memory, question),
-                              .has_pins = question->counts->pins != VERDICT_NO_PINS || step->current.left_out > 0,
+                              .has_pins = question->counts->has_pins || step->current.left_out > 0,
                               .is_harmed = memory->harm > 0 && (question->accepted & 1u << COMPARISON_FAILS_MORE) == 0};
     verdict.move = judge(memory, question, &verdict.reason);
     return verdict;

@@ -13,17 +13,13 @@
 
 /* ---- counting ---- */
 
-/* Whether a proxy that pins users reports on a silo, and whether it waits for an answer. Trackers exchange the numbers. */
-enum verdict_pins { VERDICT_NO_PINS, VERDICT_PINS, VERDICT_PINS_WAITING };
-
 /* What silos have reported in a step. Start from all zero. */
 struct verdict_counts {
     struct comparison_sides step;
     struct comparison_sides doubted; /* the part that was reported since the suspicion */
     struct comparison_sides fresh;   /* the part of that which has no calls from before the suspicion */
     int64_t interval_us;             /* the longest regular time between two reports of a silo */
-    enum verdict_pins pins;          /* the highest in the last reports of the target's silos */
-    int64_t pins_us;                 /* when that was reported */
+    bool has_pins;                   /* a proxy that pins users has reported on the target */
 };
 
 /* The calls that one silo reports with one heartbeat. */
@@ -34,7 +30,7 @@ struct verdict_report {
     int64_t ended_us;
     int64_t interval_us;    /* between the silo's reports; 0: not known */
     int64_t first_calls_us; /* when the silo's process had its first calls */
-    enum verdict_pins pins;
+    bool has_pins;
 };
 
 /* Calls are not judged for speed while caches are cold. */

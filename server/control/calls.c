@@ -257,7 +257,7 @@ static void tell_type(const struct calls *calls, const struct calls_of_type *typ
     encode_uint(encoder, COUNTED_STEP_FIELD_SUSPICION, type->suspicion);
     tell_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted);
     tell_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh);
-    encode_uint(encoder, COUNTED_STEP_FIELD_PINS, type->own.pins);
+    encode_uint(encoder, COUNTED_STEP_FIELD_PINS, type->own.has_pins);
     encode_end(encoder, CALLS_FIELD_TYPES, offset);
 }
 
@@ -304,9 +304,7 @@ static void hear_type(struct calls *calls, qvt_slice message)
     if ((int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value > type->others.interval_us) {
         type->others.interval_us = (int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value;
     }
-    if (fields[COUNTED_STEP_FIELD_PINS].value > type->others.pins) {
-        type->others.pins = (enum verdict_pins)fields[COUNTED_STEP_FIELD_PINS].value;
-    }
+    type->others.has_pins |= fields[COUNTED_STEP_FIELD_PINS].value != 0;
     if (fields[COUNTED_STEP_FIELD_SUSPICION].value == type->suspicion) {
         hear_sides(&type->others.doubted, &fields[COUNTED_STEP_FIELD_DOUBTED_TARGET]);
         hear_sides(&type->others.fresh, &fields[COUNTED_STEP_FIELD_FRESH_TARGET]);
@@ -407,7 +405,7 @@ static void count_calls(struct calls *calls, const struct registry_silo *silo, c
                                     .ended_us = facts->ended_us,
                                     .interval_us = facts->interval_us,
                                     .first_calls_us = facts->first_calls_us,
-                                    .pins = joined->pins};
+                                    .has_pins = joined->has_pins};
     if (comparison_count(&report.calls) > 0) {
         traffic_note(&calls->traffic, names, team_of(silo), &report, count_actors(joined->actors, activity));
         if (facts->reporter != NULL) {
@@ -468,6 +466,6 @@ struct verdict_counts calls_sum(const struct calls_of_type *type)
     comparison_join_sides(&sum.doubted, &type->others.doubted);
     comparison_join_sides(&sum.fresh, &type->others.fresh);
     sum.interval_us = type->others.interval_us > sum.interval_us ? type->others.interval_us : sum.interval_us;
-    sum.pins = type->others.pins > sum.pins ? type->others.pins : sum.pins;
+    sum.has_pins |= type->others.has_pins;
     return sum;
 }

@@ -416,7 +416,7 @@ static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at
 {
     const struct comparison_calls own = calls->visitors;
     const uint64_t left_out = comparison_count(&ledger->earlier_users) + comparison_count(&ledger->uncompared);
-    const bool has_pins = calls->pins != VERDICT_NO_PINS || ledger->totals.pinned > 0;
+    const bool has_pins = calls->has_pins || ledger->totals.pinned > 0;
     struct comparison_calls proxied = ledger->totals;
     comparison_join(&proxied, &ledger->earlier_users);
     comparison_join(&proxied, &ledger->uncompared);
@@ -435,18 +435,15 @@ static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at
     calls->actors = calls->actors > 0 ? calls->actors : ledger->busy_slots;
 }
 
-/* An open request does not count as waiting if it may be that of a tester or an earlier user. */
-static enum verdict_pins find_pins(const struct proxies *proxies, const struct ledger *ledger, uint64_t incarnation)
+static bool has_pinning_proxy(const struct proxies *proxies, qvt_slice actor_type)
 {
-    const bool has_others = comparison_count(&ledger->earlier_users) + comparison_count(&ledger->uncompared) > 0;
-    enum verdict_pins pins = VERDICT_NO_PINS;
-    for (size_t i = 0; i < proxies->count && pins != VERDICT_PINS_WAITING; i++) {
+    for (size_t i = 0; i < proxies->count; i++) {
         const proxy_report *report = proxies->list[i].report;
-        const bool counts = report->pins && key_of(incarnation, qvt_slice_text(report->actor_type)) == ledger->key;
-        const proxied_calls *calls = counts ? proxy_report_find(report, incarnation) : NULL;
-        pins = calls == NULL ? pins : calls->idle || has_others ? VERDICT_PINS : VERDICT_PINS_WAITING;
+        if (report->pins && qvt_slice_equal(qvt_slice_text(report->actor_type), actor_type)) {
+            return true;
+        }
     }
-    return pins;
+    return false;
 }
 
 bool proxies_begin_heartbeat(struct proxies *proxies)
@@ -466,11 +463,11 @@ bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *sil
         return false;
     }
     const struct placement_build *build = registry_silo_build(replica_registry(proxies->exchange.replica), silo);
-    calls->pins = find_pins(proxies, ledger, silo->incarnation);
+    calls->has_pins = has_pinning_proxy(proxies, actor_type);
     if (!store_is_shared(proxies->exchange.store) ||
         now_us(proxies) - ledger->taken_us <= (int64_t)silo->lease_ttl_ms * 1000) {
         join_ledger(ledger, build != NULL && build->standing != STANDING_PROVEN, now_us(proxies), calls);
-    } else if (calls->pins != VERDICT_NO_PINS || comparison_count(&ledger->uncompared) > 0) {
+    } else if (calls->has_pins || comparison_count(&ledger->uncompared) > 0) {
         calls->compared = (struct comparison_calls){.ok = 0};
     }
     ledger->totals = ledger->earlier_users = ledger->uncompared = (struct comparison_calls){.ok = 0};

@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_CONTROL_PROXIES_H
 #define QVT_SERVER_CONTROL_PROXIES_H
 
-#include "rules/verdict.h"
+#include "rules/comparison.h"
 #include "server/mirror/registry.h"
 #include "server/record/table.h"
 #include "server/control/attendance.h"
@@ -57,7 +57,7 @@ struct joined_calls {
     struct comparison_calls visitors; /* for baselines, charts and metrics */
     struct comparison_calls compared; /* for the step of a rollout */
     uint32_t actors;                  /* how many were called; 0: not known */
-    enum verdict_pins pins;
+    bool has_pins;
 };
 
 /* A heartbeat was answered. False: no proxy has reported on any silo. */

@@ -40,11 +40,11 @@ class Reports(GuardCase):
         until(lambda: self.server.curl("GET", "/v1/services").json["services"])  # Redis first gets a higher format
         self.report("old")
 
-    def report(self, silo_id, placed=0, idle=True, own=(0, 0), **sums):
+    def report(self, silo_id, placed=0, own=(0, 0), **sums):
         """Adds pairs of good and failed calls to the proxy's sums. Then the silo sends a heartbeat."""
         silo = self.silos.setdefault(silo_id, self.server.curl("GET", f"/v1/silos/{silo_id}").json["silo"])
         calls = silo.setdefault("calls", {"incarnation": silo["incarnation"], "placed": 0, "busySlots": 500})
-        calls.update(placed=calls["placed"] + placed, idle=idle)
+        calls.update(placed=calls["placed"] + placed)
         for name, (ok, failed) in sums.items():
             calls.setdefault(name, collections.Counter()).update(ok=ok, failed=failed)
         self.reports += 1
@@ -55,14 +55,12 @@ class Reports(GuardCase):
     def until_waits_for(self, words):
         until(lambda: words in self.progress("waitsFor"), what=words)
 
-    def test_without_newcomers_only_an_open_request_makes_the_target_silent(self):
+    def test_without_newcomers_the_target_is_not_silent(self):
         self.begin("50%:approval,100%:1s")
         self.report("old", placed=9000, totals=(90000, 0))
         self.deploy("new")
         self.report("old", totals=(5000, 0), earlierUsers=(5000, 0))
         self.until_waits_for("approv")
-        self.report("new", idle=False)
-        self.until_waits_for("silent")
         self.report("new")
         self.assertRegex(self.ctl("rollout", "status", "Order"), "share of newcomers +none came")
         self.ctl("rollout", "approve", "Order")
@@ -117,6 +115,22 @@ class Reports(GuardCase):
 
 
 class Haproxy(GuardCase):
+    def test_a_release_completes_while_all_users_stay_on_the_old_build(self):
+        self.begin(flags=["--pin"])
+        self.ctl("policy", "set", "Order", "--steps=50%:2s,100%:2s")
+        self.deploy("old", address="127.0.0.1", port=self.service("old").port)
+        self.route().until_says("silos 1,")
+        users = [Browser(self.port) for _ in range(40)]
+
+        def click(*silo_ids):
+            self.assertEqual({"old"}, {user.get() for user in users})
+            for silo_id in silo_ids:
+                self.heartbeat(self.server, silo_id)
+
+        click("old")
+        self.deploy("new", address="127.0.0.1", port=self.service("new").port)
+        until(lambda: click("old", "new") or self.status()["rollout"]["state"].endswith("COMPLETED"))
+
     def test_only_newcomers_are_compared_and_their_failures_stop_the_build(self):
         self.begin(flags=["--pin"])
         self.ctl("policy", "set", "Order", "--steps=50%:1h,100%")

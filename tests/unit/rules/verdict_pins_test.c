@@ -72,7 +72,7 @@ static bool play_step(struct site *site, uint32_t basis_points)
         }
         for (size_t side = 0; side < 2; side++) {
             const struct verdict_report report = {serve(site, side, newcomers[side]), side == 1, site->now_us,
-                                                  site->now_us + REPORT_US,           REPORT_US, .pins = VERDICT_PINS};
+                                                  site->now_us + REPORT_US,           REPORT_US, .has_pins = true};
             verdict_count(&counts, &report, cold, suspected_us);
         }
         question.now_us = site->now_us += REPORT_US;
