@@ -5,6 +5,7 @@ target_sources(qvtctl_commands PRIVATE
     lookout.c
     member.c
     periodic_command.c
+    pin_wait.c
     port.c
     process.c
     signals.c

@@ -153,7 +153,8 @@ static void announce_drain(struct member *member)
 
 void member_drain(struct member *member)
 {
-    if (!member->state.wants_drain) {
+    if (!member->state.wants_drain || member->state.is_unheard) {
+        member->state.is_unheard = false;
         member->state.wants_drain = true;
         announce_drain(member);
     }

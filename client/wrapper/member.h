@@ -63,7 +63,8 @@ void member_read_events(struct member *member);
 
 void member_let_pass(struct member *member);
 
-/* Asks the tracker to drain the silo. Asks again if somebody cancels that drain. */
+/* Asks the tracker to drain the silo. Asks again if somebody cancels that drain. A second call asks only if no tracker took
+ * the first. */
 void member_drain(struct member *member);
 
 /* Begins to unregister the silo. Gates no longer hold it up. */

@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -42,4 +43,29 @@ enum port_state port_probe(const char *host, uint32_t port)
     }
     freeaddrinfo(addresses);
     return best;
+}
+
+/* A line is "NUMBER: ADDRESS:PORT ADDRESS:PORT STATE ...", in hex digits. The state 1 is ESTABLISHED. */
+static void read_clients(const char *path, uint32_t port, struct port_clients *open, struct port_clients *all)
+{
+    char line[256], own[5], other[5], state[3];
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return;
+    }
+    while (fgets(line, sizeof line, file) != NULL) {
+        if (sscanf(line, "%*s %*[^:]:%4s %*[^:]:%4s %2s", own, other, state) == 3 && strtoul(own, NULL, 16) == port) {
+            const uint16_t client = (uint16_t)strtoul(other, NULL, 16);
+            all->bits[client / 64] |= UINT64_C(1) << client % 64;
+            open->bits[client / 64] |= (uint64_t)(strcmp(state, "01") == 0) << client % 64;
+        }
+    }
+    (void)fclose(file);
+}
+
+void port_list_clients(uint32_t port, struct port_clients *open, struct port_clients *all)
+{
+    *open = *all = (struct port_clients){{0}};
+    read_clients("/proc/net/tcp", port, open, all);
+    read_clients("/proc/net/tcp6", port, open, all);
 }

@@ -1,4 +1,4 @@
-/* Asks whether a program listens. */
+/* Asks whether a program listens, and who is connected to it. */
 #ifndef QVT_CLIENT_WRAPPER_PORT_H
 #define QVT_CLIENT_WRAPPER_PORT_H
 
@@ -12,5 +12,16 @@ enum port_state {
 
 /* The host may be in brackets. Blocks while a name is looked up. */
 enum port_state port_probe(const char *host, uint32_t port);
+
+enum { PORT_CLIENT_WORDS = 65536 / 64 };
+
+/* A set of TCP connections, with one bit for each port of a client. */
+struct port_clients {
+    uint64_t bits[PORT_CLIENT_WORDS];
+};
+
+/* Lists the connections to this port of the machine. `all` also has the closed ones that the kernel still knows. Without /proc,
+ * both are empty. */
+void port_list_clients(uint32_t port, struct port_clients *open, struct port_clients *all);
 
 #endif

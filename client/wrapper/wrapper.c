@@ -1,7 +1,7 @@
 /* The wrapper's loop. It waits for signals, for events of the silo and for its commands, and then takes the steps that are due.
  *
  *   SERVING --SIGTERM, SIGINT, SIGQUIT--> DRAINING
- *   DRAINING --no caller, open request or slot is left, and --on-drain has passed--> STOPPING
+ *   DRAINING --no caller, pinned user, open request or slot is left, and --on-drain has passed--> STOPPING
  *   DRAINING --a second signal, or --drain-timeout is over--> STOPPING
  *   SERVING, DRAINING --the silo is refused or superseded--> EVICTING
  *   STOPPING, EVICTING --the program ends, but not the rest of its group--> LINGERING
@@ -11,7 +11,7 @@
  * joins again, while the program goes on. It stays if the other silos are no better.
  *
  * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program runs, and
- * the wrapper does not wait for a drain. */
+ * the wrapper waits for a drain only if the silo has had pinned users. */
 #include "client/wrapper/wrapper.h"
 
 #include <errno.h>
@@ -27,7 +27,7 @@
 #include "base/minmax.h"
 #include "client/cli/output/report.h"
 #include "client/wrapper/periodic_command.h"
-#include "client/wrapper/port.h"
+#include "client/wrapper/pin_wait.h"
 #include "client/wrapper/signals.h"
 #include "client/wrapper/totals.h"
 #include "client/cli/session.h"
@@ -39,6 +39,9 @@ enum {
     PORT_PAUSE_MS = 100,
     CUT_MS = 5000,            /* the time to begin a move again, and to cut its requests */
     LOOK_EVERY_MS = 50,       /* how often the wrapper looks for something that does not wake it */
+    PINS_EVERY_MS = 400,      /* how often it looks for pinned users */
+    NEWCOMERS_MS = 200,       /* proxies may pin new users for so long after a drain has begun */
+    PINS_END_MS = 1500,       /* within this time, the proxies have ended the pins and have said so */
     START_PATIENCE_MS = 3000, /* for so long, the log does not mention that a new program is not ready */
     EXIT_CANNOT_RUN = 126,    /* a shell uses the same two exit codes */
     EXIT_NO_PROGRAM = 127
@@ -54,6 +57,10 @@ struct wrapper {
     struct member member;
     struct periodic_command commands[PERIODIC_COUNT];
     struct totals totals;
+    struct pin_wait pin_wait;
+    enum proto_drain_pins pins; /* what this drain does with pins */
+    int64_t late_ms;            /* when --on-drain stops waiting for open requests */
+    int64_t stopped_ms;         /* when DRAINING began */
     int signals;
     int wake;        /* an eventfd for the lookout and the handover */
     bool is_waiting; /* the wrapper waits for something that does not wake it */
@@ -62,6 +69,7 @@ struct wrapper {
     int64_t started_ms;
     int64_t deadline_ms; /* when the stage's time is over; INT64_MAX: none */
     int64_t port_due_ms;
+    int64_t retold_ms;      /* when the wrapper last repeated its wish to drain */
     int64_t drain_since_ms; /* when the wrapper learned of the drain; 0: the silo does not drain */
     int64_t alone_since_ms; /* when the last caller stopped choosing the silo; 0: callers may choose it */
     int stop_signal;        /* the signal that began DRAINING */
@@ -251,6 +259,92 @@ static void keep_since(int64_t *since_ms, bool holds, int64_t now_ms)
     *since_ms = !holds ? 0 : *since_ms != 0 ? *since_ms : now_ms;
 }
 
+static bool may_have_pins(const struct wrapper *wrapper)
+{
+    return wrapper->options->member.homes == NULL && wrapper->member.state.is_offered && wrapper->stage <= DRAINING;
+}
+
+/* When a drain that waits for pinned users must be over. An operator's time replaces --drain-timeout until a signal comes. */
+static int64_t pinned_due_ms(const struct wrapper *wrapper)
+{
+    const struct lookout_drain *told = &wrapper->options->lookout->drain;
+    const bool is_fixed = told->due_ms != 0 && told->asked_ms >= wrapper->drain_since_ms;
+    return earlier_of(is_fixed ? told->due_ms : wrapper->drain_since_ms + wrapper->options->pinned_timeout_ms,
+                      wrapper->stage == DRAINING ? wrapper->stopped_ms + wrapper->options->pinned_timeout_ms
+                                                 : INT64_MAX);
+}
+
+/* Why the drain need not keep pins any more, or NULL. The last part of its time is for open requests and --on-drain. */
+static const char *why_pins_end(const struct wrapper *wrapper, int64_t due_ms)
+{
+    const struct wrapper_options *options = wrapper->options;
+    const struct lookout *lookout = options->lookout;
+    const struct pins_view pins = lookout_pins(lookout);
+    const int64_t since_ms = wrapper->drain_since_ms, used_ms = wrapper->pin_wait.used_ms, span_ms = due_ms - since_ms;
+    const int64_t rest_ms =
+        used_ms == 0 ? span_ms : span_ms / 10 + (options->on_drain != NULL ? 2 * PINS_END_MS : PINS_END_MS);
+    const bool is_reported = member_is_unreachable(&wrapper->member) && lookout_summary(lookout, since_ms).is_known &&
+                             (!pins.is_taken || pins.reported_ms >= since_ms + NEWCOMERS_MS);
+    const bool is_idle = used_ms == 0 ? is_reported || is_without_drain(wrapper) || lookout->has_failed
+                                      : is_reported && pins.reported_ms - used_ms >= options->pin_idle_ms;
+    if (due_ms - wrapper->now_ms <= shorter_of(shorter_of(rest_ms, span_ms / 2), DRAIN_TIMEOUT_US / 1000)) {
+        return "the drain's time is nearly over";
+    }
+    if (lookout->drain.asked_ms >= since_ms && lookout->drain.pins == DRAIN_PINS_ENDED) {
+        return "the tracker has ended them";
+    }
+    if (!may_have_pins(wrapper) || (pins.is_rolled_back && !pins.is_taken)) {
+        return "no proxy sends users to the silo";
+    }
+    return is_idle ? "no user has come for --pin-idle" : NULL;
+}
+
+/* Takes the drain's pins from KEPT to ENDED, through AWAITED if the silo has had some. What follows a wait gets the usual time. */
+static void follow_pins(struct wrapper *wrapper)
+{
+    const struct wrapper_options *options = wrapper->options;
+    const int64_t now_ms = wrapper->now_ms;
+    const bool drains = wrapper->drain_since_ms != 0, has_waited = wrapper->pins == DRAIN_PINS_AWAITED;
+    pin_wait_follow(&wrapper->pin_wait, options->lookout, drains && wrapper->pins != DRAIN_PINS_ENDED, now_ms);
+    if (!drains || wrapper->pins == DRAIN_PINS_ENDED) {
+        wrapper->pins = drains ? DRAIN_PINS_ENDED : DRAIN_PINS_KEPT;
+        return;
+    }
+    const bool had_pins = wrapper->pin_wait.used_ms != 0;
+    const int64_t due_ms = had_pins ? pinned_due_ms(wrapper) : wrapper->drain_since_ms + options->drain_timeout_ms;
+    const char *why = why_pins_end(wrapper, due_ms);
+    wrapper->pins = why != NULL ? DRAIN_PINS_ENDED : had_pins ? DRAIN_PINS_AWAITED : DRAIN_PINS_KEPT;
+    wrapper->late_ms =
+        ((has_waited ? now_ms : wrapper->drain_since_ms) + earlier_of(due_ms, now_ms + options->drain_timeout_ms)) / 2;
+    if (had_pins && wrapper->stage == DRAINING) {
+        wrapper->deadline_ms = earlier_of(wrapper->stopped_ms + options->pinned_timeout_ms,
+                                          why != NULL ? now_ms + options->drain_timeout_ms : INT64_MAX);
+    }
+    if (why != NULL && has_waited) {
+        wrapper->late_ms = later_of(wrapper->late_ms, now_ms + PINS_END_MS);
+        (void)report(EXIT_DONE, "the pins end, because %s", why);
+    } else if (wrapper->pins == DRAIN_PINS_AWAITED && !has_waited) {
+        (void)report(EXIT_DONE,
+                     "the drain waits for pinned users, until none has come for %g s, and at most for %.0f s",
+                     options->pin_idle_ms / 1000.0, (double)(due_ms - now_ms) / 1000);
+    }
+}
+
+/* A silo that no proxy pins users to has nothing to tell. A tracker that was away at the signal must still learn of the drain. */
+static void tell_pins(struct wrapper *wrapper)
+{
+    struct lookout *lookout = wrapper->options->lookout;
+    const bool waits = wrapper->pins == DRAIN_PINS_AWAITED;
+    if (wrapper->pin_wait.used_ms != 0 || lookout_pins(lookout).is_taken) {
+        lookout_tell_pins(lookout, member_incarnation(&wrapper->member), wrapper->pins,
+                          waits ? pinned_due_ms(wrapper) - wrapper->now_ms : 0);
+    }
+    if (waits && wrapper->stage == DRAINING && lookout->drain.asked_ms > wrapper->retold_ms) {
+        wrapper->retold_ms = wrapper->now_ms;
+        member_drain(&wrapper->member);
+    }
+}
+
 /* How far a drain is. */
 struct drain_view {
     bool may_save; /* no request changes the program's state any more */
@@ -281,19 +375,19 @@ static struct drain_view view_callers(const struct wrapper *wrapper, bool has_sl
     const bool is_alone = wrapper->alone_since_ms != 0;
     const bool is_idle = is_without_drain(wrapper) || lookout->has_failed ||
                          (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
-    const bool is_late = wrapper->now_ms - wrapper->drain_since_ms >= wrapper->options->drain_timeout_ms / 2;
+    const bool is_late = wrapper->now_ms >= wrapper->late_ms;
     const bool is_over = is_alone && (is_idle || wrapper->is_drained);
     return (struct drain_view){
         .may_save = is_over || (is_alone && (is_late || wrapper->commands[SAVE].process.pid != 0)), .is_over = is_over};
 }
 
-/* A move may tell of a drain before a heartbeat does. */
+/* The lookout may tell of a drain before a heartbeat does. */
 static struct drain_view view_drain(struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
     const struct member *member = &wrapper->member;
-    const bool is_told =
-        handover != NULL && lookout_summary(wrapper->options->lookout, wrapper->now_ms - 1000).is_draining;
+    const bool is_told = (handover != NULL || lookout_pins(wrapper->options->lookout).is_taken) &&
+                         lookout_summary(wrapper->options->lookout, wrapper->now_ms - 1000).is_draining;
     const bool drains = wrapper->stage == DRAINING ||
                         (wrapper->stage == SERVING && (member->state.drain >= QVT_DRAIN_ANNOUNCED || is_told));
     const struct member_slots slots = drains ? member_slots(member) : (struct member_slots){.count = 0};
@@ -302,8 +396,10 @@ static struct drain_view view_drain(struct wrapper *wrapper)
         member_ask_tracker(&wrapper->member); /* the answer has the drain's time */
     }
     keep_since(&wrapper->drain_since_ms, drains, wrapper->now_ms);
+    follow_pins(wrapper);
     keep_since(&wrapper->alone_since_ms,
-               drains && !has_leaving_slots && (member_is_unreachable(member) || is_without_drain(wrapper)),
+               wrapper->pins == DRAIN_PINS_ENDED && !has_leaving_slots &&
+                   (member_is_unreachable(member) || is_without_drain(wrapper)),
                wrapper->now_ms);
     return !drains             ? (struct drain_view){.is_stale = true}
            : has_leaving_slots ? view_leaving_slots(wrapper)
@@ -362,7 +458,7 @@ static void follow_drain(struct wrapper *wrapper)
     const struct drain_view view = view_drain(wrapper);
     const enum handover_save save = follow_save(wrapper, &view);
     wrapper->is_drained = view.is_over && save == SAVE_NEEDLESS;
-    wrapper->is_waiting = wrapper->drain_since_ms != 0 && !wrapper->is_drained;
+    wrapper->is_waiting = wrapper->drain_since_ms != 0 && !wrapper->is_drained && wrapper->pins != DRAIN_PINS_AWAITED;
     if (wrapper->is_drained && wrapper->member.state.gate == GATE_EMPTY) {
         member_let_pass(&wrapper->member);
     }
@@ -373,8 +469,11 @@ static void follow_drain(struct wrapper *wrapper)
     if (handover != NULL) {
         follow_moves(wrapper, save);
     }
-    if (awaits_proxies || (handover != NULL && handover->has_waiting)) {
-        lookout_ask_proxies(wrapper->options->lookout, member_incarnation(&wrapper->member), wrapper->now_ms);
+    const bool is_urgent = awaits_proxies || (handover != NULL && handover->has_waiting);
+    tell_pins(wrapper);
+    if (is_urgent || may_have_pins(wrapper)) {
+        lookout_ask_proxies(wrapper->options->lookout, member_incarnation(&wrapper->member), is_urgent,
+                            wrapper->now_ms);
     }
 }
 
@@ -463,6 +562,7 @@ static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
     } else if (is_stop && wrapper->stage == SERVING) {
         (void)report(EXIT_DONE, "the silo drains before the program gets the signal; a second signal does not wait");
         wrapper->stop_signal = caught.number;
+        wrapper->stopped_ms = wrapper->now_ms;
         member_drain(&wrapper->member);
         enter(wrapper, DRAINING);
     } else if (is_stop && wrapper->stage == DRAINING) {
@@ -487,6 +587,7 @@ static void await_work(const struct wrapper *wrapper)
     eventfd_t wakes;
     int64_t due_ms =
         earlier_of(wrapper->deadline_ms, wrapper->now_ms + (wrapper->is_waiting ? LOOK_EVERY_MS : INT32_MAX));
+    due_ms = may_have_pins(wrapper) ? earlier_of(due_ms, wrapper->now_ms + PINS_EVERY_MS) : due_ms;
     due_ms = probes_port(wrapper) ? earlier_of(due_ms, wrapper->port_due_ms) : due_ms;
     for (size_t i = 0; i < PERIODIC_COUNT; i++) {
         sources[count++] = (struct pollfd){periodic_command_descriptor(&wrapper->commands[i]), POLLIN, 0};

@@ -18,6 +18,8 @@ struct wrapper_options {
     uint32_t interval_ms;
     uint32_t check_timeout_ms;
     uint32_t drain_timeout_ms;
+    uint32_t pinned_timeout_ms; /* replaces drain_timeout_ms while a drain waits for pinned users */
+    uint32_t pin_idle_ms;
 };
 
 /* Returns when the program has ended and the silo has left. The result is the exit code for qvtctl. The process must not have

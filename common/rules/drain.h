@@ -8,6 +8,10 @@
 #include "quark/version/v1/upgrade.fields.h"
 
 #define DRAIN_TIMEOUT_US INT64_C(60000000) /* unless the request names another */
+#define DRAIN_TIMEOUT_MAX_S INT64_C(86400)
+
+/* A silo with this label keeps its pins in a drain, until it ends them with DrainSilo. */
+#define DRAIN_LABEL_HOLD_PINS "qvt/hold-pins"
 
 /* Whether the silo drains now: the drain has begun and not ended. */
 static inline bool drain_runs(enum proto_drain_phase phase)

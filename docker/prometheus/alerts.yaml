@@ -135,6 +135,7 @@ groups:
         expr: >-
           max by (cluster) (qvt_drains{phase="QUEUED"}) > 0
           and max by (cluster) (changes(qvt_drains{phase="QUEUED"}[1m])) == 0
+          unless max by (cluster) (qvt_problems{kind="DRAIN_AWAITS_USERS"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -304,7 +304,8 @@ static void write_drain(const struct cluster *cluster, const struct change *chan
     if (drain->phase == DRAIN_PHASE_QUEUED && drain->needed && !drain->forced) {
         log_write(log, LOG_INFO, "queued silo has callers", log_text("cluster", cluster->name),
                   log_slice("silo", drain->silo_id));
-    } else if (drain->phase == DRAIN_PHASE_QUEUED || drain->phase == DRAIN_PHASE_ANNOUNCED) {
+    } else if (drain->phase == DRAIN_PHASE_QUEUED ||
+               (drain->phase == DRAIN_PHASE_ANNOUNCED && drain->announced_revision == change->position.revision)) {
         log_write(log, LOG_INFO, drain->phase == DRAIN_PHASE_QUEUED ? "drain queued" : "drain began",
                   log_text("cluster", cluster->name), log_slice("silo", drain->silo_id),
                   log_int("timeout_ms", drain->timeout_us / 1000), log_uint("forced", drain->forced ? 1 : 0),

@@ -117,7 +117,8 @@ export function drainsView() {
     const now = byId.get(drain.siloId);
     return [siloLink(drain.siloId), row(badge(words(drain.phase)), drain.forced && badge('forced')),
       actorsLeft(now ?? drain), time(drain.startedAt), duration(drain.timeout),
-      row(PHASES[words(drain.phase)], now?.waitsFor && ` Place ${now.queuePosition} in the queue: ${now.waitsFor}`, buttons([cancelDrain(drain)]))];
+      row(now?.waitsFor && !now.queuePosition ? `It waits for ${now.waitsFor}.` : PHASES[words(drain.phase)],
+        now?.queuePosition ? ` Place ${now.queuePosition} in the queue: ${now.waitsFor}` : undefined, buttons([cancelDrain(drain)]))];
   });
   return [
     heading('Drains'),

@@ -465,6 +465,17 @@ int64_t drains_deadline_us(const struct drains *drains)
 
 /* ---- what others ask ---- */
 
+static int64_t left_us(const struct drains *drains, const struct open_drain *open)
+{
+    return later_of(open->announced_us + open->drain.timeout_us - store_monotonic_us(drains->store), 0);
+}
+
+int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id)
+{
+    const struct open_drain *open = open_drains_find(&drains->open, silo_id);
+    return open != NULL && drain_runs(open->drain.phase) && open->drain.is_timeout_fixed ? left_us(drains, open) : -1;
+}
+
 struct drains_answer drains_hear(struct drains *drains, const struct registry_silo *silo, bool is_empty)
 {
     struct open_drain *open = open_drains_find(&drains->open, silo->id);
@@ -472,13 +483,12 @@ struct drains_answer drains_hear(struct drains *drains, const struct registry_si
         struct registry_drain last = registry_drain(replica_registry(drains->replica), silo->id);
         return (struct drains_answer){last.incarnation == silo->incarnation ? last.phase : DRAIN_PHASE_UNSPECIFIED, 0};
     }
-    int64_t left_us = open->announced_us + open->drain.timeout_us - store_monotonic_us(drains->store);
     if (open->drain.phase != DRAIN_PHASE_ANNOUNCED) {
         open->is_told = true;
         open->is_empty = is_empty;
         drains->next_us = INT64_MIN;
     }
-    return (struct drains_answer){open->drain.phase, left_us < 0 ? 0 : left_us};
+    return (struct drains_answer){open->drain.phase, left_us(drains, open)};
 }
 
 static const char *why_held(const struct drains *drains, const struct open_drain *open)

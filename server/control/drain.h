@@ -68,6 +68,9 @@ void drains_note(struct drains *drains, const struct change *change);
 void drains_turn(struct drains *drains, int64_t now_us);
 int64_t drains_deadline_us(const struct drains *drains);
 
+/* The rest of the time of the silo's drain. Negative: no drain runs, or its request has named no time. */
+int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id);
+
 /* What the answer to a heartbeat says. */
 struct drains_answer {
     enum proto_drain_phase phase; /* DRAIN_PHASE_UNSPECIFIED: nothing */

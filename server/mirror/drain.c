@@ -20,6 +20,8 @@ struct registry_drain drain_view(struct image *image)
         .needed = drain->needed != 0,
         .is_limited = drain->limited != 0,
         .is_by_silo = drain->by_silo != 0,
+        .is_timeout_fixed = drain->timeout_fixed != 0,
+        .pins = (enum proto_drain_pins)drain->pins,
         .started_at_us = timestamp_us(drain->started_at),
         .changed_at_us = timestamp_us(drain->changed_at),
         .announced_at_us = timestamp_us(drain->announced_at),
@@ -43,6 +45,31 @@ bool registry_silo_drains(const struct registry_silo *silo)
 {
     return silo_lives(silo) && silo->scheduling == SCHEDULING_DRAINING &&
            !address_is_displaced(silo->scheduling, silo->displaced_by);
+}
+
+enum proto_drain_pins registry_drain_pins(const struct registry *registry, const struct registry_silo *silo)
+{
+    if (!registry_silo_drains(silo)) {
+        return DRAIN_PINS_UNSPECIFIED;
+    }
+    const struct registry_drain drain = registry_drain(registry, silo->id);
+    if (!drain_has_silo(&drain, silo) || !silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
+        return DRAIN_PINS_ENDED;
+    }
+    return drain.pins == DRAIN_PINS_UNSPECIFIED ? DRAIN_PINS_KEPT : drain.pins;
+}
+
+bool registry_service_awaits_pins(const struct registry *registry, qvt_slice service)
+{
+    const struct image *drain = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
+    for (; drain != NULL; drain = registry_next_of_kind(registry, drain)) {
+        const struct registry_silo *silo = registry_silo(registry, image_key(drain));
+        if (registry_drain_pins(registry, silo) == DRAIN_PINS_AWAITED && service.len > 0 &&
+            qvt_slice_equal(silo_view_build(silo).service, service)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id)

@@ -15,6 +15,8 @@ struct registry_drain {
     bool needed;
     bool is_limited; /* a silo's or a deployer's credential asked for it */
     bool is_by_silo; /* the silo began it itself */
+    bool is_timeout_fixed;
+    enum proto_drain_pins pins;
     int64_t started_at_us;
     int64_t changed_at_us;
     int64_t announced_at_us; /* 0: the silo is not DRAINING yet */
@@ -35,6 +37,12 @@ struct registry_drain registry_drain(const struct registry *registry, qvt_slice 
 
 /* Whether the silo is to empty itself. A displaced silo (rules/address.h) is DRAINING too, but nobody asked it to. */
 bool registry_silo_drains(const struct registry_silo *silo);
+
+/* What the silo's drain does with its pins now. UNSPECIFIED: the silo is NULL, or does not drain. */
+enum proto_drain_pins registry_drain_pins(const struct registry *registry, const struct registry_silo *silo);
+
+/* Whether the drain of some silo of the service waits for pinned users. */
+bool registry_service_awaits_pins(const struct registry *registry, qvt_slice service);
 
 /* Whether the silo's last drain is open, or has left the silo DRAINING. */
 bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id);

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rules/address.h"
 #include "server/propose/audit.h"
 #include "server/propose/batch_state.h"
@@ -51,6 +52,8 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     message.needed = drain->needed;
     message.limited = drain->is_limited;
     message.by_silo = drain->is_by_silo;
+    message.timeout_fixed = drain->is_timeout_fixed;
+    message.pins = (Quark__Version__V1__DrainPins)drain->pins;
     message.announced_revision = drain->announced_revision;
     message.announced_at = drain->announced_at_us == 0 ? NULL : &announced_at;
     message.put_back = drain->was_put_back;
@@ -171,20 +174,18 @@ qvt_status draft_follow_drains(struct draft *draft, uint32_t event)
 
 /* ---- requests ---- */
 
-#define TIMEOUT_MAX_S INT64_C(86400)
-
 static qvt_status read_timeout(const Google__Protobuf__Duration *asked, int64_t *timeout_us, qvt_error *error)
 {
     *timeout_us = DRAIN_TIMEOUT_US;
     if (asked == NULL) {
         return QVT_OK;
     }
-    bool is_in_range = asked->seconds >= 0 && asked->seconds <= TIMEOUT_MAX_S && asked->nanos >= 0 &&
+    bool is_in_range = asked->seconds >= 0 && asked->seconds <= DRAIN_TIMEOUT_MAX_S && asked->nanos >= 0 &&
                        asked->nanos <= 999999999 && (asked->seconds > 0 || asked->nanos >= 1000);
     if (!is_in_range) {
         return qvt_error_field(error, "timeout",
                                "%" PRId64 " s %" PRId32 " ns: at least 1000 ns, and at most %" PRId64 " s",
-                               asked->seconds, asked->nanos, TIMEOUT_MAX_S);
+                               asked->seconds, asked->nanos, DRAIN_TIMEOUT_MAX_S);
     }
     *timeout_us = asked->seconds * 1000000 + asked->nanos / 1000;
     return QVT_OK;
@@ -267,12 +268,39 @@ static bool is_done(const struct registry_drain *last, const struct registry_sil
     return waits_on || drain_runs(last->phase) || (last->phase == DRAIN_PHASE_EMPTY && registry_silo_drains(silo));
 }
 
+/* Whether the silo itself tells of its pins. That begins no drain, because an operator may just have cancelled it. */
+static bool is_about_own_pins(const drain_request *request)
+{
+    return request->incarnation != 0 && (int)request->pins != DRAIN_PINS_UNSPECIFIED;
+}
+
+/* Takes the request's pins and time into a drain that runs. Returns whether it has changed. */
+static bool change_pins(struct registry_drain *drain, const drain_request *request, int64_t timeout_us)
+{
+    const bool is_next = (int)request->pins > (int)drain->pins;
+    const bool fixes_time =
+        request->timeout != NULL && !is_about_own_pins(request) && drain->pins == DRAIN_PINS_AWAITED;
+    drain->pins = is_next ? (enum proto_drain_pins)request->pins : drain->pins;
+    if (fixes_time) {
+        drain->timeout_us = timeout_us;
+        drain->is_timeout_fixed = true;
+    } else if (drain->pins == DRAIN_PINS_AWAITED && !drain->is_timeout_fixed) {
+        drain->timeout_us = later_of(drain->timeout_us, timeout_us);
+    }
+    return is_next || fixes_time;
+}
+
 static qvt_status drain_silo(struct draft *draft, const struct registry_silo *silo, const struct drain_command *command,
                              int64_t timeout_us, struct proposal *out)
 {
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
     QVT_TRY(draft_match(draft, drain.etag));
-    if (is_done(&drain, silo, command)) {
+    if (drain_runs(drain.phase) && drain_has_silo(&drain, silo) &&
+        change_pins(&drain, command->request, later_of(draft->now_us - drain.announced_at_us, 0) + timeout_us)) {
+        QVT_TRY(draft_put_drain(draft, &drain));
+        return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
+    }
+    if (is_done(&drain, silo, command) || is_about_own_pins(command->request)) {
         draft_keep(draft, drain.image, out);
         return QVT_OK;
     }
@@ -285,6 +313,8 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
     drain.forced = drain.forced || command->forced || (waits && command->request->force);
     draft->forced = drain.forced;
     drain.timeout_us = timeout_us;
+    drain.is_timeout_fixed = command->request->timeout != NULL;
+    drain.pins = (enum proto_drain_pins)command->request->pins;
     drain.is_limited = caller_is_limited(draft->caller);
     drain.is_by_silo = command->request->incarnation != 0 && command->request->who[0] == '\0';
     if (waits) {
@@ -312,6 +342,11 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
     int64_t timeout_us;
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
     QVT_TRY(read_timeout(request->timeout, &timeout_us, draft->error));
+    const int pins = (int)request->pins;
+    if (pins != DRAIN_PINS_UNSPECIFIED && pins != DRAIN_PINS_ENDED &&
+        (pins != DRAIN_PINS_AWAITED || request->incarnation == 0)) {
+        return qvt_error_field(draft->error, "pins", "pins must be ENDED, or AWAITED with the silo's incarnation");
+    }
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_DRAIN, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;

@@ -16,6 +16,7 @@
 #include "client/cli/commands/silo.h"
 #include "client/cli/commands/stop_check.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rules/drain.h"
 
 #define LOOK_EVERY_NS 250000000
 
@@ -26,6 +27,7 @@ struct options {
     struct selection_options selection;
     protobuf_c_boolean wait;
     protobuf_c_boolean force;
+    protobuf_c_boolean end_pins;
     Google__Protobuf__Duration *time;
 };
 
@@ -121,6 +123,7 @@ struct awaited {
     const char *prefix; /* of its lines: the id, if the command has several silos */
     bool was_gone;      /* the silo was DEAD before the command */
     bool is_over;
+    bool waits;
     drain_phase phase;
     uint32_t queue_position;
     uint32_t actors;
@@ -135,18 +138,22 @@ static void show_drain_changes(const struct session *session, struct awaited *aw
 {
     struct table line = TABLE_INIT(1);
     char room[12];
+    const bool waits = drain->waits_for[0] != '\0';
     const char *phase = show_enum(&quark__version__v1__drain_phase__descriptor, (int)drain->phase, room);
     if (session->settings->json ||
         (drain->phase == awaited->phase && drain->queue_position == awaited->queue_position &&
-         drain->actors == awaited->actors)) {
+         drain->actors == awaited->actors && waits == awaited->waits)) {
         return;
     }
     awaited->phase = drain->phase;
     awaited->queue_position = drain->queue_position;
     awaited->actors = drain->actors;
+    awaited->waits = waits;
     if (drain->queue_position > 0) {
         table_add_format(&line, "%s%s: number %u in the queue, waits for %s", awaited->prefix, phase,
                          (unsigned)drain->queue_position, drain->waits_for);
+    } else if (waits) {
+        table_add_format(&line, "%s%s: waits for %s", awaited->prefix, phase, drain->waits_for);
     } else if (!has_ended(drain->phase) && drain->actors > 0) {
         table_add_format(&line, "%s%s: %u actors left", awaited->prefix, phase, (unsigned)drain->actors);
     } else {
@@ -242,7 +249,8 @@ static enum exit_code begin_drain(struct session *session, const struct options 
     static const struct rpc DRAIN = {RPC(DRAIN_SILO, drain_silo), NULL, NULL};
     Quark__Version__V1__DrainSiloRequest *request = ask_new_request(session, &DRAIN);
     request->silo_id = awaited->silo_id;
-    request->careful = true;
+    request->careful = !options->end_pins;
+    request->pins = (Quark__Version__V1__DrainPins)(options->end_pins ? DRAIN_PINS_ENDED : DRAIN_PINS_UNSPECIFIED);
     request->force = options->force;
     request->timeout = options->time;
     request->who = command_or_empty(options->selection.who);
@@ -282,7 +290,8 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
 {
     const struct options *options = invocation->options;
     struct awaited *all = command_alloc(invocation->memory, selection->count * sizeof *all);
-    enum exit_code code = selection->count > 1 && !options->force ? check_together(session, selection) : EXIT_DONE;
+    enum exit_code code =
+        selection->count > 1 && !options->force && !options->end_pins ? check_together(session, selection) : EXIT_DONE;
     for (size_t i = 0; i < selection->count && code == EXIT_DONE; i++) {
         size_t size = strlen(selection->silo_ids[i]) + sizeof ": ";
         char *prefix = command_alloc(invocation->memory, size);
@@ -290,7 +299,7 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
         all[i] = (struct awaited){.silo_id = selection->silo_ids[i], .prefix = selection->is_one ? "" : prefix};
         code = begin_drain(session, options, &all[i]);
     }
-    return code == EXIT_DONE ? wait_for_ends(session, all, selection->count) : code;
+    return code == EXIT_DONE && options->wait ? wait_for_ends(session, all, selection->count) : code;
 }
 
 static enum exit_code drain(const struct invocation *invocation)
@@ -299,18 +308,20 @@ static enum exit_code drain(const struct invocation *invocation)
     if (!options->wait && (options->force || options->time != NULL)) {
         return report(EXIT_USAGE, "--force and --drain-time need --wait: without it, the silo drains at once");
     }
-    if (options->wait && options->selection.if_match != NULL) {
-        return report(EXIT_USAGE, "--if-match does not go with --wait");
+    if ((options->wait || options->end_pins) && options->selection.if_match != NULL) {
+        return report(EXIT_USAGE, "--if-match does not go with --wait or --end-pins");
     }
-    return selection_run(invocation, options->wait ? drain_and_wait : drain_at_once);
+    return selection_run(invocation, options->wait || options->end_pins ? drain_and_wait : drain_at_once);
 }
 
 static const struct flag drain_flags[] = {
     {"--wait", NULL, "ask first whether the silo may stop, and return when it is empty",
      OPTION(BOOL, struct options, wait)},
     {"--force", NULL, "with --wait: drain it even if the stop check says BLOCKED", OPTION(BOOL, struct options, force)},
-    {"--drain-time", "DURATION", "with --wait: how long the silo may take (60s)",
+    {"--drain-time", "DURATION", "with --wait: how long the silo may take (60s, or longer with pinned users)",
      OPTION(MESSAGE, struct options, time)},
+    {"--end-pins", NULL, "drain at once, without a stop check, and do not wait for pinned users",
+     OPTION(BOOL, struct options, end_pins)},
     SELECTION_FLAGS,
     SELECTION_AUDIT_FLAGS,
     {.name = NULL},

@@ -22,6 +22,7 @@ struct run_options {
     Google__Protobuf__Duration *interval;
     Google__Protobuf__Duration *check_timeout;
     Google__Protobuf__Duration *drain_timeout;
+    Google__Protobuf__Duration *pin_idle;
     protobuf_c_boolean homed;
     char *slots_file;
     char *lock_file;
@@ -44,8 +45,11 @@ static const struct flag run_flags[] = {
     {"--interval", "DURATION", "the pause between two runs of a command (1s)", RUN_OPTION(MESSAGE, interval)},
     {"--check-timeout", "DURATION", "how long --check, --calls, --give and --take may take (5s)",
      RUN_OPTION(MESSAGE, check_timeout)},
-    {"--drain-timeout", "DURATION", "how long the signal waits for the drain and --on-drain (60s)",
+    {"--drain-timeout", "DURATION",
+     "how long the signal waits for the drain and --on-drain (60s; 30m with pinned users)",
      RUN_OPTION(MESSAGE, drain_timeout)},
+    {"--pin-idle", "DURATION", "a drain waits until no pinned user has come for so long (5m)",
+     RUN_OPTION(MESSAGE, pin_idle)},
     {"--stop-signal", "NAME", "what the program gets after the drain, such as QUIT (the signal that qvtctl got)",
      RUN_OPTION(STRING, stop_signal)},
     {"--homed", NULL, "give each key to one silo; this is affinity, not a lock", RUN_OPTION(BOOL, homed)},
@@ -110,6 +114,9 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
     silo.version_count = info->n_actor_type_versions;
     silo.labels = labels;
     silo.label_count = info->n_labels;
+    if (!given->homed) {
+        labels[silo.label_count++] = (qvt_label){DRAIN_LABEL_HOLD_PINS, "true"};
+    }
     if (given->give != NULL) {
         labels[silo.label_count++] = (qvt_label){HOME_LABEL_HOLD_MOVES, "true"};
     }
@@ -208,6 +215,8 @@ static enum exit_code run(const struct invocation *invocation)
         .interval_ms = command_milliseconds(given->interval, 1000),
         .check_timeout_ms = command_milliseconds(given->check_timeout, 5000),
         .drain_timeout_ms = command_milliseconds(given->drain_timeout, 60000),
+        .pinned_timeout_ms = command_milliseconds(given->drain_timeout, 30 * 60000),
+        .pin_idle_ms = command_milliseconds(given->pin_idle, 5 * 60000),
     };
     struct member_options *member = &options.member;
     if (!read_member(member, invocation) ||

@@ -142,7 +142,10 @@ static void encode_drain(struct encoder *encoder, const struct cluster *cluster,
     size_t offset = encode_begin(encoder);
     encode_note(encoder, buf_append_slice(encoder->out, image_value(image)));
     const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), image_key(image));
-    const struct drains_place queue = drains_place(controller_drains(cluster->controller), image_key(image));
+    struct drains_place queue = drains_place(controller_drains(cluster->controller), image_key(image));
+    if (registry_drain_pins(replica_registry(cluster->replica), silo) == DRAIN_PINS_AWAITED) {
+        queue.why = "pinned users";
+    }
     encode_queue(encoder, &queue);
     encode_uint(encoder, DRAIN_FIELD_ACTORS, registry_silo_drains(silo) ? replica_actors(cluster->replica, silo) : 0);
     encode_end(encoder, ANSWER_BODY, offset);

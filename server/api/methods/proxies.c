@@ -1,13 +1,17 @@
 /* ReportProxy and GetProxies. Both are answered from the mirror, because the store does not keep reports. */
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "rules/home.h"
 #include "server/mirror/drain.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/service.h"
 #include "server/mirror/type_state.h"
+#include "server/record/message_time.h"
 #include "server/api/handlers.h"
 #include "server/api/read.h"
+
+#define IDLE_MAX_US (INT32_MAX * INT64_C(1000))
 
 typedef Quark__Version__V1__GetProxiesRequest get_request;
 
@@ -28,6 +32,70 @@ static void encode_use(struct read *read, const char *actor_type, uint64_t incar
     }
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_ROUTED, is_routed);
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_BUSY, is_busy);
+}
+
+static bool lacks_reports(const struct proxies *proxies, const char *actor_type)
+{
+    const struct attendee *missing[PROXIES_MAX];
+    size_t count = attendance_missing(&proxies->attendance, proxies->checked_us, missing);
+    while (count > 0 && strcmp(missing[count - 1]->actor_type, actor_type) != 0) {
+        count--;
+    }
+    return count > 0;
+}
+
+/* The last report of a proxy that leaves may be the only one that tells of a pin. */
+static void encode_pinned_users(struct read *read, const char *actor_type, const struct registry_silo *silo)
+{
+    struct encoder *encoder = &read->encoder;
+    const struct proxies *proxies = proxies_of(read);
+    int64_t idle_us = INT64_MAX, oldest_us = 0;
+    uint64_t digest = 0;
+    bool is_taken = false, is_connected = false;
+    for (const struct proxy *proxy = proxies->list; proxy < proxies->list + proxies->count; proxy++) {
+        if (!proxy->report->pins || strcmp(proxy->report->actor_type, actor_type) != 0) {
+            continue;
+        }
+        const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(proxy->report, silo->incarnation);
+        const int64_t age_us = later_of(proxies->checked_us - proxy->heard_us, 0);
+        digest ^= proxy->report->leaving ? 0 : proxy->report->proxy_id;
+        if (calls != NULL && calls->pin_idle != NULL) {
+            idle_us = shorter_of(idle_us, later_of(shorter_of(duration_us(calls->pin_idle), IDLE_MAX_US), 0) + age_us);
+        }
+        if (calls != NULL && calls->takes_pins && !proxy->report->leaving) {
+            is_taken = true;
+            is_connected |= calls->connected;
+            oldest_us = later_of(oldest_us, age_us);
+        }
+    }
+    const int64_t left_us = drains_fixed_left_us(controller_drains(read->cluster->controller), silo->id);
+    const size_t offset = encode_begin(encoder);
+    encode_uint(encoder, PINNED_USERS_FIELD_TAKEN, is_taken);
+    encode_uint(encoder, PINNED_USERS_FIELD_CONNECTED, is_connected);
+    if (idle_us != INT64_MAX) {
+        encode_time_us(encoder, PINNED_USERS_FIELD_IDLE, idle_us);
+    }
+    encode_time_us(encoder, PINNED_USERS_FIELD_REPORT_AGE, oldest_us);
+    encode_uint(encoder, PINNED_USERS_FIELD_PROXIES_DIGEST, digest);
+    encode_uint(encoder, PINNED_USERS_FIELD_LACKS_REPORTS, lacks_reports(proxies, actor_type));
+    encode_uint(encoder, PINNED_USERS_FIELD_DRAIN, registry_drain_pins(read->registry, silo));
+    if (left_us >= 0) {
+        encode_time_us(encoder, PINNED_USERS_FIELD_DRAIN_LEFT, left_us);
+    }
+    encode_end(encoder, PROXIED_SILO_FIELD_PINNED_USERS, offset);
+}
+
+/* A proxy that may not report asks with GetProxies. If no proxy of the type has ever reported, the silo knows of no pins, and
+ * would not wait until they end. */
+static bool keeps_pins(const struct read *read, const struct registry_silo *silo, const char *actor_type)
+{
+    const enum proto_drain_pins pins = registry_drain_pins(read->registry, silo);
+    for (size_t i = 0; pins == DRAIN_PINS_KEPT && i < proxies_of(read)->attendance.count; i++) {
+        if (strcmp(proxies_of(read)->attendance.list[i].actor_type, actor_type) == 0) {
+            return true;
+        }
+    }
+    return pins == DRAIN_PINS_AWAITED;
 }
 
 static bool is_rolled_back(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type)
@@ -65,6 +133,10 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
     }
     if (tells_use) {
         encode_use(read, actor_type, incarnation);
+    }
+    encode_uint(encoder, PROXIED_SILO_FIELD_KEEPS_PINS, keeps_pins(read, silo, actor_type));
+    if (tells_use && silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
+        encode_pinned_users(read, actor_type, silo);
     }
     encode_end(encoder, ANSWER_BODY, offset);
 }

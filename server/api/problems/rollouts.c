@@ -3,6 +3,7 @@
 
 #include "base/utf8.h"
 #include "rules/finding.h"
+#include "server/mirror/drain.h"
 #include "server/api/loads.h"
 #include "server/api/methods/rollout_wait.h"
 #include "server/api/problems/problems.h"
@@ -149,7 +150,12 @@ static void add_wait(const struct subject *subject, const struct rollout_status 
     const struct rollout_plan *plan = &status->view.plan;
     char wait[ROLLOUT_WAIT_TEXT_MAX];
     rollout_wait_describe(wait, subject->rollout, &status->view);
-    if (status->is_stalled) {
+    if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS &&
+        registry_service_awaits_pins(subject->problems->registry, qvt_slice_text(subject->rollout->service))) {
+        const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_NOTICE);
+        problems_add(subject->problems, &problem, "%s waits for %s, while a drain waits for pinned users",
+                     subject->title, wait);
+    } else if (status->is_stalled) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_STALLED, SEVERITY_WARNING);
         problems_add(subject->problems, &problem, "%s is stalled; it waits for %s", subject->title, wait);
     } else if (plan->waits_for == ROLLOUT_WAITS_FOR_APPROVAL) {

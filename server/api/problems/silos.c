@@ -43,6 +43,8 @@ static const struct silo_problem STUCK = {
     "is stuck (TIMED_OUT): stop its process, or cancel the drain if the silo should stay"};
 static const struct silo_problem DRAINED = {PROBLEM_KIND_SILO_DRAINED, SEVERITY_NOTICE, NULL, "silo",
                                             "is drained and empty: you may stop its process"};
+static const struct silo_problem AWAITS_USERS = {PROBLEM_KIND_DRAIN_AWAITS_USERS, SEVERITY_NOTICE, NULL,
+                                                 "the drain of silo", "waits for pinned users, and ends by itself"};
 static const struct silo_problem CORDONED = {PROBLEM_KIND_SILO_CORDONED, SEVERITY_NOTICE, "silo uncordon", "silo",
                                              "is cordoned, so new actors go elsewhere"};
 
@@ -65,6 +67,8 @@ static void find_drain(struct problems *problems, const struct registry_silo *si
         add_for_silo(problems, &STUCK, silo);
     } else if (drain.phase == DRAIN_PHASE_EMPTY && drain.incarnation == silo->incarnation) {
         add_for_silo(problems, &DRAINED, silo);
+    } else if (registry_drain_pins(problems->registry, silo) == DRAIN_PINS_AWAITED) {
+        add_for_silo(problems, &AWAITS_USERS, silo);
     }
 }
 

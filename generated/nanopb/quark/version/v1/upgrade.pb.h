@@ -79,6 +79,17 @@ typedef enum _quark_version_v1_DrainPhase {
     quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED = 8
 } quark_version_v1_DrainPhase;
 
+/* Whether proxies still send pinned users to a silo that drains. Within one drain, the value only grows. */
+typedef enum _quark_version_v1_DrainPins {
+    quark_version_v1_DrainPins_DRAIN_PINS_UNSPECIFIED = 0,
+    /* They do. The silo has the label `qvt/hold-pins`, and has not said yet whether it has pinned users. */
+    quark_version_v1_DrainPins_DRAIN_PINS_KEPT = 1,
+    /* They do, and the silo waits for these users. */
+    quark_version_v1_DrainPins_DRAIN_PINS_AWAITED = 2,
+    /* They do not. */
+    quark_version_v1_DrainPins_DRAIN_PINS_ENDED = 3
+} quark_version_v1_DrainPins;
+
 /* Struct definitions */
 /* An operator's order to take a build past the times and approvals of its steps. It waits for the build's first silo. */
 typedef struct _quark_version_v1_Skip {
@@ -465,7 +476,7 @@ typedef struct _quark_version_v1_Drain {
     /* Output only: the time of that change. */
     bool has_announced_at;
     google_protobuf_Timestamp announced_at;
-    /* Output only: why the silo still waits in the queue, in words. Empty: it does not wait. */
+    /* Output only: why the silo still waits in the queue, in words, or "pinned users". Otherwise it is empty. */
     pb_callback_t waits_for;
     /* Output only: while the drain waited in the queue, a caller was seen that only this silo's version could serve. A tracker
  that has not counted finds since then assumes for 10 minutes that the caller is still there. */
@@ -487,6 +498,10 @@ typedef struct _quark_version_v1_Drain {
     bool limited;
     /* Output only: the silo began the drain itself, because its process was about to end. */
     bool by_silo;
+    /* Output only: what DrainSilo has said of the silo's pins. They also end with the drain. */
+    quark_version_v1_DrainPins pins;
+    /* Output only: the request named `timeout`, so a wait for pinned users does not extend it. */
+    bool timeout_fixed;
 } quark_version_v1_Drain;
 
 
@@ -515,6 +530,10 @@ extern "C" {
 #define _quark_version_v1_DrainPhase_MAX quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED
 #define _quark_version_v1_DrainPhase_ARRAYSIZE ((quark_version_v1_DrainPhase)(quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED+1))
 
+#define _quark_version_v1_DrainPins_MIN quark_version_v1_DrainPins_DRAIN_PINS_UNSPECIFIED
+#define _quark_version_v1_DrainPins_MAX quark_version_v1_DrainPins_DRAIN_PINS_ENDED
+#define _quark_version_v1_DrainPins_ARRAYSIZE ((quark_version_v1_DrainPins)(quark_version_v1_DrainPins_DRAIN_PINS_ENDED+1))
+
 #define quark_version_v1_Build_standing_ENUMTYPE quark_version_v1_Standing
 
 
@@ -536,6 +555,7 @@ extern "C" {
 #define quark_version_v1_Rollout_on_bad_version_ENUMTYPE quark_version_v1_BadVersionAction
 
 #define quark_version_v1_Drain_phase_ENUMTYPE quark_version_v1_DrainPhase
+#define quark_version_v1_Drain_pins_ENUMTYPE quark_version_v1_DrainPins
 
 
 /* Initializer values for message structs */
@@ -555,7 +575,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, 0, 0, 0, 0}
-#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, 0, {{NULL}, NULL}}
@@ -572,7 +592,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, 0, 0, 0, 0}
-#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_Skip_build_tag          1
@@ -731,6 +751,8 @@ extern "C" {
 #define quark_version_v1_Drain_etag_tag          20
 #define quark_version_v1_Drain_limited_tag       21
 #define quark_version_v1_Drain_by_silo_tag       30
+#define quark_version_v1_Drain_pins_tag          31
+#define quark_version_v1_Drain_timeout_fixed_tag 32
 
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_Build_FIELDLIST(X, a) \
@@ -994,7 +1016,9 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  awaited_until,    18) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20) \
 X(a, STATIC,   SINGULAR, BOOL,     limited,          21) \
-X(a, STATIC,   SINGULAR, BOOL,     by_silo,          30)
+X(a, STATIC,   SINGULAR, BOOL,     by_silo,          30) \
+X(a, STATIC,   SINGULAR, UENUM,    pins,             31) \
+X(a, STATIC,   SINGULAR, BOOL,     timeout_fixed,    32)
 #define quark_version_v1_Drain_CALLBACK pb_default_field_callback
 #define quark_version_v1_Drain_DEFAULT NULL
 #define quark_version_v1_Drain_started_at_MSGTYPE google_protobuf_Timestamp

@@ -402,6 +402,9 @@ PB_BIND(quark_version_v1_QuietMove, quark_version_v1_QuietMove, AUTO)
 PB_BIND(quark_version_v1_ReportProxyRequest, quark_version_v1_ReportProxyRequest, AUTO)
 
 
+PB_BIND(quark_version_v1_PinnedUsers, quark_version_v1_PinnedUsers, AUTO)
+
+
 PB_BIND(quark_version_v1_ProxiedSilo, quark_version_v1_ProxiedSilo, AUTO)
 
 

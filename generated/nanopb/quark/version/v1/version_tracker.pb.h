@@ -162,7 +162,9 @@ typedef enum _quark_version_v1_ProblemKind {
     /* A service: an operator has let a build skip its steps. The order waits for the build, or its rollout is open. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED = 39,
     /* An actor type: proxies have stopped reporting, and have not said that they leave. */
-    quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT = 40
+    quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT = 40,
+    /* A silo: its drain waits for pinned users. This is no fault. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS = 41
 } quark_version_v1_ProblemKind;
 
 typedef enum _quark_version_v1_Severity {
@@ -1594,9 +1596,12 @@ typedef struct _quark_version_v1_DrainSiloRequest {
     /* The silo's incarnation, as the caller knows it. If the record has a newer one, the call gets ABORTED, reason
  SUPERSEDED. Left out: the current one. */
     uint64_t incarnation;
-    /* How long the silo may take. Left out: 60 s. */
+    /* How long the silo may take. Left out: 60 s. A running drain takes it only while it waits for pinned users, and counts it
+ from now. */
     bool has_timeout;
     google_protobuf_Duration timeout;
+    /* ENDED ends the silo's pins at once. With `incarnation`, the request only changes a running drain, and may say AWAITED. */
+    quark_version_v1_DrainPins pins;
     /* Compared with the etag of the silo's last drain. */
     pb_callback_t if_match;
     pb_callback_t request_id;
@@ -2071,6 +2076,29 @@ typedef struct _quark_version_v1_ReportProxyRequest {
     bool pins;
 } quark_version_v1_ReportProxyRequest;
 
+/* What the reports of the last 10 s say of a silo's pinned users. */
+typedef struct _quark_version_v1_PinnedUsers {
+    /* Some proxy sends pinned users to the silo. */
+    bool taken;
+    /* Such a proxy has an open request or stream on the silo. */
+    bool connected;
+    /* The time since the last pinned user. Left out: no report tells of one. */
+    bool has_idle;
+    google_protobuf_Duration idle;
+    /* The age of the oldest report of such a proxy. */
+    bool has_report_age;
+    google_protobuf_Duration report_age;
+    /* Changes when a proxy that pins users starts or ends. 0: there is none. */
+    uint64_t proxies_digest;
+    /* A proxy has stopped reporting, and no other has replaced it. */
+    bool lacks_reports;
+    /* Left out: the silo does not drain. */
+    quark_version_v1_DrainPins drain;
+    /* The rest of the drain's time, if that is fixed. */
+    bool has_drain_left;
+    google_protobuf_Duration drain_left;
+} quark_version_v1_PinnedUsers;
+
 /* What proxies and a silo must know of each other. */
 typedef struct _quark_version_v1_ProxiedSilo {
     uint64_t incarnation;
@@ -2091,6 +2119,9 @@ typedef struct _quark_version_v1_ProxiedSilo {
     pb_callback_t peer_certificate;
     /* With `draining`: the drain waits for pinned users, so proxies still send them to the silo. */
     bool keeps_pins;
+    /* Only in GetProxies. */
+    bool has_pinned_users;
+    quark_version_v1_PinnedUsers pinned_users;
 } quark_version_v1_ProxiedSilo;
 
 typedef struct _quark_version_v1_ReportProxyResponse {
@@ -2154,8 +2185,8 @@ extern "C" {
 #define _quark_version_v1_ExpiryPause_ARRAYSIZE ((quark_version_v1_ExpiryPause)(quark_version_v1_ExpiryPause_EXPIRY_PAUSE_NEW_LEASES+1))
 
 #define _quark_version_v1_ProblemKind_MIN quark_version_v1_ProblemKind_PROBLEM_KIND_UNSPECIFIED
-#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT
-#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT+1))
+#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS
+#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS+1))
 
 #define _quark_version_v1_Severity_MIN quark_version_v1_Severity_SEVERITY_UNSPECIFIED
 #define _quark_version_v1_Severity_MAX quark_version_v1_Severity_SEVERITY_CRITICAL
@@ -2320,6 +2351,7 @@ extern "C" {
 
 #define quark_version_v1_CheckStopResponse_result_ENUMTYPE quark_version_v1_StopResult
 
+#define quark_version_v1_DrainSiloRequest_pins_ENUMTYPE quark_version_v1_DrainPins
 
 #define quark_version_v1_DrainSiloResponse_result_ENUMTYPE quark_version_v1_StopResult
 
@@ -2360,6 +2392,8 @@ extern "C" {
 
 
 
+
+#define quark_version_v1_PinnedUsers_drain_ENUMTYPE quark_version_v1_DrainPins
 
 
 
@@ -2464,7 +2498,7 @@ extern "C" {
 #define quark_version_v1_CheckStopRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_StopCheckRow_init_default {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_CheckStopResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}}
-#define quark_version_v1_DrainSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_DrainSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_default, _quark_version_v1_DrainPins_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetDrainRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetDrainResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default}
@@ -2499,7 +2533,8 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
@@ -2600,7 +2635,7 @@ extern "C" {
 #define quark_version_v1_CheckStopRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_StopCheckRow_init_zero  {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_CheckStopResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}}
-#define quark_version_v1_DrainSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_DrainSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_zero, _quark_version_v1_DrainPins_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetDrainRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetDrainResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero}
@@ -2635,7 +2670,8 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
@@ -3180,6 +3216,7 @@ extern "C" {
 #define quark_version_v1_DrainSiloRequest_force_tag 4
 #define quark_version_v1_DrainSiloRequest_incarnation_tag 5
 #define quark_version_v1_DrainSiloRequest_timeout_tag 6
+#define quark_version_v1_DrainSiloRequest_pins_tag 7
 #define quark_version_v1_DrainSiloRequest_if_match_tag 11
 #define quark_version_v1_DrainSiloRequest_request_id_tag 12
 #define quark_version_v1_DrainSiloRequest_who_tag 13
@@ -3385,6 +3422,14 @@ extern "C" {
 #define quark_version_v1_ReportProxyRequest_quiet_moves_tag 6
 #define quark_version_v1_ReportProxyRequest_leaving_tag 7
 #define quark_version_v1_ReportProxyRequest_pins_tag 8
+#define quark_version_v1_PinnedUsers_taken_tag   1
+#define quark_version_v1_PinnedUsers_connected_tag 2
+#define quark_version_v1_PinnedUsers_idle_tag    3
+#define quark_version_v1_PinnedUsers_report_age_tag 4
+#define quark_version_v1_PinnedUsers_proxies_digest_tag 5
+#define quark_version_v1_PinnedUsers_lacks_reports_tag 6
+#define quark_version_v1_PinnedUsers_drain_tag   7
+#define quark_version_v1_PinnedUsers_drain_left_tag 8
 #define quark_version_v1_ProxiedSilo_incarnation_tag 1
 #define quark_version_v1_ProxiedSilo_draining_tag 2
 #define quark_version_v1_ProxiedSilo_rolled_back_tag 3
@@ -3395,6 +3440,7 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_peer_port_tag 8
 #define quark_version_v1_ProxiedSilo_peer_certificate_tag 9
 #define quark_version_v1_ProxiedSilo_keeps_pins_tag 10
+#define quark_version_v1_ProxiedSilo_pinned_users_tag 11
 #define quark_version_v1_ReportProxyResponse_position_tag 1
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
 #define quark_version_v1_ReportProxyResponse_age_tag 3
@@ -4550,6 +4596,7 @@ X(a, STATIC,   SINGULAR, BOOL,     careful,           3) \
 X(a, STATIC,   SINGULAR, BOOL,     force,             4) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  timeout,           6) \
+X(a, STATIC,   SINGULAR, UENUM,    pins,              7) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
@@ -4970,6 +5017,21 @@ X(a, STATIC,   SINGULAR, BOOL,     pins,              8)
 #define quark_version_v1_ReportProxyRequest_silos_MSGTYPE quark_version_v1_ProxiedCalls
 #define quark_version_v1_ReportProxyRequest_quiet_moves_MSGTYPE quark_version_v1_QuietMove
 
+#define quark_version_v1_PinnedUsers_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, BOOL,     taken,             1) \
+X(a, STATIC,   SINGULAR, BOOL,     connected,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  idle,              3) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  report_age,        4) \
+X(a, STATIC,   SINGULAR, UINT64,   proxies_digest,    5) \
+X(a, STATIC,   SINGULAR, BOOL,     lacks_reports,     6) \
+X(a, STATIC,   SINGULAR, UENUM,    drain,             7) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  drain_left,        8)
+#define quark_version_v1_PinnedUsers_CALLBACK NULL
+#define quark_version_v1_PinnedUsers_DEFAULT NULL
+#define quark_version_v1_PinnedUsers_idle_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_PinnedUsers_report_age_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_PinnedUsers_drain_left_MSGTYPE google_protobuf_Duration
+
 #define quark_version_v1_ProxiedSilo_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       1) \
 X(a, STATIC,   SINGULAR, BOOL,     draining,          2) \
@@ -4980,9 +5042,11 @@ X(a, STATIC,   SINGULAR, BOOL,     routed,            6) \
 X(a, STATIC,   SINGULAR, BOOL,     busy,              7) \
 X(a, STATIC,   SINGULAR, UINT32,   peer_port,         8) \
 X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,   9) \
-X(a, STATIC,   SINGULAR, BOOL,     keeps_pins,       10)
+X(a, STATIC,   SINGULAR, BOOL,     keeps_pins,       10) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  pinned_users,     11)
 #define quark_version_v1_ProxiedSilo_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedSilo_DEFAULT NULL
+#define quark_version_v1_ProxiedSilo_pinned_users_MSGTYPE quark_version_v1_PinnedUsers
 
 #define quark_version_v1_ReportProxyResponse_FIELDLIST(X, a) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
@@ -5154,6 +5218,7 @@ extern const pb_msgdesc_t quark_version_v1_WatchProgress_msg;
 extern const pb_msgdesc_t quark_version_v1_ProxiedCalls_msg;
 extern const pb_msgdesc_t quark_version_v1_QuietMove_msg;
 extern const pb_msgdesc_t quark_version_v1_ReportProxyRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_PinnedUsers_msg;
 extern const pb_msgdesc_t quark_version_v1_ProxiedSilo_msg;
 extern const pb_msgdesc_t quark_version_v1_ReportProxyResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_GetProxiesRequest_msg;
@@ -5292,6 +5357,7 @@ extern const pb_msgdesc_t quark_version_v1_GetProxiesResponse_msg;
 #define quark_version_v1_ProxiedCalls_fields &quark_version_v1_ProxiedCalls_msg
 #define quark_version_v1_QuietMove_fields &quark_version_v1_QuietMove_msg
 #define quark_version_v1_ReportProxyRequest_fields &quark_version_v1_ReportProxyRequest_msg
+#define quark_version_v1_PinnedUsers_fields &quark_version_v1_PinnedUsers_msg
 #define quark_version_v1_ProxiedSilo_fields &quark_version_v1_ProxiedSilo_msg
 #define quark_version_v1_ReportProxyResponse_fields &quark_version_v1_ReportProxyResponse_msg
 #define quark_version_v1_GetProxiesRequest_fields &quark_version_v1_GetProxiesRequest_msg
@@ -5437,6 +5503,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_ResumeExpiryResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_WatchReset_size         (6 + quark_version_v1_Position_size)
 #endif
+#define quark_version_v1_PinnedUsers_size        91
 #define quark_version_v1_ProblemCount_size       10
 #define quark_version_v1_QuietMove_size          17
 #define quark_version_v1_StatusCount_size        8

@@ -2947,7 +2947,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[20] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[22] =
 {
   {
     "silo_id",
@@ -3189,6 +3189,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descripto
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "pins",
+    31,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, pins),
+    &quark__version__v1__drain_pins__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "timeout_fixed",
+    32,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, timeout_fixed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   8,   /* field[8] = actors */
@@ -3205,11 +3229,13 @@ static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   16,   /* field[16] = mod_revision */
   12,   /* field[12] = needed */
   2,   /* field[2] = phase */
+  20,   /* field[20] = pins */
   13,   /* field[13] = put_back */
   7,   /* field[7] = queue_position */
   0,   /* field[0] = silo_id */
   3,   /* field[3] = started_at */
   5,   /* field[5] = timeout */
+  21,   /* field[21] = timeout_fixed */
   11,   /* field[11] = waits_for */
 };
 static const ProtobufCIntRange quark__version__v1__drain__number_ranges[3 + 1] =
@@ -3217,7 +3243,7 @@ static const ProtobufCIntRange quark__version__v1__drain__number_ranges[3 + 1] =
   { 1, 0 },
   { 15, 12 },
   { 30, 19 },
-  { 0, 20 }
+  { 0, 22 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
 {
@@ -3227,7 +3253,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
   "Quark__Version__V1__Drain",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Drain),
-  20,
+  22,
   quark__version__v1__drain__field_descriptors,
   quark__version__v1__drain__field_indices_by_name,
   3,  quark__version__v1__drain__number_ranges,
@@ -3410,5 +3436,37 @@ const ProtobufCEnumDescriptor quark__version__v1__drain_phase__descriptor =
   quark__version__v1__drain_phase__enum_values_by_name,
   1,
   quark__version__v1__drain_phase__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__drain_pins__enum_values_by_number[4] =
+{
+  { "DRAIN_PINS_UNSPECIFIED", "QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED", 0 },
+  { "DRAIN_PINS_KEPT", "QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_KEPT", 1 },
+  { "DRAIN_PINS_AWAITED", "QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_AWAITED", 2 },
+  { "DRAIN_PINS_ENDED", "QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_ENDED", 3 },
+};
+static const ProtobufCIntRange quark__version__v1__drain_pins__value_ranges[] = {
+{0, 0},{0, 4}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__drain_pins__enum_values_by_name[4] =
+{
+  { "DRAIN_PINS_AWAITED", 2 },
+  { "DRAIN_PINS_ENDED", 3 },
+  { "DRAIN_PINS_KEPT", 1 },
+  { "DRAIN_PINS_UNSPECIFIED", 0 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__drain_pins__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.DrainPins",
+  "DrainPins",
+  "Quark__Version__V1__DrainPins",
+  "quark.version.v1",
+  4,
+  quark__version__v1__drain_pins__enum_values_by_number,
+  4,
+  quark__version__v1__drain_pins__enum_values_by_name,
+  1,
+  quark__version__v1__drain_pins__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };

@@ -149,6 +149,25 @@ typedef enum _Quark__Version__V1__DrainPhase {
   QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_CANCELLED = 8
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__DRAIN_PHASE)
 } Quark__Version__V1__DrainPhase;
+/*
+ * Whether proxies still send pinned users to a silo that drains. Within one drain, the value only grows.
+ */
+typedef enum _Quark__Version__V1__DrainPins {
+  QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED = 0,
+  /*
+   * They do. The silo has the label `qvt/hold-pins`, and has not said yet whether it has pinned users.
+   */
+  QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_KEPT = 1,
+  /*
+   * They do, and the silo waits for these users.
+   */
+  QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_AWAITED = 2,
+  /*
+   * They do not.
+   */
+  QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_ENDED = 3
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__DRAIN_PINS)
+} Quark__Version__V1__DrainPins;
 
 /* --- messages --- */
 
@@ -887,7 +906,7 @@ struct  Quark__Version__V1__Drain
    */
   Google__Protobuf__Timestamp *announced_at;
   /*
-   * Output only: why the silo still waits in the queue, in words. Empty: it does not wait.
+   * Output only: why the silo still waits in the queue, in words, or "pinned users". Otherwise it is empty.
    */
   char *waits_for;
   /*
@@ -918,6 +937,14 @@ struct  Quark__Version__V1__Drain
    */
   protobuf_c_boolean by_silo;
   /*
+   * Output only: what DrainSilo has said of the silo's pins. They also end with the drain.
+   */
+  Quark__Version__V1__DrainPins pins;
+  /*
+   * Output only: the request named `timeout`, so a wait for pinned users does not extend it.
+   */
+  protobuf_c_boolean timeout_fixed;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -928,7 +955,7 @@ struct  Quark__Version__V1__Drain
 };
 #define QUARK__VERSION__V1__DRAIN__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /* Quark__Version__V1__Build methods */
@@ -1318,6 +1345,7 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_state__descr
 extern const ProtobufCEnumDescriptor    quark__version__v1__bad_version_action__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__verdict__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__drain_phase__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__drain_pins__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__build__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__skip__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__service__descriptor;

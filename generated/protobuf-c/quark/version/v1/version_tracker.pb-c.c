@@ -5869,6 +5869,51 @@ void   quark__version__v1__report_proxy_request__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__report_proxy_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__pinned_users__init
+                     (Quark__Version__V1__PinnedUsers         *message)
+{
+  static const Quark__Version__V1__PinnedUsers init_value = QUARK__VERSION__V1__PINNED_USERS__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__pinned_users__get_packed_size
+                     (const Quark__Version__V1__PinnedUsers *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__pinned_users__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__pinned_users__pack
+                     (const Quark__Version__V1__PinnedUsers *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__pinned_users__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__pinned_users__pack_to_buffer
+                     (const Quark__Version__V1__PinnedUsers *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__pinned_users__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__PinnedUsers *
+       quark__version__v1__pinned_users__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__PinnedUsers *)
+     protobuf_c_message_unpack (&quark__version__v1__pinned_users__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__pinned_users__free_unpacked
+                     (Quark__Version__V1__PinnedUsers *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__pinned_users__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__proxied_silo__init
                      (Quark__Version__V1__ProxiedSilo         *message)
 {
@@ -15444,7 +15489,7 @@ const ProtobufCMessageDescriptor quark__version__v1__check_stop_response__descri
   (ProtobufCMessageInit) quark__version__v1__check_stop_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_request__field_descriptors[10] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_request__field_descriptors[11] =
 {
   {
     "cluster",
@@ -15519,6 +15564,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_request__fi
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "pins",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DrainSiloRequest, pins),
+    &quark__version__v1__drain_pins__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "if_match",
     11,
     PROTOBUF_C_LABEL_NONE,
@@ -15571,19 +15628,20 @@ static const unsigned quark__version__v1__drain_silo_request__field_indices_by_n
   2,   /* field[2] = careful */
   0,   /* field[0] = cluster */
   3,   /* field[3] = force */
-  6,   /* field[6] = if_match */
+  7,   /* field[7] = if_match */
   4,   /* field[4] = incarnation */
-  7,   /* field[7] = request_id */
+  6,   /* field[6] = pins */
+  8,   /* field[8] = request_id */
   1,   /* field[1] = silo_id */
   5,   /* field[5] = timeout */
-  8,   /* field[8] = who */
-  9,   /* field[9] = why */
+  9,   /* field[9] = who */
+  10,   /* field[10] = why */
 };
 static const ProtobufCIntRange quark__version__v1__drain_silo_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 6 },
-  { 0, 10 }
+  { 11, 7 },
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain_silo_request__descriptor =
 {
@@ -15593,7 +15651,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain_silo_request__descrip
   "Quark__Version__V1__DrainSiloRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__DrainSiloRequest),
-  10,
+  11,
   quark__version__v1__drain_silo_request__field_descriptors,
   quark__version__v1__drain_silo_request__field_indices_by_name,
   2,  quark__version__v1__drain_silo_request__number_ranges,
@@ -19066,7 +19124,136 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   (ProtobufCMessageInit) quark__version__v1__report_proxy_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[10] =
+static const ProtobufCFieldDescriptor quark__version__v1__pinned_users__field_descriptors[8] =
+{
+  {
+    "taken",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, taken),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "connected",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, connected),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "idle",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, idle),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "report_age",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, report_age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "proxies_digest",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, proxies_digest),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "lacks_reports",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, lacks_reports),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "drain",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, drain),
+    &quark__version__v1__drain_pins__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "drain_left",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, drain_left),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__pinned_users__field_indices_by_name[] = {
+  1,   /* field[1] = connected */
+  6,   /* field[6] = drain */
+  7,   /* field[7] = drain_left */
+  2,   /* field[2] = idle */
+  5,   /* field[5] = lacks_reports */
+  4,   /* field[4] = proxies_digest */
+  3,   /* field[3] = report_age */
+  0,   /* field[0] = taken */
+};
+static const ProtobufCIntRange quark__version__v1__pinned_users__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 8 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.PinnedUsers",
+  "PinnedUsers",
+  "Quark__Version__V1__PinnedUsers",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__PinnedUsers),
+  8,
+  quark__version__v1__pinned_users__field_descriptors,
+  quark__version__v1__pinned_users__field_indices_by_name,
+  1,  quark__version__v1__pinned_users__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__pinned_users__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[11] =
 {
   {
     "incarnation",
@@ -19188,6 +19375,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "pinned_users",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, pinned_users),
+    &quark__version__v1__pinned_users__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] = {
   6,   /* field[6] = busy */
@@ -19198,13 +19397,14 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
   9,   /* field[9] = keeps_pins */
   8,   /* field[8] = peer_certificate */
   7,   /* field[7] = peer_port */
+  10,   /* field[10] = pinned_users */
   2,   /* field[2] = rolled_back */
   5,   /* field[5] = routed */
 };
 static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
 {
@@ -19214,7 +19414,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   "Quark__Version__V1__ProxiedSilo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedSilo),
-  10,
+  11,
   quark__version__v1__proxied_silo__field_descriptors,
   quark__version__v1__proxied_silo__field_indices_by_name,
   1,  quark__version__v1__proxied_silo__number_ranges,
@@ -19663,7 +19863,7 @@ const ProtobufCEnumDescriptor quark__version__v1__expiry_pause__descriptor =
   quark__version__v1__expiry_pause__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[41] =
+static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[42] =
 {
   { "PROBLEM_KIND_UNSPECIFIED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNSPECIFIED", 0 },
   { "PROBLEM_KIND_UNPROVEN_BUILD_SERVES", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNPROVEN_BUILD_SERVES", 1 },
@@ -19706,11 +19906,12 @@ static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by
   { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
   { "PROBLEM_KIND_SKIP_ORDERED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED", 39 },
   { "PROBLEM_KIND_PROXY_SILENT", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_PROXY_SILENT", 40 },
+  { "PROBLEM_KIND_DRAIN_AWAITS_USERS", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_DRAIN_AWAITS_USERS", 41 },
 };
 static const ProtobufCIntRange quark__version__v1__problem_kind__value_ranges[] = {
-{0, 0},{0, 41}
+{0, 0},{0, 42}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[41] =
+static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[42] =
 {
   { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
   { "PROBLEM_KIND_BUILD_HELD", 14 },
@@ -19719,6 +19920,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_valu
   { "PROBLEM_KIND_CALLERS_UNSERVED", 20 },
   { "PROBLEM_KIND_CONTRACT_CONFLICT", 22 },
   { "PROBLEM_KIND_CURRENT_BUILD_FAILS", 35 },
+  { "PROBLEM_KIND_DRAIN_AWAITS_USERS", 41 },
   { "PROBLEM_KIND_DRAIN_STUCK", 31 },
   { "PROBLEM_KIND_EXPIRY_PAUSED", 3 },
   { "PROBLEM_KIND_LINK_BLOCKED", 25 },
@@ -19761,9 +19963,9 @@ const ProtobufCEnumDescriptor quark__version__v1__problem_kind__descriptor =
   "ProblemKind",
   "Quark__Version__V1__ProblemKind",
   "quark.version.v1",
-  41,
+  42,
   quark__version__v1__problem_kind__enum_values_by_number,
-  41,
+  42,
   quark__version__v1__problem_kind__enum_values_by_name,
   1,
   quark__version__v1__problem_kind__value_ranges,

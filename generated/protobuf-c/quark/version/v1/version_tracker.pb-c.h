@@ -155,6 +155,7 @@ typedef struct Quark__Version__V1__WatchProgress Quark__Version__V1__WatchProgre
 typedef struct Quark__Version__V1__ProxiedCalls Quark__Version__V1__ProxiedCalls;
 typedef struct Quark__Version__V1__QuietMove Quark__Version__V1__QuietMove;
 typedef struct Quark__Version__V1__ReportProxyRequest Quark__Version__V1__ReportProxyRequest;
+typedef struct Quark__Version__V1__PinnedUsers Quark__Version__V1__PinnedUsers;
 typedef struct Quark__Version__V1__ProxiedSilo Quark__Version__V1__ProxiedSilo;
 typedef struct Quark__Version__V1__ReportProxyResponse Quark__Version__V1__ReportProxyResponse;
 typedef struct Quark__Version__V1__GetProxiesRequest Quark__Version__V1__GetProxiesRequest;
@@ -425,7 +426,11 @@ typedef enum _Quark__Version__V1__ProblemKind {
   /*
    * An actor type: proxies have stopped reporting, and have not said that they leave.
    */
-  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_PROXY_SILENT = 40
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_PROXY_SILENT = 40,
+  /*
+   * A silo: its drain waits for pinned users. This is no fault.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_DRAIN_AWAITS_USERS = 41
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__PROBLEM_KIND)
 } Quark__Version__V1__ProblemKind;
 typedef enum _Quark__Version__V1__Severity {
@@ -2944,9 +2949,14 @@ struct  Quark__Version__V1__DrainSiloRequest
    */
   uint64_t incarnation;
   /*
-   * How long the silo may take. Left out: 60 s.
+   * How long the silo may take. Left out: 60 s. A running drain takes it only while it waits for pinned users, and counts it
+   * from now.
    */
   Google__Protobuf__Duration *timeout;
+  /*
+   * ENDED ends the silo's pins at once. With `incarnation`, the request only changes a running drain, and may say AWAITED.
+   */
+  Quark__Version__V1__DrainPins pins;
   /*
    * Compared with the etag of the silo's last drain.
    */
@@ -2957,7 +2967,7 @@ struct  Quark__Version__V1__DrainSiloRequest
 };
 #define QUARK__VERSION__V1__DRAIN_SILO_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain_silo_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, NULL, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__DrainSiloResponse
@@ -3826,6 +3836,50 @@ struct  Quark__Version__V1__ReportProxyRequest
 
 
 /*
+ * What the reports of the last 10 s say of a silo's pinned users.
+ */
+struct  Quark__Version__V1__PinnedUsers
+{
+  ProtobufCMessage base;
+  /*
+   * Some proxy sends pinned users to the silo.
+   */
+  protobuf_c_boolean taken;
+  /*
+   * Such a proxy has an open request or stream on the silo.
+   */
+  protobuf_c_boolean connected;
+  /*
+   * The time since the last pinned user. Left out: no report tells of one.
+   */
+  Google__Protobuf__Duration *idle;
+  /*
+   * The age of the oldest report of such a proxy.
+   */
+  Google__Protobuf__Duration *report_age;
+  /*
+   * Changes when a proxy that pins users starts or ends. 0: there is none.
+   */
+  uint64_t proxies_digest;
+  /*
+   * A proxy has stopped reporting, and no other has replaced it.
+   */
+  protobuf_c_boolean lacks_reports;
+  /*
+   * Left out: the silo does not drain.
+   */
+  Quark__Version__V1__DrainPins drain;
+  /*
+   * The rest of the drain's time, if that is fixed.
+   */
+  Google__Protobuf__Duration *drain_left;
+};
+#define QUARK__VERSION__V1__PINNED_USERS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__pinned_users__descriptor) \
+    , 0, 0, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, NULL }
+
+
+/*
  * What proxies and a silo must know of each other.
  */
 struct  Quark__Version__V1__ProxiedSilo
@@ -3865,10 +3919,14 @@ struct  Quark__Version__V1__ProxiedSilo
    * With `draining`: the drain waits for pinned users, so proxies still send them to the silo.
    */
   protobuf_c_boolean keeps_pins;
+  /*
+   * Only in GetProxies.
+   */
+  Quark__Version__V1__PinnedUsers *pinned_users;
 };
 #define QUARK__VERSION__V1__PROXIED_SILO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_silo__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL }
 
 
 struct  Quark__Version__V1__ReportProxyResponse
@@ -6412,6 +6470,25 @@ Quark__Version__V1__ReportProxyRequest *
 void   quark__version__v1__report_proxy_request__free_unpacked
                      (Quark__Version__V1__ReportProxyRequest *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__PinnedUsers methods */
+void   quark__version__v1__pinned_users__init
+                     (Quark__Version__V1__PinnedUsers         *message);
+size_t quark__version__v1__pinned_users__get_packed_size
+                     (const Quark__Version__V1__PinnedUsers   *message);
+size_t quark__version__v1__pinned_users__pack
+                     (const Quark__Version__V1__PinnedUsers   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__pinned_users__pack_to_buffer
+                     (const Quark__Version__V1__PinnedUsers   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__PinnedUsers *
+       quark__version__v1__pinned_users__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__pinned_users__free_unpacked
+                     (Quark__Version__V1__PinnedUsers *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__ProxiedSilo methods */
 void   quark__version__v1__proxied_silo__init
                      (Quark__Version__V1__ProxiedSilo         *message);
@@ -6886,6 +6963,9 @@ typedef void (*Quark__Version__V1__QuietMove_Closure)
 typedef void (*Quark__Version__V1__ReportProxyRequest_Closure)
                  (const Quark__Version__V1__ReportProxyRequest *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__PinnedUsers_Closure)
+                 (const Quark__Version__V1__PinnedUsers *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__ProxiedSilo_Closure)
                  (const Quark__Version__V1__ProxiedSilo *message,
                   void *closure_data);
@@ -7050,6 +7130,7 @@ extern const ProtobufCMessageDescriptor quark__version__v1__watch_progress__desc
 extern const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__quiet_move__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__report_proxy_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_proxies_request__descriptor;

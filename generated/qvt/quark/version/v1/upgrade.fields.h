@@ -56,6 +56,14 @@ enum proto_drain_phase {
 };
 #define DRAIN_PHASE_ARRAY_SIZE 9u
 
+enum proto_drain_pins {
+    DRAIN_PINS_UNSPECIFIED = 0,
+    DRAIN_PINS_KEPT = 1,
+    DRAIN_PINS_AWAITED = 2,
+    DRAIN_PINS_ENDED = 3,
+};
+#define DRAIN_PINS_ARRAY_SIZE 4u
+
 /* quark.version.v1.Build */
 enum {
     BUILD_FIELD_BUILD_ID = 1,
@@ -278,6 +286,8 @@ enum {
     DRAIN_FIELD_ETAG = 20,
     DRAIN_FIELD_LIMITED = 21,
     DRAIN_FIELD_BY_SILO = 30,
+    DRAIN_FIELD_PINS = 31,
+    DRAIN_FIELD_TIMEOUT_FIXED = 32,
 };
 
 #ifdef __cplusplus

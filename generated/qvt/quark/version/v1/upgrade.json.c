@@ -240,6 +240,8 @@ static const struct json_field quark_version_v1_drain_fields[] = {
     {"etag", ",\"etag\":", NULL, NULL},
     {"limited", ",\"limited\":", NULL, NULL},
     {"bySilo", ",\"bySilo\":", NULL, NULL},
+    {"pins", ",\"pins\":", NULL, NULL},
+    {"timeoutFixed", ",\"timeoutFixed\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_drain_json_type = {
     &quark__version__v1__drain__descriptor, quark_version_v1_drain_fields, false, NULL, NULL};

@@ -1019,6 +1019,7 @@ static const struct json_field quark_version_v1_drain_silo_request_fields[] = {
     {"force", ",\"force\":", NULL, NULL},
     {"incarnation", ",\"incarnation\":", NULL, NULL},
     {"timeout", ",\"timeout\":", &google_protobuf_duration_json_type, NULL},
+    {"pins", ",\"pins\":", NULL, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
@@ -1396,6 +1397,19 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_pinned_users_fields[] = {
+    {"taken", ",\"taken\":", NULL, NULL},
+    {"connected", ",\"connected\":", NULL, NULL},
+    {"idle", ",\"idle\":", &google_protobuf_duration_json_type, NULL},
+    {"reportAge", ",\"reportAge\":", &google_protobuf_duration_json_type, NULL},
+    {"proxiesDigest", ",\"proxiesDigest\":", NULL, NULL},
+    {"lacksReports", ",\"lacksReports\":", NULL, NULL},
+    {"drain", ",\"drain\":", NULL, NULL},
+    {"drainLeft", ",\"drainLeft\":", &google_protobuf_duration_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_pinned_users_json_type = {
+    &quark__version__v1__pinned_users__descriptor, quark_version_v1_pinned_users_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"incarnation", ",\"incarnation\":", NULL, NULL},
     {"draining", ",\"draining\":", NULL, NULL},
@@ -1407,6 +1421,7 @@ static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"peerPort", ",\"peerPort\":", NULL, NULL},
     {"peerCertificate", ",\"peerCertificate\":", NULL, NULL},
     {"keepsPins", ",\"keepsPins\":", NULL, NULL},
+    {"pinnedUsers", ",\"pinnedUsers\":", &quark_version_v1_pinned_users_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_silo_json_type = {
     &quark__version__v1__proxied_silo__descriptor, quark_version_v1_proxied_silo_fields, false, NULL, NULL};
@@ -1573,6 +1588,7 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_proxied_calls_json_type,
     &quark_version_v1_quiet_move_json_type,
     &quark_version_v1_report_proxy_request_json_type,
+    &quark_version_v1_pinned_users_json_type,
     &quark_version_v1_proxied_silo_json_type,
     &quark_version_v1_report_proxy_response_json_type,
     &quark_version_v1_get_proxies_request_json_type,
