@@ -15,6 +15,9 @@ typedef Quark__Version__V1__QuietMove quiet_move;
 
 enum { REPORT_EVERY_MS = 900, DENIED_PAUSE_MS = 10000 };
 
+/* A silo that drains without pinned users stops after two more reports. So these come sooner, for a while. */
+enum { HURRY_EVERY_MS = 100, HURRY_FOR_MS = 3000 };
+
 void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type)
 {
     *reporter = (struct reporter){.actor_type = actor_type, .keepers.actor_type = actor_type};
@@ -130,21 +133,32 @@ static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
         digest = mix(mix(digest, entry->incarnation), entry->is_routed + 2u * (entry->is_idle && entry->is_draining));
         digest = mix(digest, (entry->is_idle && !entry->is_routed) + 2u * (entry->pinned_ms != 0));
     }
-    digest = mix(digest, plan->has_pins ? plan->serving_count : 0);
     for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
         digest = mix(mix(digest, plan->slots[slot].move), roster->is_quiet[slot]);
     }
     return digest;
 }
 
-void reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms)
+bool reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms)
 {
     const uint64_t digest = digest_of(roster, plan);
     reporter->has_pins = plan->has_pins;
     keepers_ask(&reporter->keepers, roster, plan, now_ms);
-    if (reporter->call.is_running || (digest == reporter->digest && now_ms - reporter->sent_ms < REPORT_EVERY_MS)) {
-        return;
+    const uint64_t revision = plan->answer.position.revision;
+    bool is_unsure = false, hurries = false;
+    for (const struct plan_server *server = plan->servers; server < plan->servers + plan->server_count; server++) {
+        const struct roster_entry *entry = roster_find(roster, server->name);
+        if (entry != NULL && entry->takes_pins && !server->has_slots) {
+            is_unsure |= !entry->is_draining && revision != reporter->heard_revision;
+            hurries |= entry->is_draining && entry->pinned_ms == 0 && now_ms - reporter->revised_ms < HURRY_FOR_MS;
+        }
     }
+    const int64_t pause_ms = is_unsure || digest != reporter->digest ? 0 : hurries ? HURRY_EVERY_MS : REPORT_EVERY_MS;
+    if (reporter->call.is_running || now_ms - reporter->sent_ms < pause_ms) {
+        return !is_unsure;
+    }
+    reporter->revised_ms = revision != reporter->sent_revision ? now_ms : reporter->revised_ms;
+    reporter->sent_revision = revision;
     reporter->digest = digest;
     reporter->sent_ms = now_ms;
     roster->unanswered_ms = roster->unanswered_ms != 0 ? roster->unanswered_ms : now_ms;
@@ -153,6 +167,7 @@ void reporter_tell(struct reporter *reporter, struct roster *roster, const struc
     } else {
         send_report(reporter, roster, plan, now_ms);
     }
+    return !is_unsure;
 }
 
 void reporter_deinit(struct reporter *reporter, struct roster *roster)
@@ -224,6 +239,7 @@ bool reporter_hear(struct reporter *reporter, struct roster *roster)
     if (!async_call_take(call, false)) {
         return false;
     }
+    reporter->heard_revision = reporter->sent_revision;
     if (call->answer == NULL) {
         note_failure(reporter, &call->error);
         if (call->error.status == QVT_PERMISSION_DENIED && call->method == METHOD(REPORT_PROXY)) {

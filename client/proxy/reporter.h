@@ -15,7 +15,10 @@ struct reporter {
     uint64_t digest;   /* a hash of the facts in that report that silos wait for; if it changes, a report is due */
     int64_t sent_ms;   /* when the last call to the tracker began; 0: never */
     int64_t denied_ms; /* when the tracker last refused a report for lack of permission; 0: it takes them */
-    qvt_status warned; /* the failure that the log has last told of */
+    uint64_t sent_revision,
+        heard_revision; /* of the plan in the last call that began, and in the last one that ended */
+    int64_t revised_ms; /* when sent_revision last changed */
+    qvt_status warned;  /* the failure that the log has last told of */
 };
 
 /* Call this before the invocation opens a session. The reporter must not move. The actor type is borrowed. */
@@ -28,7 +31,8 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster);
 bool reporter_hear(struct reporter *reporter, struct roster *roster);
 
 /* Call this when the proxy has the plan. It begins a report if a second has passed, or if something has changed
- * that a silo may wait for. It also asks the wrappers. */
-void reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms);
+ * that a silo may wait for. It also asks the wrappers. False: the proxy must not acknowledge the plan yet, because the
+ * answer may end the pins of a silo that has begun to drain. */
+bool reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms);
 
 #endif

@@ -220,11 +220,10 @@ static void follow_routes(struct router *router)
     if (!may_steer(router) || !steer_haproxy(router, &news) || plan == NULL) {
         return;
     }
-    if (router->driver.is_current) {
-        reporter_tell(&router->reporter, &router->roster, plan, session_now_ms());
-    }
+    const bool is_final =
+        !router->driver.is_current || reporter_tell(&router->reporter, &router->roster, plan, session_now_ms());
     /* If memory is out, the next acknowledgement covers this one. */
-    if (plan->is_from_tracker) {
+    if (plan->is_from_tracker && is_final) {
         (void)!qvt_client_acknowledge(router->client, &plan->answer);
     }
     log_routes(router, &news);
