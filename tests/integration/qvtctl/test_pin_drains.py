@@ -43,7 +43,7 @@ class PinDrainCase(RunTestCase):
     def route(self):
         self.router = Router(self.haproxy, self.proxy_server.grpc, "Order")
         self.addCleanup(self.router.stop)
-        self.router.until_says("HAProxy has the routes")
+        until(lambda: self.proxy_server.curl("GET", "/v1/actor-types/Order/proxies").json.get("proxies"))
 
     def stays(self, seconds, clicks=True):
         end = time.monotonic() + seconds
@@ -51,7 +51,7 @@ class PinDrainCase(RunTestCase):
             self.assertIsNone(self.wrapper.process.poll(), self.wrapper.log())
             self.assertNotIn("the pins end", self.wrapper.log())
             if clicks:
-                self.assertEqual("a", self.user.get())
+                self.assertEqual("a", self.user.get(), self.wrapper.log())
             time.sleep(0.1)
 
     def stop(self):

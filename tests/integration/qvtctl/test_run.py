@@ -164,7 +164,8 @@ class Start(RunTestCase):
             self.becomes("ACTIVE")
         self.becomes("JOINING")
         silo = self.silo()
-        self.assertEqual(("z1", {"pool": "new"}, "60s"), (silo["zoneId"], silo["labels"], silo["leaseTtl"]))
+        self.assertEqual(("z1", {"pool": "new", "qvt/hold-pins": "true"}, "60s"),
+                         (silo["zoneId"], silo["labels"], silo["leaseTtl"]))
 
     def test_service_needs_no_type_and_takes_its_build_from_flag_and_variable(self):
         words = self.words("--build", "7f3a")
