@@ -72,6 +72,7 @@ static void add_silo(struct known *known, const struct type_table *table, uint32
     silo->port = record->port;
     silo->incarnation = record->incarnation;
     silo->build = placement_follows_type(candidate) ? text_hash(version, strlen(version)) : record->build_key;
+    silo->pinned_build = record->build_key ^ text_hash(version, strlen(version));
     silo->grade = grade_of(rollout_state_placement(table->state), candidate);
     silo->schema = candidate->has_schema ? candidate->schema : state_schema_make(0, UINT32_MAX, 0);
     silo->is_target = candidate->build != NULL && candidate->build->is_target;

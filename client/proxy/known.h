@@ -21,6 +21,7 @@ struct known_silo {
     uint64_t incarnation;
     uint64_t build; /* a hash of its build and its version */
     uint32_t port;
+    uint64_t pinned_build; /* unlike `build`, it stays the same when the tracker records or loses the service */
     enum grade grade;
     enum contact contact;
     struct state_schema schema; /* a silo that declares none reads all */

@@ -8,7 +8,7 @@
 static uint64_t tag_of(const struct known_silo *silo)
 {
     const struct slot_key key = slot_key_make(qvt_slice_text("pin"));
-    return (slot_hash(&key, qvt_slice_text(silo->id)) ^ silo->build) >> 16;
+    return (slot_hash(&key, qvt_slice_text(silo->id)) ^ silo->pinned_build) >> 16;
 }
 
 /* The oldest silo comes first, so that a tester keeps a login while further silos join. */
