@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
+#include "server/mirror/drain.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/control/cut_off.h"
 #include "server/control/fallback.h"
@@ -464,7 +465,10 @@ static qvt_status measure_view(struct measure *measure, struct rollout_view *vie
     if (!measure->has_silos) {
         cool_down(measure);
     }
-    if (!rollout_may_stall(view->plan.waits_for)) {
+    /* A deployment may start the next silo only when an old one has lost its pinned users. */
+    const bool awaits_pins = view->plan.waits_for == ROLLOUT_WAITS_FOR_SILOS &&
+                             registry_service_awaits_pins(registry_of(measure), qvt_slice_text(rollout->service));
+    if (awaits_pins || !rollout_may_stall(view->plan.waits_for)) {
         measure->waits_since_us = INT64_MAX;
     } else if (measure->waits_since_us == INT64_MAX) {
         measure->waits_since_us = measure->counted_us;
