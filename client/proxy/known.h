@@ -19,9 +19,9 @@ enum contact { CONTACT_HEARD, CONTACT_SUSPECT, CONTACT_EXPIRED, CONTACT_MISSING 
 /* If you change one of these structs, raise FORMAT in known_file.c. */
 struct known_silo {
     uint64_t incarnation;
-    uint64_t build; /* a hash of its build and its version */
-    uint32_t port;
+    uint64_t build;        /* a hash of its build and its version */
     uint64_t pinned_build; /* unlike `build`, it stays the same when the tracker records or loses the service */
+    uint32_t port;
     enum grade grade;
     enum contact contact;
     struct state_schema schema; /* a silo that declares none reads all */

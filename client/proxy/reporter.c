@@ -145,17 +145,18 @@ bool reporter_tell(struct reporter *reporter, struct roster *roster, const struc
     reporter->has_pins = plan->has_pins;
     keepers_ask(&reporter->keepers, roster, plan, now_ms);
     const uint64_t revision = plan->answer.position.revision;
-    bool is_unsure = false, hurries = false;
+    bool may_drain = false; /* a silo has pins but no slots, and the tracker has not said yet whether it drains */
+    bool hurries = false;
     for (const struct plan_server *server = plan->servers; server < plan->servers + plan->server_count; server++) {
         const struct roster_entry *entry = roster_find(roster, server->name);
         if (entry != NULL && entry->takes_pins && !server->has_slots) {
-            is_unsure |= !entry->is_draining && revision != reporter->heard_revision;
+            may_drain |= !entry->is_draining && revision != reporter->heard_revision;
             hurries |= entry->is_draining && entry->pinned_ms == 0 && now_ms - reporter->revised_ms < HURRY_FOR_MS;
         }
     }
-    const int64_t pause_ms = is_unsure || digest != reporter->digest ? 0 : hurries ? HURRY_EVERY_MS : REPORT_EVERY_MS;
+    const int64_t pause_ms = may_drain || digest != reporter->digest ? 0 : hurries ? HURRY_EVERY_MS : REPORT_EVERY_MS;
     if (reporter->call.is_running || now_ms - reporter->sent_ms < pause_ms) {
-        return !is_unsure;
+        return !may_drain;
     }
     reporter->revised_ms = revision != reporter->sent_revision ? now_ms : reporter->revised_ms;
     reporter->sent_revision = revision;
@@ -167,7 +168,7 @@ bool reporter_tell(struct reporter *reporter, struct roster *roster, const struc
     } else {
         send_report(reporter, roster, plan, now_ms);
     }
-    return !is_unsure;
+    return !may_drain;
 }
 
 void reporter_deinit(struct reporter *reporter, struct roster *roster)

@@ -11,14 +11,14 @@ struct reporter {
     char *actor_type;
     bool has_pins; /* as in the last plan */
     uint64_t proxy_id;
-    uint64_t number;   /* the sequence number of the last report */
-    uint64_t digest;   /* a hash of the facts in that report that silos wait for; if it changes, a report is due */
-    int64_t sent_ms;   /* when the last call to the tracker began; 0: never */
-    int64_t denied_ms; /* when the tracker last refused a report for lack of permission; 0: it takes them */
-    uint64_t sent_revision,
-        heard_revision; /* of the plan in the last call that began, and in the last one that ended */
-    int64_t revised_ms; /* when sent_revision last changed */
-    qvt_status warned;  /* the failure that the log has last told of */
+    uint64_t number;        /* the sequence number of the last report */
+    uint64_t digest;        /* a hash of the facts in that report that silos wait for; if it changes, a report is due */
+    int64_t sent_ms;        /* when the last call to the tracker began; 0: never */
+    int64_t denied_ms;      /* when the tracker last refused a report for lack of permission; 0: it takes them */
+    uint64_t sent_revision; /* the plan's revision when the last call began */
+    uint64_t heard_revision; /* the same for the last call that has ended */
+    int64_t revised_ms;      /* when sent_revision last changed */
+    qvt_status warned;       /* the failure that the log has last told of */
 };
 
 /* Call this before the invocation opens a session. The reporter must not move. The actor type is borrowed. */

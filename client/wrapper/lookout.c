@@ -5,11 +5,18 @@
 #include "base/minmax.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
-enum { PAUSE_MS = 50, FAILURE_PAUSE_MS = 500, CALM_PAUSE_MS = 700, SILOS_MAX = 1000 };
+enum {
+    PAUSE_MS = 50,
+    FAILURE_PAUSE_MS = 500,
+    PINS_PAUSE_MS = 700,
+    NO_PINS_PAUSE_MS = 5000,
+    START_MS = 60000,
+    SILOS_MAX = 1000
+};
 
 void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo)
 {
-    *lookout = (struct lookout){.silo = silo};
+    *lookout = (struct lookout){.silo = silo, .began_ms = session_now_ms()};
     lookout->views = command_alloc(invocation->memory, silo->version_count * sizeof *lookout->views);
     async_call_init(&lookout->call, invocation);
 }
@@ -105,12 +112,21 @@ static char *copy_text(struct lookout *lookout, const char *name)
     return memcpy(command_alloc(&lookout->call.memory, strlen(name) + 1), name, strlen(name));
 }
 
+/* A proxy often starts just after its silos. Later, a silo without a proxy that pins users asks seldom. */
+static int64_t pause_ms_of(const struct lookout *lookout, bool is_urgent, int64_t now_ms)
+{
+    if (is_urgent) {
+        return lookout->has_failed ? FAILURE_PAUSE_MS : PAUSE_MS;
+    }
+    const bool has_pins = lookout->pinned_ms != 0 || lookout_pins(lookout).proxies_digest != 0;
+    return has_pins || now_ms - lookout->began_ms < START_MS ? PINS_PAUSE_MS : NO_PINS_PAUSE_MS;
+}
+
 /* An urgent read is linearizable, because the answer must show the drain that has caused a move. */
 void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_urgent, int64_t now_ms)
 {
     struct async_call *call = &lookout->call;
-    const int64_t pause_ms = !is_urgent ? CALM_PAUSE_MS : lookout->has_failed ? FAILURE_PAUSE_MS : PAUSE_MS;
-    if (!may_ask(lookout, &lookout->asked_ms, pause_ms, now_ms)) {
+    if (!may_ask(lookout, &lookout->asked_ms, pause_ms_of(lookout, is_urgent, now_ms), now_ms)) {
         return;
     }
     Quark__Version__V1__GetProxiesRequest *request = command_alloc(&call->memory, sizeof *request);

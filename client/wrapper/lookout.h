@@ -43,7 +43,7 @@ struct lookout {
     } drain;
     enum others others; /* WELL: at least one is offered and healthy. The wrapper clears it */
     size_t type;        /* the index of the type that the last question about proxies named */
-    int64_t asked_ms, others_asked_ms;
+    int64_t began_ms, asked_ms, others_asked_ms;
 };
 
 /* Call this before the invocation opens a session. The lookout must not move. The silo is borrowed. */
@@ -52,8 +52,8 @@ void lookout_init(struct lookout *lookout, const struct invocation *invocation, 
 /* Takes the answer that has come. */
 void lookout_hear(struct lookout *lookout);
 
-/* Each of these asks, unless a question is under way or was asked a moment ago. If the question is not urgent, that moment
- * is most of a second. */
+/* Each of these asks, unless a question is under way or was asked a moment ago. If the question is not urgent, the pause
+ * is up to 5 s. */
 void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_urgent, int64_t now_ms);
 void lookout_ask_others(struct lookout *lookout, int64_t now_ms);
 

@@ -178,6 +178,9 @@ static bool must_close(const struct survey *survey, const struct plan_slot *slot
     if (entry != NULL && entry->is_rolled_back && (first == NULL || first->build != entry->build)) {
         return true;
     }
+    if (entry != NULL && entry->is_draining && entry->is_unused && entry->pinned_ms != 0) {
+        return true; /* the drain has ended the pins, and --on-drain comes next */
+    }
     return room != NULL && first != NULL && strcmp(first->name, server) != 0 && !haproxy_is_next_server(server) &&
            (strstr(room, HAPROXY_USER_TESTER) == NULL || survey->plan->tester_token[0] == '\0');
 }

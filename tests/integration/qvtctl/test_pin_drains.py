@@ -86,6 +86,7 @@ class Quick(PinDrainCase):
     def test_an_operator_sees_the_wait_and_can_end_it(self):
         self.begin(*SAVE)
         self.assertEqual("a", self.user.get())
+        socket = self.enterContext(WebSocket(self.port, "x"))
         command = [QVTCTL, "silo", "drain", "a", "--wait", "--force", "--endpoint", self.server.grpc]
         with harness.LineStream(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)) as lines:
             until(lambda: WAITS in lines.read_line())
@@ -93,8 +94,10 @@ class Quick(PinDrainCase):
         self.assertIn("pinned users", self.ctl("drain", "list"))
         self.assertIn(WAITS, qvtctl("status", "--endpoint", self.server.grpc)[1])
         self.assertEqual("a", self.user.get())
+        self.assertEqual("a", socket.who())
         self.ctl("silo", "drain", "a", "--end-pins")
         self.clicks_until_saved()
+        self.assertEqual("", socket.who())
         until(lambda: self.drain_phase() == "EMPTY")
         self.ctl("drain", "cancel", "a")
         until(lambda: self.user.get() == "a")
