@@ -249,8 +249,11 @@ static void print_servers(const struct printing *printing)
     }
 }
 
+/* A Node.js server that has only Socket.IO or WebSockets leaves all other requests unanswered. But Node.js itself refuses an unknown
+ * expectation. Such a probe misses a handler that hangs, so only the flags that those servers need turn it on. */
 static void print_helping_backends(FILE *out, const struct haproxy_config *config)
 {
+    const bool has_expectation = config->has_pins || haproxy_config_has_rooms(config) || config->by_client_address;
     if (config->check_path == NULL) {
         fprintf(out,
                 "\n# qvtctl adds a silo here while requests hang at it. Any answer passes.\n"
@@ -262,9 +265,9 @@ static void print_helping_backends(FILE *out, const struct haproxy_config *confi
                 "    timeout check 5s\n"
                 "    option httpchk\n"
                 "    http-check connect default linger\n"
-                "    http-check send meth OPTIONS uri /\n"
+                "    http-check send meth OPTIONS uri /%s\n"
                 "    http-check expect status 100-599\n",
-                config->backend);
+                config->backend, has_expectation ? " ver HTTP/1.1 hdr host localhost hdr expect qvt-probe" : "");
     }
     fprintf(out,
             "\nbackend %s" HAPROXY_STREAMS "\n    stick-table type string len 600 size 1m expire 1s store conn_cur\n",

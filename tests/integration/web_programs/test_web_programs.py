@@ -175,6 +175,13 @@ class SocketIo(Logins, Site):
     # A WebSocket ends with the process that carries it. So WebSockets go through the reload, and only polls through the restart.
     balancer_rule = "use-server reloaded if { req.hdr(upgrade) -m found }"
 
+    def test_a_quiet_poll_takes_no_silo_out(self):
+        """The server answers nothing outside Socket.IO. The poll starts a probe, and gets its first answer after 25 s."""
+        client = """require('socket.io-client').io(process.argv[1], { withCredentials: true, upgrade: false })
+            .on('disconnect', () => process.exit(1)).io.on('ping', () => setTimeout(process.exit, 2000))"""
+        subprocess.run(["node", "-e", client, f"http://127.0.0.1:{self.ports['reloaded']}"], cwd=HERE, check=True,
+                       timeout=PATIENCE_S)
+
 
 class Mcp(Logins, Site):
     program, proxy_flags = "mcp", ["--pin", "--header=mcp-session-id"]
