@@ -48,7 +48,7 @@ static bool lacks_reports(const struct proxies *proxies, const char *actor_type)
 static void encode_pinned_users(struct read *read, const char *actor_type, const struct registry_silo *silo)
 {
     struct encoder *encoder = &read->encoder;
-    const struct proxies *proxies = proxies_of(read);
+    const struct proxies *proxies = controller_proxies(read->cluster->controller);
     int64_t idle_us = INT64_MAX, oldest_us = 0;
     uint64_t digest = 0;
     bool is_taken = false, is_connected = false;
@@ -89,9 +89,10 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
  * would not wait until they end. */
 static bool keeps_pins(const struct read *read, const struct registry_silo *silo, const char *actor_type)
 {
+    const struct attendance *attendance = &controller_proxies(read->cluster->controller)->attendance;
     const enum proto_drain_pins pins = registry_drain_pins(read->registry, silo);
-    for (size_t i = 0; pins == DRAIN_PINS_KEPT && i < proxies_of(read)->attendance.count; i++) {
-        if (strcmp(proxies_of(read)->attendance.list[i].actor_type, actor_type) == 0) {
+    for (size_t i = 0; pins == DRAIN_PINS_KEPT && i < attendance->count; i++) {
+        if (strcmp(attendance->list[i].actor_type, actor_type) == 0) {
             return true;
         }
     }
