@@ -1,5 +1,5 @@
 /* qvtctl route haproxy: checks the flags, and prints the configuration or hands over to the router (proxy/router.h). */
-#define _GNU_SOURCE /* realpath */
+#define _GNU_SOURCE /* realpath, strcasestr */
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -124,6 +124,7 @@ static const char *find_fault(const struct options *options)
 {
     const struct haproxy_config *config = &options->config;
     const char *socket = config->socket != NULL ? config->socket : "/", *path = config->check_path;
+    const char *attributes = config->cookie_attributes != NULL ? config->cookie_attributes : "";
     const struct {
         bool is_there;
         const char *text;
@@ -148,6 +149,8 @@ static const char *find_fault(const struct options *options)
         {!is_name(config->query, ""), "--query is 1 to 256 letters, digits and . - _"},
         {!is_name(config->cookie_attributes, " ;=/,:"),
          "--cookie-attributes is 1 to 256 letters, digits, blanks and . - _ ; = / , :"},
+        {strcasestr(attributes, "SameSite=None") != NULL && strcasestr(attributes, "Secure") == NULL,
+         "--cookie-attributes: browsers drop a cookie with SameSite=None, unless it is Secure too"},
         {is_too_long(config->header_timeout), "--header-timeout is at most 24 days"},
         {is_too_long(config->client_timeout), "--client-timeout is at most 24 days"},
         {is_too_long(config->server_timeout), "--server-timeout is at most 24 days"},

@@ -112,7 +112,7 @@ qvt_status checks_follow(struct worker *worker, const struct plan *plan, struct 
     return QVT_OK;
 }
 
-/* With a cookie, each user is pinned. With a header, the silo may have no pinned users at all. */
+/* With pins by header, and with rooms, a connection does not show that the silo has ever had a pin. */
 qvt_status checks_note_connections(struct worker *newest, struct roster *roster, qvt_error *error)
 {
     char *row[COLUMNS];
@@ -125,7 +125,7 @@ qvt_status checks_note_connections(struct worker *newest, struct roster *roster,
             struct roster_entry *entry = roster_find(roster, row[NAME]);
             if (entry != NULL && strcmp(row[OPEN_REQUESTS], "0") != 0) {
                 entry->is_connected = true;
-                entry->pinned_ms = worker->pins_by_cookie || entry->pinned_ms != 0 ? session_now_ms() : 0;
+                entry->pinned_ms = worker->pins_everybody || entry->pinned_ms != 0 ? session_now_ms() : 0;
             }
         }
     }

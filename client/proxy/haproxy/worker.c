@@ -73,9 +73,9 @@ static qvt_status read_flags(struct worker *worker, const struct haproxy_names *
              config->server_options[0] != '\0' ? config->server_options : options);
     QVT_TRY(haproxy_ask(&worker->socket, error, "show env %s" HAPROXY_AFFINITY, names->variable));
     const char *words = worker->printed_by == PRINTED_BY_0_4 ? worker->socket.answer : "";
-    worker->pins_by_cookie = strstr(words, "cookie") != NULL;
-    worker->has_pins = worker->pins_by_cookie || strstr(words, "header") != NULL;
+    worker->has_pins = strstr(words, "cookie") != NULL || strstr(words, "header") != NULL;
     worker->has_rooms = strstr(words, "rooms") != NULL;
+    worker->pins_everybody = strstr(words, "cookie") != NULL && !worker->has_rooms;
     return QVT_OK;
 }
 

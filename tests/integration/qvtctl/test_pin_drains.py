@@ -107,7 +107,13 @@ class Quick(PinDrainCase):
         self.assertEqual("CANCELLED", self.drain_phase())
 
     def test_a_silo_without_pins_does_not_wait(self):
+        self.haproxy.kill()
+        self.haproxy.config.write_text("global\n    maxconn 1000\n")
+        self.port = self.haproxy.configure("Order", "--pin", "--query=room")
+        self.haproxy.start()
         self.begin()
+        self.enterContext(WebSocket(self.port, "", "?room=1"))
+        self.stays(1, clicks=False)
         self.stop()
         self.assertEqual(128 + signal.SIGTERM, self.wrapper.exit_code())
         self.assertNotIn(WAITS, self.wrapper.log())

@@ -288,7 +288,7 @@ class Failures(RouteCase):
             config.write(f"    stats socket {self.folder}/user.sock level user\n")
             config.write("backend bare\n    timeout connect 1s\n    timeout server 1s\n")
         self.begin()
-        for flag in ("--header=a)", "--query=a)", "--cookie-attributes=%[src]",
+        for flag in ("--header=a)", "--query=a)", "--cookie-attributes=%[src]", "--cookie-attributes=SameSite=None",
                      "--cookie=a b", "--backend=a;b", "--listen=a\nb:1", "--listen=80", "--path-segment=101",
                      "--server-options=ssl; shutdown frontend a", "--run", "--fallback=shop", "--check-path=health",
                      "--check-path=/a b", "--status-listen=80", "--listen-options=a#", "--access-log=file",
