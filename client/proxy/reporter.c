@@ -88,6 +88,7 @@ static void send_report(struct reporter *reporter, const struct roster *roster, 
     request->report = ++reporter->number;
     request->leaving = plan == NULL;
     request->pins = reporter->has_pins;
+    request->rollout = plan != NULL && plan->has_pins ? plan->rollout : 0;
     request->silos = command_alloc(memory, (roster->count + 1) * sizeof(proxied_calls *));
     for (size_t i = 0; i < roster->count; i++) {
         if (roster->entries[i]->incarnation != 0) {
@@ -127,7 +128,7 @@ static uint64_t mix(uint64_t digest, uint64_t value)
 /* The digest changes when a report may tell a silo something new, or when its answer may tell the router something new. */
 static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
 {
-    uint64_t digest = 0;
+    uint64_t digest = plan->rollout;
     for (size_t i = 0; i < roster->count; i++) {
         const struct roster_entry *entry = roster->entries[i];
         digest = mix(mix(digest, entry->incarnation), entry->is_routed + 2u * (entry->is_idle && entry->is_draining));

@@ -147,6 +147,11 @@ static void fill_ledgers(struct proxies *proxies, const proxy_report *report, co
                        report->pins ? growth_of(calls->placed, last->placed) : UINT64_MAX);
             add_growth(&ledger->earlier_users, calls->earlier_users, last->earlier_users, 0);
             add_growth(&ledger->uncompared, calls->uncompared, last->uncompared, UINT64_MAX);
+            if (report->rollout > before->rollout) {
+                /* A rollout has begun, so the calls that wait for a heartbeat are those of earlier users. */
+                comparison_join(&ledger->earlier_users, &ledger->totals);
+                ledger->totals = (struct comparison_calls){.ok = 0};
+            }
         }
         if (!ledger->has_report || calls->busy_slots > ledger->busy_slots) {
             ledger->busy_slots = calls->busy_slots;

@@ -138,7 +138,7 @@ class Haproxy(GuardCase):
         router = self.route()
         router.until_says("silos 1,")
         earlier = Browser(self.port)
-        earlier.get()
+        earlier.get("/fail")  # no heartbeat takes this call before the rollout
         self.deploy("new", address="127.0.0.1", port=self.service("new").port)
         router.until_says("silos 2,")
 

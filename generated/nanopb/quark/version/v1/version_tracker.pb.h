@@ -2074,6 +2074,8 @@ typedef struct _quark_version_v1_ReportProxyRequest {
     bool leaving;
     /* The proxy pins users to silos. */
     bool pins;
+    /* With `pins`: the number of the rollout whose earlier users the proxy counts apart, or 0. */
+    uint64_t rollout;
 } quark_version_v1_ReportProxyRequest;
 
 /* What the reports of the last 10 s say of a silo's pinned users. */
@@ -2532,7 +2534,7 @@ extern "C" {
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
@@ -2669,7 +2671,7 @@ extern "C" {
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
@@ -3422,6 +3424,7 @@ extern "C" {
 #define quark_version_v1_ReportProxyRequest_quiet_moves_tag 6
 #define quark_version_v1_ReportProxyRequest_leaving_tag 7
 #define quark_version_v1_ReportProxyRequest_pins_tag 8
+#define quark_version_v1_ReportProxyRequest_rollout_tag 9
 #define quark_version_v1_PinnedUsers_taken_tag   1
 #define quark_version_v1_PinnedUsers_connected_tag 2
 #define quark_version_v1_PinnedUsers_idle_tag    3
@@ -5011,7 +5014,8 @@ X(a, STATIC,   SINGULAR, UINT64,   report,            4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  silos,             5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  quiet_moves,       6) \
 X(a, STATIC,   SINGULAR, BOOL,     leaving,           7) \
-X(a, STATIC,   SINGULAR, BOOL,     pins,              8)
+X(a, STATIC,   SINGULAR, BOOL,     pins,              8) \
+X(a, STATIC,   SINGULAR, UINT64,   rollout,           9)
 #define quark_version_v1_ReportProxyRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyRequest_DEFAULT NULL
 #define quark_version_v1_ReportProxyRequest_silos_MSGTYPE quark_version_v1_ProxiedCalls

@@ -3829,10 +3829,14 @@ struct  Quark__Version__V1__ReportProxyRequest
    * The proxy pins users to silos.
    */
   protobuf_c_boolean pins;
+  /*
+   * With `pins`: the number of the rollout whose earlier users the proxy counts apart, or 0.
+   */
+  uint64_t rollout;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0 }
 
 
 /*

@@ -1393,6 +1393,7 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"quietMoves", ",\"quietMoves\":", &quark_version_v1_quiet_move_json_type, NULL},
     {"leaving", ",\"leaving\":", NULL, NULL},
     {"pins", ",\"pins\":", NULL, NULL},
+    {"rollout", ",\"rollout\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};
