@@ -1,5 +1,6 @@
-/* A pin is TAG.ROLLOUT, and in a cookie TAG.ROLLOUT.SLOT. The tag stands for a silo. ROLLOUT is plan.rollout from the time at which
- * the user was placed. The slot serves for requests without an id. The client carries all of this, so proxies share no state.
+/* A pin is TAG.ROLLOUT.TIME, and in a cookie TAG.ROLLOUT.TIME.SLOT. The tag stands for a silo. TIME is the second in which the user
+ * was placed, and ROLLOUT is plan.rollout at that time. The slot serves for requests without an id. The client carries all of this,
+ * so proxies share no state.
  *
  * A request that a silo has refused passes these rules again, and has its pin in the header qvt-pin then. Only the pass that
  * has reached a silo writes a pin into the answer. */
@@ -11,7 +12,7 @@
 #include "base/base64.h"
 #include "client/cli/command.h"
 
-#define PIN_PATTERN "^[0-9a-f]{12}[0-9.]{0,30}"
+#define PIN_PATTERN "^[0-9a-f]{12}[0-9.]{0,40}"
 #define SET_ID "    http-request set-var(txn.qvt_id,ifnotset,ifnotempty)"
 
 /* Browsers send a cookie to all ports of a host, so the names of the proxy's cookies end with a hash of the type. */
@@ -109,7 +110,7 @@ void affinity_print_slot_rules(FILE *out, const struct haproxy_config *config)
     print_id_rules(out, config);
     print_hash_rule(out, config->actor_type);
     if (config->pins_by_cookie) {
-        fputs("    http-request set-var(txn.qvt_slot,ifnotset) var(txn.qvt_pin),field(3,.),and(1023)\n", out);
+        fputs("    http-request set-var(txn.qvt_slot,ifnotset) var(txn.qvt_pin),field(4,.),and(1023)\n", out);
     }
     fputs("    http-request set-var(txn.qvt_slot,ifnotset) rand(1024)\n"
           "    http-request set-header qvt-slot %[var(txn.qvt_slot)]\n",
@@ -117,7 +118,7 @@ void affinity_print_slot_rules(FILE *out, const struct haproxy_config *config)
 }
 
 /* If the pinned silo refuses the second try too, the pin counts as broken, and the tries begin with the slot's first server. */
-static void print_pin_lookup(FILE *out, const char *map)
+static void print_pin_lookup(FILE *out, const char *map, const char *lua)
 {
     fprintf(out,
             "    # A pin names a server. Some pins hold only if the request would go to the same build without them.\n"
@@ -126,13 +127,14 @@ static void print_pin_lookup(FILE *out, const char *map)
             "    http-request set-var(txn.qvt_pinned) 'var(txn.qvt_tag),%s)' unless tester\n"
             "    http-request set-var(txn.qvt_pinned) 'var(txn.qvt_server),concat(" HAPROXY_BUILD "),%s),"
             "concat(/,txn.qvt_tag),%s)' if !pinned has_pin\n"
+            "    http-request lua.%s.pin if !pinned has_pin !tester !again\n"
             "    http-request set-var(txn.qvt_server) var(txn.qvt_pinned)\n"
             "    http-request set-var(txn.qvt_user,ifnotset) var(txn.qvt_pin),field(2,.) if pinned\n"
             "    http-request set-var(txn.qvt_user,ifnotset) str(" HAPROXY_USER_BROKEN ") if !pinned has_pin\n"
             "    http-request set-header qvt-pin %%[var(txn.qvt_pin)] unless again\n"
             "    http-request set-header qvt-pin " HAPROXY_USER_BROKEN " if again pinned\n"
             "    http-request del-header qvt-hops if again pinned\n",
-            map, map, map);
+            map, map, map, lua);
 }
 
 void affinity_print_server_rules(FILE *out, const struct haproxy_config *config, const char *map)
@@ -144,7 +146,7 @@ void affinity_print_server_rules(FILE *out, const struct haproxy_config *config,
             "{ query -m sub qvt-tester= } || { req.cook(qvt-tester-%06x) -m len gt 0 }\n",
             names.file, cookie_suffix(config), cookie_suffix(config));
     if (config->has_pins) {
-        print_pin_lookup(out, map);
+        print_pin_lookup(out, map, names.file);
     }
 }
 
@@ -180,17 +182,17 @@ static void print_pin_writing(FILE *out, const struct haproxy_config *config, co
             map, haproxy_config_has_rooms(config) ? " || room" : "");
     if (config->pins_by_header) {
         fprintf(out,
-                "    http-response replace-header %s (.+) %%[var(txn.qvt_new_pin)]~\\1 if gets_pin\n"
+                "    http-response replace-header %s (.+) %%[var(txn.qvt_new_pin)].%%[date]~\\1 if gets_pin\n"
                 "    http-response replace-header %s (.+) %%[var(txn.qvt_pin)]~\\1 if { "
                 "srv_name,strcmp(txn.qvt_pinned) eq 0 }\n"
                 "%s { res.fhdr(%s) -m found }\n",
                 config->header, config->header, note, config->header);
     }
     if (config->pins_by_cookie) {
-        fprintf(
-            out,
-            "%s\n    http-response add-header set-cookie \"qvt-pin-%06x=%%[var(txn.qvt_new_pin)].%%[var(txn.qvt_slot)]",
-            note, cookie_suffix(config));
+        fprintf(out,
+                "%s\n    http-response add-header set-cookie "
+                "\"qvt-pin-%06x=%%[var(txn.qvt_new_pin)].%%[date].%%[var(txn.qvt_slot)]",
+                note, cookie_suffix(config));
         print_cookie_end(out, config, "gets_pin");
         fputs("    http-response set-var(txn.qvt_private) bool(1) if gets_pin\n", out);
     }

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """How the proxy keeps users with their silos: pins, rooms, and the places of an id."""
 
+import signal
 import urllib.parse
 from pathlib import Path
 
@@ -55,6 +56,25 @@ class Pins(ProxyCase):
         self.route().until_says("silos 1,")
         self.assertEqual("a", users[0].get())
         self.assertIsNone(users[0].headers["set-cookie"])
+
+    def test_a_new_pin_waits_for_a_proxy_that_learns_of_its_silo_later(self):
+        self.server = self.serve(harness.LONG_LEASES)
+        self.port = self.haproxy.configure("Order", "--pin")
+        late_port = self.haproxy.configure("Order", "--pin", "--backend=late")
+        self.haproxy.start()
+        self.add("a")
+        late = self.route("Order", "--backend=late")
+        late.until_says("silos 1,")
+        late.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(late.process.send_signal, signal.SIGCONT)
+        self.add("b")
+        self.route().until_says("silos 2,")
+        user = next(user for user in self.newcomers() if user.get() == "b")
+        with Caller(late_port) as caller:
+            caller.connection.request("GET", "/", headers={"cookie": "=".join(*user.cookies.items())})
+            until(lambda: "be=late" in self.haproxy.ask("show sess"), what="the wait of the request")
+            late.process.send_signal(signal.SIGCONT)
+            self.assertEqual(b"b", caller.connection.getresponse().read())
 
     def test_a_pin_that_is_wrong_or_whose_silo_refuses_is_replaced(self):
         self.begin(flags=["--pin", "--cookie=visitor"])
