@@ -299,7 +299,8 @@ static const char *why_pins_end(const struct wrapper *wrapper, int64_t due_ms)
     return is_idle ? "no user has come for --pin-idle" : NULL;
 }
 
-/* Takes the drain's pins from KEPT to ENDED, through AWAITED if the silo has had some. What follows a wait gets the usual time. */
+/* Takes the drain's pins from KEPT to ENDED, through AWAITED if the silo has had some. After the wait, the
+ * rest of the drain has at most drain_timeout_ms. */
 static void follow_pins(struct wrapper *wrapper)
 {
     const struct wrapper_options *options = wrapper->options;

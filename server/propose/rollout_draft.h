@@ -126,7 +126,7 @@ QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_draft *edit, const s
  * rollout_start_type. */
 QVT_MUST_CHECK qvt_status rollout_check_baselines(struct rollout_draft *edit);
 
-/* The same for a step of 0 % in a rollout without a service. */
+/* Refuses or freezes a rollout without a service, if it begins with a step of 0 %. */
 QVT_MUST_CHECK qvt_status rollout_check_first_step(struct rollout_draft *edit);
 
 /* A start may come before any silo has told the target's schemas. If this silo is the first to tell them, and cannot read the

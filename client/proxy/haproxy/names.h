@@ -16,10 +16,15 @@
 #define HAPROXY_HOMES_KEY "homes" /* exists if the type has homes */
 #define HAPROXY_READS "/reads"    /* behind a held slot: has the server for GET and HEAD */
 
-/* With pins, a server's name has the pin for its new users, and a TAG has its server. So has BUILD/TAG, also if the pin holds only
- * within the build. */
-#define HAPROXY_BUILD "/build"    /* behind a server's name: has its BUILD */
-#define HAPROXY_TESTERS "tester/" /* before a token: is like a slot. Alone: exists if the proxy knows the rollouts */
+/* The map's keys for pins and testers, and their values:
+ *   SERVER        TAG.ROLLOUT, with which the pins of its new users begin
+ *   SERVER/build  its BUILD
+ *   TAG           the server, if its pins hold for all slots
+ *   BUILD/TAG     the server, if its pins hold at least for the slots of its build
+ *   tester/TOKEN  the server for testers. Later places have a + each, as for a slot
+ *   tester/       any text, if the proxy knows the rollouts */
+#define HAPROXY_BUILD "/build"
+#define HAPROXY_TESTERS "tester/"
 
 /* What the log says of a request's user. For a pin that holds, it has the pin's rollout instead. */
 #define HAPROXY_USER_TESTER "tester"
@@ -27,7 +32,7 @@
 #define HAPROXY_USER_BROKEN "broken" /* the request's pin did not hold */
 #define HAPROXY_USER_ISSUED "issued" /* without pins: the silo has answered with a new id */
 
-/* Behind the name of the variable: a second variable, which has the words `cookie` and `header` for pins, and `rooms`. */
+/* A second environment variable has this suffix. Its value has `cookie` or `header` if pins travel there, and `rooms`. */
 #define HAPROXY_AFFINITY "_AFFINITY"
 
 /* The servers of the configuration. */
