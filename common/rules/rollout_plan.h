@@ -12,7 +12,7 @@
 
 enum { TESTER_TOKEN_BYTES = 16 };
 
-/* What a proxy knows of the open rollout of the service that offers its type. All of it is zero if there is none. */
+/* Describes a service's open rollout for a proxy. All members are zero if no rollout is open. */
 struct type_rollout {
     uint64_t number;
     uint64_t target_key;                           /* the key of its build */

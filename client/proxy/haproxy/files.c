@@ -50,7 +50,7 @@ static const char ACTIONS[] =
     "  txn:set_var('txn.qvt_server', server)\n"
     "end, 2)\n"
     "\n"
-    "-- Another proxy may have learned of a silo a moment sooner. So a pin that is just issued waits up to 1 s for "
+    "-- Another proxy may have learned of a silo a moment sooner. So a new pin waits up to 1 s for "
     "it.\n"
     "core.register_action(name .. '.pin', { 'http-req' }, function(txn)\n"
     "  local tag, issued = txn:get_var('txn.qvt_pin'):match('^(%x+)%.%d+%.(%d+)')\n"

@@ -2090,7 +2090,7 @@ typedef struct _quark_version_v1_PinnedUsers {
     /* The age of the oldest report of such a proxy. */
     bool has_report_age;
     google_protobuf_Duration report_age;
-    /* Changes when a proxy that pins users starts or ends. 0: there is none. */
+    /* A hash of the running proxies that pin users. It is 0 if no such proxy runs. */
     uint64_t proxies_digest;
     /* A proxy has stopped reporting, and no other has replaced it. */
     bool lacks_reports;

@@ -3862,7 +3862,7 @@ struct  Quark__Version__V1__PinnedUsers
    */
   Google__Protobuf__Duration *report_age;
   /*
-   * Changes when a proxy that pins users starts or ends. 0: there is none.
+   * A hash of the running proxies that pin users. It is 0 if no such proxy runs.
    */
   uint64_t proxies_digest;
   /*
