@@ -216,6 +216,11 @@ static double evidence(struct share a, struct share b)
            comparison_surprise(b.bad, b.all * pooled) + comparison_surprise(b.all - b.bad, b.all * (1 - pooled));
 }
 
+double comparison_evidence(double bad, double all, double other_bad, double other_all)
+{
+    return evidence((struct share){bad, all}, (struct share){other_bad, other_all});
+}
+
 static double odds(struct share share)
 {
     return (share.bad + 0.5) / (share.all - share.bad + 0.5);

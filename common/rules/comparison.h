@@ -30,6 +30,15 @@ struct comparison_calls {
     uint64_t left_out;     /* further calls, which are not compared: of earlier users, testers and broken pins */
 };
 
+static inline size_t comparison_bucket_of(uint64_t ms)
+{
+    size_t bucket = 0;
+    while (bucket + 1 < COMPARISON_BUCKETS && ms >> bucket > 0) {
+        bucket++;
+    }
+    return bucket;
+}
+
 /* The calls of both versions in the same time. */
 struct comparison_sides {
     struct comparison_calls target;
@@ -49,8 +58,9 @@ enum comparison_verdict {
     COMPARISON_NOT_WORSE = VERDICT_NOT_WORSE,
     COMPARISON_FAILS_MORE = VERDICT_FAILS_MORE,
     COMPARISON_SLOWER = VERDICT_SLOWER,
-    COMPARISON_CRASHES = VERDICT_CRASHES, /* rules/crashes.h */
-    COMPARISON_STOPPED = VERDICT_STOPPED  /* somebody froze the rollout */
+    COMPARISON_ANSWERS_DIFFER = VERDICT_ANSWERS_DIFFER, /* rules/votes.h */
+    COMPARISON_CRASHES = VERDICT_CRASHES,               /* rules/crashes.h */
+    COMPARISON_STOPPED = VERDICT_STOPPED                /* somebody froze the rollout */
 };
 
 /* A verdict, and the numbers that people are shown for it. */
@@ -109,6 +119,9 @@ double comparison_share_failed(const struct comparison_calls *calls);
  * failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never make
  * the target look slower. */
 struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target);
+
+/* The log-likelihood ratio of "bad of all" against the other share. It is 0 unless the first share is the larger one. */
+double comparison_evidence(double bad, double all, double other_bad, double other_all);
 
 /* One term of a log-likelihood ratio: for something that was seen so often, and expected so often. */
 double comparison_surprise(double seen, double expected);

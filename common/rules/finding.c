@@ -12,6 +12,8 @@ static const struct finding_kind KINDS[] = {
     [VERDICT_SLOWER] = {"SLOWER", FINDING_BY_SLOW_CALLS, "take longer", IS_WORSE},
     [VERDICT_CRASHES] = {"CRASHES", FINDING_BY_CRASHES, "", "silos of the target version crash"},
     [VERDICT_STOPPED] = {"STOPPED", FINDING_NONE, "", ""},
+    [VERDICT_ANSWERS_DIFFER] = {"ANSWERS_DIFFER", FINDING_WITHOUT_NUMBERS, "get other answers",
+                                "the target version gives other answers than the current one"},
 };
 _Static_assert(sizeof KINDS / sizeof KINDS[0] == VERDICT_ARRAY_SIZE, "each Verdict needs a row in KINDS");
 _Static_assert(VERDICT_ARRAY_SIZE <= 32, "a set of findings has one bit for each Verdict");

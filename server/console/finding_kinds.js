@@ -15,6 +15,7 @@ export const FINDING_KINDS = {
   VERDICT_SLOWER: { fault: 'is slower', badCalls: 'slow' },
   VERDICT_CRASHES: { byCrashes: true },
   VERDICT_STOPPED: null,
+  VERDICT_ANSWERS_DIFFER: { fault: 'gives other answers' },
 };
 
 /** A verdict of a newer tracker is a finding without numbers. @param {Message<'Comparison'>['verdict']} verdict @returns {FindingKind | null} */

@@ -36,6 +36,15 @@ PB_BIND(quark_version_v1_RolloutType, quark_version_v1_RolloutType, 2)
 PB_BIND(quark_version_v1_Tolerance, quark_version_v1_Tolerance, AUTO)
 
 
+PB_BIND(quark_version_v1_VoteCounts, quark_version_v1_VoteCounts, AUTO)
+
+
+PB_BIND(quark_version_v1_ComparedEndpoint, quark_version_v1_ComparedEndpoint, AUTO)
+
+
+PB_BIND(quark_version_v1_EndpointFinding, quark_version_v1_EndpointFinding, AUTO)
+
+
 PB_BIND(quark_version_v1_ComparedCalls, quark_version_v1_ComparedCalls, AUTO)
 
 
@@ -55,6 +64,7 @@ PB_BIND(quark_version_v1_Rollout, quark_version_v1_Rollout, 2)
 
 
 PB_BIND(quark_version_v1_Drain, quark_version_v1_Drain, AUTO)
+
 
 
 

@@ -55,8 +55,27 @@ typedef enum _quark_version_v1_Verdict {
     /* Silos of the target crash too often. The rollout's `crashes` has the numbers. */
     quark_version_v1_Verdict_VERDICT_CRASHES = 4,
     /* Somebody froze the rollout, or it could not begin. The rollout's `reason` says why. */
-    quark_version_v1_Verdict_VERDICT_STOPPED = 5
+    quark_version_v1_Verdict_VERDICT_STOPPED = 5,
+    /* The target refuses, redirects or empties answers that the current version gives. The comparison's `votes` has the numbers. */
+    quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER = 6
 } quark_version_v1_Verdict;
+
+/* What a user has got from an endpoint. */
+typedef enum _quark_version_v1_VoteKind {
+    quark_version_v1_VoteKind_VOTE_KIND_UNSPECIFIED = 0,
+    quark_version_v1_VoteKind_VOTE_KIND_GOOD = 1,
+    quark_version_v1_VoteKind_VOTE_KIND_FAILED = 2,
+    /* A WebSocket or an event stream that the silo ended at once. */
+    quark_version_v1_VoteKind_VOTE_KIND_DROPPED = 3,
+    /* A status from 400 to 499, except 410. */
+    quark_version_v1_VoteKind_VOTE_KIND_REFUSED = 4,
+    /* A status from 300 to 399, except 304. */
+    quark_version_v1_VoteKind_VOTE_KIND_REDIRECTED = 5,
+    /* The status 200 without a body. */
+    quark_version_v1_VoteKind_VOTE_KIND_EMPTY = 6,
+    /* Only in an EndpointFinding. */
+    quark_version_v1_VoteKind_VOTE_KIND_SLOW = 7
+} quark_version_v1_VoteKind;
 
 /* Where a drain is. */
 typedef enum _quark_version_v1_DrainPhase {
@@ -226,7 +245,56 @@ typedef struct _quark_version_v1_Tolerance {
     /* A call that takes less is never slow. The tracker rounds it up to a power of two of milliseconds. */
     bool has_latency;
     google_protobuf_Duration latency;
+    /* The guard does not judge these endpoints of a service: "GET /old/ *", "/old/ *" for any method, or "Cart.Checkout". At most 64. */
+    pb_callback_t endpoints;
 } quark_version_v1_Tolerance;
+
+/* The votes of one build for an endpoint. Each of the 1,024 slots has one, so users or actors in the same slot count as one. */
+typedef struct _quark_version_v1_VoteCounts {
+    uint32_t votes;
+    uint32_t failed;
+    uint32_t dropped;
+    uint32_t refused;
+    uint32_t redirected;
+    uint32_t empty;
+    /* The votes on speed. Failures and refusals have none, and neither have answers from cold caches. */
+    uint32_t timed;
+    /* Those of them that took at least the endpoint's `slow_above_ms`. */
+    uint32_t slow;
+    uint32_t median_ms;
+} quark_version_v1_VoteCounts;
+
+/* An endpoint is a folded request such as "POST /orders/ * /pay", or a method such as "Cart.Checkout". */
+typedef struct _quark_version_v1_ComparedEndpoint {
+    /* "other" stands for all that have no entry. */
+    pb_callback_t endpoint;
+    bool has_target;
+    quark_version_v1_VoteCounts target;
+    bool has_current;
+    quark_version_v1_VoteCounts current;
+    /* 0: the current build has too few votes on speed. */
+    uint32_t slow_above_ms;
+    /* It has 1 % of the current build's requests, and the target has fewer than 15 votes. */
+    bool unseen;
+    /* `tolerate` names it. */
+    bool tolerated;
+} quark_version_v1_ComparedEndpoint;
+
+/* Votes that speak against the target. */
+typedef struct _quark_version_v1_EndpointFinding {
+    /* Empty: all endpoints together. */
+    pb_callback_t endpoint;
+    quark_version_v1_VoteKind kind;
+    /* How many of each build's votes are of this kind. */
+    uint32_t target_bad;
+    uint32_t target_votes;
+    uint32_t current_bad;
+    uint32_t current_votes;
+    /* For people: "POST /cart/checkout answered 500 for 7 of 7 users, against 0 of 60". */
+    pb_callback_t text;
+    /* The change may be meant, so the rollout freezes, whatever `on_bad_version` says. */
+    bool question;
+} quark_version_v1_EndpointFinding;
 
 /* The calls of one version in a comparison. */
 typedef struct _quark_version_v1_ComparedCalls {
@@ -434,6 +502,17 @@ typedef struct _quark_version_v1_Rollout {
     /* Output only, while the rollout of a service is open: 32 random hex digits. Proxies send requests that have them to the target.
  The audit log leaves them out. */
     pb_callback_t tester_token;
+    /* Output only, with `service`: the worst first. The tracker writes them when a step ends or the rollout stops.
+ The audit log leaves them out. */
+    pb_callback_t endpoints;
+    /* Output only: findings that an operator has accepted by resuming. They do not stop this rollout again. */
+    pb_callback_t accepted_findings;
+    /* Output only: endpoints that were `unseen` when the last step below 100 % ended. */
+    pb_callback_t unseen_endpoints;
+    /* Output only, if a service's rollout has completed: types that were busy on the old build and had no call on the target. */
+    pb_callback_t unseen_types;
+    /* Output only: a proxy reports the service, so its actors are users and its calls are requests. */
+    bool proxied;
     /* Only in a request: the time of all steps that come from a policy or are built in, and of the request's steps that have none.
  With it, a single empty step counts as no steps. Trackers up to 0.3.0 ignore this field, and refuse such a step. */
     bool has_step_time;
@@ -523,8 +602,12 @@ extern "C" {
 #define _quark_version_v1_BadVersionAction_ARRAYSIZE ((quark_version_v1_BadVersionAction)(quark_version_v1_BadVersionAction_BAD_VERSION_ACTION_ROLL_BACK+1))
 
 #define _quark_version_v1_Verdict_MIN quark_version_v1_Verdict_VERDICT_UNSPECIFIED
-#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_STOPPED
-#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_STOPPED+1))
+#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER
+#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER+1))
+
+#define _quark_version_v1_VoteKind_MIN quark_version_v1_VoteKind_VOTE_KIND_UNSPECIFIED
+#define _quark_version_v1_VoteKind_MAX quark_version_v1_VoteKind_VOTE_KIND_SLOW
+#define _quark_version_v1_VoteKind_ARRAYSIZE ((quark_version_v1_VoteKind)(quark_version_v1_VoteKind_VOTE_KIND_SLOW+1))
 
 #define _quark_version_v1_DrainPhase_MIN quark_version_v1_DrainPhase_DRAIN_PHASE_UNSPECIFIED
 #define _quark_version_v1_DrainPhase_MAX quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED
@@ -544,6 +627,10 @@ extern "C" {
 
 
 
+
+
+
+#define quark_version_v1_EndpointFinding_kind_ENUMTYPE quark_version_v1_VoteKind
 
 
 #define quark_version_v1_Comparison_verdict_ENUMTYPE quark_version_v1_Verdict
@@ -568,13 +655,16 @@ extern "C" {
 #define quark_version_v1_StepCalls_init_default  {0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default}
 #define quark_version_v1_Baseline_init_default   {false, quark_version_v1_CallSum_init_default, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}, 0}
-#define quark_version_v1_Tolerance_init_default  {{{NULL}, NULL}, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_Tolerance_init_default  {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
+#define quark_version_v1_VoteCounts_init_default {0, 0, 0, 0, 0, 0, 0, 0, 0}
+#define quark_version_v1_ComparedEndpoint_init_default {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_default, false, quark_version_v1_VoteCounts_init_default, 0, 0, 0}
+#define quark_version_v1_EndpointFinding_init_default {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ComparedCalls_init_default {0, 0, 0}
 #define quark_version_v1_Comparison_init_default {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_default, false, quark_version_v1_ComparedCalls_init_default, 0, 0}
 #define quark_version_v1_Crash_init_default      {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -585,13 +675,16 @@ extern "C" {
 #define quark_version_v1_StepCalls_init_zero     {0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero}
 #define quark_version_v1_Baseline_init_zero      {false, quark_version_v1_CallSum_init_zero, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}, 0}
-#define quark_version_v1_Tolerance_init_zero     {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_Tolerance_init_zero     {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
+#define quark_version_v1_VoteCounts_init_zero    {0, 0, 0, 0, 0, 0, 0, 0, 0}
+#define quark_version_v1_ComparedEndpoint_init_zero {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_zero, false, quark_version_v1_VoteCounts_init_zero, 0, 0, 0}
+#define quark_version_v1_EndpointFinding_init_zero {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_ComparedCalls_init_zero {0, 0, 0}
 #define quark_version_v1_Comparison_init_zero    {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_zero, false, quark_version_v1_ComparedCalls_init_zero, 0, 0}
 #define quark_version_v1_Crash_init_zero         {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
@@ -644,6 +737,30 @@ extern "C" {
 #define quark_version_v1_Baseline_actors_tag     3
 #define quark_version_v1_Tolerance_failures_tag  1
 #define quark_version_v1_Tolerance_latency_tag   2
+#define quark_version_v1_Tolerance_endpoints_tag 3
+#define quark_version_v1_VoteCounts_votes_tag    1
+#define quark_version_v1_VoteCounts_failed_tag   2
+#define quark_version_v1_VoteCounts_dropped_tag  3
+#define quark_version_v1_VoteCounts_refused_tag  4
+#define quark_version_v1_VoteCounts_redirected_tag 5
+#define quark_version_v1_VoteCounts_empty_tag    6
+#define quark_version_v1_VoteCounts_timed_tag    7
+#define quark_version_v1_VoteCounts_slow_tag     8
+#define quark_version_v1_VoteCounts_median_ms_tag 9
+#define quark_version_v1_ComparedEndpoint_endpoint_tag 1
+#define quark_version_v1_ComparedEndpoint_target_tag 2
+#define quark_version_v1_ComparedEndpoint_current_tag 3
+#define quark_version_v1_ComparedEndpoint_slow_above_ms_tag 4
+#define quark_version_v1_ComparedEndpoint_unseen_tag 5
+#define quark_version_v1_ComparedEndpoint_tolerated_tag 6
+#define quark_version_v1_EndpointFinding_endpoint_tag 1
+#define quark_version_v1_EndpointFinding_kind_tag 2
+#define quark_version_v1_EndpointFinding_target_bad_tag 3
+#define quark_version_v1_EndpointFinding_target_votes_tag 4
+#define quark_version_v1_EndpointFinding_current_bad_tag 5
+#define quark_version_v1_EndpointFinding_current_votes_tag 6
+#define quark_version_v1_EndpointFinding_text_tag 7
+#define quark_version_v1_EndpointFinding_question_tag 8
 #define quark_version_v1_ComparedCalls_calls_tag 1
 #define quark_version_v1_ComparedCalls_failed_tag 2
 #define quark_version_v1_ComparedCalls_slow_tag  3
@@ -725,6 +842,11 @@ extern "C" {
 #define quark_version_v1_Rollout_target_run_time_tag 31
 #define quark_version_v1_Rollout_current_run_time_tag 32
 #define quark_version_v1_Rollout_tester_token_tag 33
+#define quark_version_v1_Rollout_endpoints_tag   34
+#define quark_version_v1_Rollout_accepted_findings_tag 35
+#define quark_version_v1_Rollout_unseen_endpoints_tag 36
+#define quark_version_v1_Rollout_unseen_types_tag 37
+#define quark_version_v1_Rollout_proxied_tag     38
 #define quark_version_v1_Rollout_step_time_tag   40
 #define quark_version_v1_Rollout_zero_keys_tag   41
 #define quark_version_v1_Rollout_admitted_tag    60
@@ -879,10 +1001,48 @@ X(a, STATIC,   SINGULAR, BOOL,     required,          8)
 
 #define quark_version_v1_Tolerance_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   failures,          1) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  latency,           2)
+X(a, STATIC,   OPTIONAL, MESSAGE,  latency,           2) \
+X(a, CALLBACK, REPEATED, STRING,   endpoints,         3)
 #define quark_version_v1_Tolerance_CALLBACK pb_default_field_callback
 #define quark_version_v1_Tolerance_DEFAULT NULL
 #define quark_version_v1_Tolerance_latency_MSGTYPE google_protobuf_Duration
+
+#define quark_version_v1_VoteCounts_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT32,   votes,             1) \
+X(a, STATIC,   SINGULAR, UINT32,   failed,            2) \
+X(a, STATIC,   SINGULAR, UINT32,   dropped,           3) \
+X(a, STATIC,   SINGULAR, UINT32,   refused,           4) \
+X(a, STATIC,   SINGULAR, UINT32,   redirected,        5) \
+X(a, STATIC,   SINGULAR, UINT32,   empty,             6) \
+X(a, STATIC,   SINGULAR, UINT32,   timed,             7) \
+X(a, STATIC,   SINGULAR, UINT32,   slow,              8) \
+X(a, STATIC,   SINGULAR, UINT32,   median_ms,         9)
+#define quark_version_v1_VoteCounts_CALLBACK NULL
+#define quark_version_v1_VoteCounts_DEFAULT NULL
+
+#define quark_version_v1_ComparedEndpoint_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   endpoint,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  target,            2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  current,           3) \
+X(a, STATIC,   SINGULAR, UINT32,   slow_above_ms,     4) \
+X(a, STATIC,   SINGULAR, BOOL,     unseen,            5) \
+X(a, STATIC,   SINGULAR, BOOL,     tolerated,         6)
+#define quark_version_v1_ComparedEndpoint_CALLBACK pb_default_field_callback
+#define quark_version_v1_ComparedEndpoint_DEFAULT NULL
+#define quark_version_v1_ComparedEndpoint_target_MSGTYPE quark_version_v1_VoteCounts
+#define quark_version_v1_ComparedEndpoint_current_MSGTYPE quark_version_v1_VoteCounts
+
+#define quark_version_v1_EndpointFinding_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   endpoint,          1) \
+X(a, STATIC,   SINGULAR, UENUM,    kind,              2) \
+X(a, STATIC,   SINGULAR, UINT32,   target_bad,        3) \
+X(a, STATIC,   SINGULAR, UINT32,   target_votes,      4) \
+X(a, STATIC,   SINGULAR, UINT32,   current_bad,       5) \
+X(a, STATIC,   SINGULAR, UINT32,   current_votes,     6) \
+X(a, CALLBACK, SINGULAR, STRING,   text,              7) \
+X(a, STATIC,   SINGULAR, BOOL,     question,          8)
+#define quark_version_v1_EndpointFinding_CALLBACK pb_default_field_callback
+#define quark_version_v1_EndpointFinding_DEFAULT NULL
 
 #define quark_version_v1_ComparedCalls_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   calls,             1) \
@@ -971,6 +1131,11 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  tolerate,         30) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  target_run_time,  31) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  current_run_time,  32) \
 X(a, CALLBACK, SINGULAR, STRING,   tester_token,     33) \
+X(a, CALLBACK, REPEATED, MESSAGE,  endpoints,        34) \
+X(a, CALLBACK, REPEATED, MESSAGE,  accepted_findings,  35) \
+X(a, CALLBACK, REPEATED, STRING,   unseen_endpoints,  36) \
+X(a, CALLBACK, REPEATED, STRING,   unseen_types,     37) \
+X(a, STATIC,   SINGULAR, BOOL,     proxied,          38) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  step_time,        40) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  zero_keys,        41) \
 X(a, STATIC,   SINGULAR, UINT32,   admitted,         60) \
@@ -993,6 +1158,8 @@ X(a, STATIC,   SINGULAR, UINT32,   actor_types_left_out,  70)
 #define quark_version_v1_Rollout_tolerate_MSGTYPE quark_version_v1_Tolerance
 #define quark_version_v1_Rollout_target_run_time_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_Rollout_current_run_time_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_Rollout_endpoints_MSGTYPE quark_version_v1_ComparedEndpoint
+#define quark_version_v1_Rollout_accepted_findings_MSGTYPE quark_version_v1_EndpointFinding
 #define quark_version_v1_Rollout_step_time_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_Rollout_zero_keys_MSGTYPE google_protobuf_FieldMask
 
@@ -1037,6 +1204,9 @@ extern const pb_msgdesc_t quark_version_v1_StepCalls_msg;
 extern const pb_msgdesc_t quark_version_v1_Baseline_msg;
 extern const pb_msgdesc_t quark_version_v1_RolloutType_msg;
 extern const pb_msgdesc_t quark_version_v1_Tolerance_msg;
+extern const pb_msgdesc_t quark_version_v1_VoteCounts_msg;
+extern const pb_msgdesc_t quark_version_v1_ComparedEndpoint_msg;
+extern const pb_msgdesc_t quark_version_v1_EndpointFinding_msg;
 extern const pb_msgdesc_t quark_version_v1_ComparedCalls_msg;
 extern const pb_msgdesc_t quark_version_v1_Comparison_msg;
 extern const pb_msgdesc_t quark_version_v1_Crash_msg;
@@ -1056,6 +1226,9 @@ extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 #define quark_version_v1_Baseline_fields &quark_version_v1_Baseline_msg
 #define quark_version_v1_RolloutType_fields &quark_version_v1_RolloutType_msg
 #define quark_version_v1_Tolerance_fields &quark_version_v1_Tolerance_msg
+#define quark_version_v1_VoteCounts_fields &quark_version_v1_VoteCounts_msg
+#define quark_version_v1_ComparedEndpoint_fields &quark_version_v1_ComparedEndpoint_msg
+#define quark_version_v1_EndpointFinding_fields &quark_version_v1_EndpointFinding_msg
 #define quark_version_v1_ComparedCalls_fields &quark_version_v1_ComparedCalls_msg
 #define quark_version_v1_Comparison_fields &quark_version_v1_Comparison_msg
 #define quark_version_v1_Crash_fields &quark_version_v1_Crash_msg
@@ -1074,6 +1247,8 @@ extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 /* quark_version_v1_Baseline_size depends on runtime parameters */
 /* quark_version_v1_RolloutType_size depends on runtime parameters */
 /* quark_version_v1_Tolerance_size depends on runtime parameters */
+/* quark_version_v1_ComparedEndpoint_size depends on runtime parameters */
+/* quark_version_v1_EndpointFinding_size depends on runtime parameters */
 /* quark_version_v1_Comparison_size depends on runtime parameters */
 /* quark_version_v1_Crash_size depends on runtime parameters */
 /* quark_version_v1_Crashes_size depends on runtime parameters */
@@ -1082,6 +1257,7 @@ extern const pb_msgdesc_t quark_version_v1_Drain_msg;
 /* quark_version_v1_Drain_size depends on runtime parameters */
 #define quark_version_v1_ComparedCalls_size      33
 #define quark_version_v1_RolloutStep_size        32
+#define quark_version_v1_VoteCounts_size         54
 
 #ifdef __cplusplus
 } /* extern "C" */

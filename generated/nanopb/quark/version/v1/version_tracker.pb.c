@@ -42,6 +42,12 @@ PB_BIND(quark_version_v1_UnregisterSiloResponse, quark_version_v1_UnregisterSilo
 PB_BIND(quark_version_v1_CallCount, quark_version_v1_CallCount, AUTO)
 
 
+PB_BIND(quark_version_v1_EndpointCalls, quark_version_v1_EndpointCalls, AUTO)
+
+
+PB_BIND(quark_version_v1_Vote, quark_version_v1_Vote, AUTO)
+
+
 PB_BIND(quark_version_v1_HeartbeatRequest, quark_version_v1_HeartbeatRequest, AUTO)
 
 

@@ -224,7 +224,9 @@ typedef enum _quark_version_v1_RolloutWait {
     /* The rollout is frozen. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_OPERATOR = 14,
     /* A silo of the target has the same address as a silo of another build. */
-    quark_version_v1_RolloutWait_ROLLOUT_WAIT_ADDRESS = 15
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_ADDRESS = 15,
+    /* With `require_comparison`: a busy endpoint has too few votes of the target. */
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_VOTES = 16
 } quark_version_v1_RolloutWait;
 
 typedef enum _quark_version_v1_TrafficPeriod {
@@ -483,7 +485,33 @@ typedef struct _quark_version_v1_CallCount {
     pb_callback_t latency_buckets;
     /* About how many different actors of the type were called in the last minute. Left out: `actors` of `activity` counts. */
     uint32_t actors;
+    /* The part of these calls whose method the silo has named. At most 64. */
+    pb_callback_t methods;
 } quark_version_v1_CallCount;
+
+/* The calls of one endpoint since the last report. */
+typedef struct _quark_version_v1_EndpointCalls {
+    /* From a silo: the method, without the type. At most 120 bytes of UTF-8, without control characters. */
+    pb_callback_t endpoint;
+    /* The first answers of at most 128 slots. The tracker keeps a slot's first vote in each step, so a repeat does no harm. */
+    pb_callback_t votes;
+    uint64_t calls;
+    /* Only from silos: as in CallCount, with each call in one bucket. */
+    uint64_t failed;
+    pb_callback_t latency_buckets;
+    /* Only from proxies: the rollout's target answered, and not its current build. */
+    bool target;
+} quark_version_v1_EndpointCalls;
+
+typedef struct _quark_version_v1_Vote {
+    /* Below 1,024. A silo may use any hash of the actor's id that all silos of the service use. */
+    uint32_t slot;
+    quark_version_v1_VoteKind kind;
+    /* The HTTP status, if there was one and it shows the kind. */
+    uint32_t status;
+    /* Rounded up. 0: not known. */
+    uint32_t time_ms;
+} quark_version_v1_Vote;
 
 typedef struct _quark_version_v1_HeartbeatRequest {
     pb_callback_t cluster;
@@ -525,6 +553,8 @@ typedef struct _quark_version_v1_HeartbeatResponse {
     /* For a silo of a service. It replaces the one that the silo has kept. */
     bool has_claim;
     quark_version_v1_BuildClaim claim;
+    /* The silo's service has an open rollout. Otherwise the silo may leave `CallCount.methods` out. */
+    bool wants_votes;
 } quark_version_v1_HeartbeatResponse;
 
 typedef struct _quark_version_v1_RegisterSiloVersionsRequest {
@@ -1217,6 +1247,8 @@ typedef struct _quark_version_v1_RolloutProgress {
     /* With `pins`: as `called_basis_points`, but only of the requests that came without a pin. */
     bool has_newcomer_basis_points;
     uint32_t newcomer_basis_points;
+    /* As in the rollout, but up to date. */
+    pb_callback_t endpoints;
     /* "/?qvt-tester=TOKEN". Behind the address of the site, it sends a browser to the target. It is set in a step of 0 %, and while
  a proxy reports the service. */
     pb_callback_t tester_link;
@@ -2050,6 +2082,9 @@ typedef struct _quark_version_v1_ProxiedCalls {
     google_protobuf_Duration pin_idle;
     /* With `takes_pins`: the silo has an open request, WebSocket or event stream. */
     bool connected;
+    /* Not in `totals`: the calls of tolerated endpoints, and of users who fail far more often than the others. */
+    bool has_excused;
+    quark_version_v1_CallSum excused;
 } quark_version_v1_ProxiedCalls;
 
 /* A slot that is moving. The proxy passes none of its requests on, and none is in flight. */
@@ -2076,6 +2111,10 @@ typedef struct _quark_version_v1_ReportProxyRequest {
     bool pins;
     /* With `pins`: the number of the rollout whose earlier users the proxy counts apart, or 0. */
     uint64_t rollout;
+    /* The number of the rollout that `endpoints` are for. */
+    uint64_t voted_rollout;
+    /* At most 65 for each build. */
+    pb_callback_t endpoints;
 } quark_version_v1_ReportProxyRequest;
 
 /* What the reports of the last 10 s say of a silo's pinned users. */
@@ -2135,6 +2174,8 @@ typedef struct _quark_version_v1_ReportProxyResponse {
     google_protobuf_Duration age;
     /* Those of the request that the tracker knows. */
     pb_callback_t silos;
+    /* `tolerate.endpoints` of the type's open rollout. */
+    pb_callback_t tolerated_endpoints;
 } quark_version_v1_ReportProxyResponse;
 
 typedef struct _quark_version_v1_GetProxiesRequest {
@@ -2199,8 +2240,8 @@ extern "C" {
 #define _quark_version_v1_RestoreOutcome_ARRAYSIZE ((quark_version_v1_RestoreOutcome)(quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED+1))
 
 #define _quark_version_v1_RolloutWait_MIN quark_version_v1_RolloutWait_ROLLOUT_WAIT_UNSPECIFIED
-#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_ADDRESS
-#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_ADDRESS+1))
+#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_VOTES
+#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_VOTES+1))
 
 #define _quark_version_v1_TrafficPeriod_MIN quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_UNSPECIFIED
 #define _quark_version_v1_TrafficPeriod_MAX quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP
@@ -2238,6 +2279,9 @@ extern "C" {
 
 
 
+
+
+#define quark_version_v1_Vote_kind_ENUMTYPE quark_version_v1_VoteKind
 
 
 #define quark_version_v1_HeartbeatResponse_drain_phase_ENUMTYPE quark_version_v1_DrainPhase
@@ -2414,9 +2458,11 @@ extern "C" {
 #define quark_version_v1_UpdateSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
-#define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_EndpointCalls_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
-#define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default}
+#define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_RegisterSiloVersionsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
@@ -2474,7 +2520,7 @@ extern "C" {
 #define quark_version_v1_ListServicesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, 0}
-#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, false, quark_version_v1_RolloutProgress_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetTrafficRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_TrafficPeriod_MIN, false, quark_version_v1_Position_init_default, 0}
@@ -2532,12 +2578,12 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0}
+#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
+#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default}
-#define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
+#define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_HeldIncarnation_init_zero {0, {{NULL}, NULL}, 0}
@@ -2551,9 +2597,11 @@ extern "C" {
 #define quark_version_v1_UpdateSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
-#define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_EndpointCalls_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
-#define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero}
+#define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 #define quark_version_v1_RegisterSiloVersionsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
@@ -2611,7 +2659,7 @@ extern "C" {
 #define quark_version_v1_ListServicesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, 0}
-#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, false, quark_version_v1_RolloutProgress_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetTrafficRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_TrafficPeriod_MIN, false, quark_version_v1_Position_init_zero, 0}
@@ -2669,12 +2717,12 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0}
+#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0}
+#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero}
-#define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
+#define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
 
@@ -2753,6 +2801,17 @@ extern "C" {
 #define quark_version_v1_CallCount_failed_tag    4
 #define quark_version_v1_CallCount_latency_buckets_tag 5
 #define quark_version_v1_CallCount_actors_tag    6
+#define quark_version_v1_CallCount_methods_tag   7
+#define quark_version_v1_EndpointCalls_endpoint_tag 1
+#define quark_version_v1_EndpointCalls_votes_tag 2
+#define quark_version_v1_EndpointCalls_calls_tag 3
+#define quark_version_v1_EndpointCalls_failed_tag 4
+#define quark_version_v1_EndpointCalls_latency_buckets_tag 5
+#define quark_version_v1_EndpointCalls_target_tag 6
+#define quark_version_v1_Vote_slot_tag           1
+#define quark_version_v1_Vote_kind_tag           2
+#define quark_version_v1_Vote_status_tag         3
+#define quark_version_v1_Vote_time_ms_tag        4
 #define quark_version_v1_HeartbeatRequest_cluster_tag 1
 #define quark_version_v1_HeartbeatRequest_silo_id_tag 2
 #define quark_version_v1_HeartbeatRequest_health_tag 3
@@ -2770,6 +2829,7 @@ extern "C" {
 #define quark_version_v1_HeartbeatResponse_drain_phase_tag 6
 #define quark_version_v1_HeartbeatResponse_drain_left_tag 7
 #define quark_version_v1_HeartbeatResponse_claim_tag 8
+#define quark_version_v1_HeartbeatResponse_wants_votes_tag 9
 #define quark_version_v1_RegisterSiloVersionsRequest_cluster_tag 1
 #define quark_version_v1_RegisterSiloVersionsRequest_silo_id_tag 2
 #define quark_version_v1_RegisterSiloVersionsRequest_actor_type_versions_tag 3
@@ -3054,6 +3114,7 @@ extern "C" {
 #define quark_version_v1_RolloutProgress_wait_tag 8
 #define quark_version_v1_RolloutProgress_pins_tag 9
 #define quark_version_v1_RolloutProgress_newcomer_basis_points_tag 10
+#define quark_version_v1_RolloutProgress_endpoints_tag 11
 #define quark_version_v1_RolloutProgress_tester_link_tag 20
 #define quark_version_v1_RolloutProgress_tester_header_tag 21
 #define quark_version_v1_RolloutProgress_no_testers_reason_tag 22
@@ -3414,6 +3475,7 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_takes_pins_tag 9
 #define quark_version_v1_ProxiedCalls_pin_idle_tag 10
 #define quark_version_v1_ProxiedCalls_connected_tag 11
+#define quark_version_v1_ProxiedCalls_excused_tag 12
 #define quark_version_v1_QuietMove_slot_tag      1
 #define quark_version_v1_QuietMove_target_term_tag 2
 #define quark_version_v1_ReportProxyRequest_cluster_tag 1
@@ -3425,6 +3487,8 @@ extern "C" {
 #define quark_version_v1_ReportProxyRequest_leaving_tag 7
 #define quark_version_v1_ReportProxyRequest_pins_tag 8
 #define quark_version_v1_ReportProxyRequest_rollout_tag 9
+#define quark_version_v1_ReportProxyRequest_voted_rollout_tag 10
+#define quark_version_v1_ReportProxyRequest_endpoints_tag 11
 #define quark_version_v1_PinnedUsers_taken_tag   1
 #define quark_version_v1_PinnedUsers_connected_tag 2
 #define quark_version_v1_PinnedUsers_idle_tag    3
@@ -3448,6 +3512,7 @@ extern "C" {
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
 #define quark_version_v1_ReportProxyResponse_age_tag 3
 #define quark_version_v1_ReportProxyResponse_silos_tag 4
+#define quark_version_v1_ReportProxyResponse_tolerated_endpoints_tag 5
 #define quark_version_v1_GetProxiesRequest_cluster_tag 1
 #define quark_version_v1_GetProxiesRequest_actor_type_tag 2
 #define quark_version_v1_GetProxiesRequest_incarnations_tag 3
@@ -3609,9 +3674,30 @@ X(a, CALLBACK, SINGULAR, STRING,   version,           2) \
 X(a, STATIC,   SINGULAR, UINT64,   ok,                3) \
 X(a, STATIC,   SINGULAR, UINT64,   failed,            4) \
 X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   5) \
-X(a, STATIC,   SINGULAR, UINT32,   actors,            6)
+X(a, STATIC,   SINGULAR, UINT32,   actors,            6) \
+X(a, CALLBACK, REPEATED, MESSAGE,  methods,           7)
 #define quark_version_v1_CallCount_CALLBACK pb_default_field_callback
 #define quark_version_v1_CallCount_DEFAULT NULL
+#define quark_version_v1_CallCount_methods_MSGTYPE quark_version_v1_EndpointCalls
+
+#define quark_version_v1_EndpointCalls_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   endpoint,          1) \
+X(a, CALLBACK, REPEATED, MESSAGE,  votes,             2) \
+X(a, STATIC,   SINGULAR, UINT64,   calls,             3) \
+X(a, STATIC,   SINGULAR, UINT64,   failed,            4) \
+X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   5) \
+X(a, STATIC,   SINGULAR, BOOL,     target,            6)
+#define quark_version_v1_EndpointCalls_CALLBACK pb_default_field_callback
+#define quark_version_v1_EndpointCalls_DEFAULT NULL
+#define quark_version_v1_EndpointCalls_votes_MSGTYPE quark_version_v1_Vote
+
+#define quark_version_v1_Vote_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT32,   slot,              1) \
+X(a, STATIC,   SINGULAR, UENUM,    kind,              2) \
+X(a, STATIC,   SINGULAR, UINT32,   status,            3) \
+X(a, STATIC,   SINGULAR, UINT32,   time_ms,           4)
+#define quark_version_v1_Vote_CALLBACK NULL
+#define quark_version_v1_Vote_DEFAULT NULL
 
 #define quark_version_v1_HeartbeatRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -3638,7 +3724,8 @@ X(a, STATIC,   SINGULAR, UINT64,   incarnation,       4) \
 X(a, STATIC,   SINGULAR, UINT32,   lease_remaining_ms,   5) \
 X(a, STATIC,   SINGULAR, UENUM,    drain_phase,       6) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  drain_left,        7) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  claim,             8)
+X(a, STATIC,   OPTIONAL, MESSAGE,  claim,             8) \
+X(a, STATIC,   SINGULAR, BOOL,     wants_votes,       9)
 #define quark_version_v1_HeartbeatResponse_CALLBACK NULL
 #define quark_version_v1_HeartbeatResponse_DEFAULT NULL
 #define quark_version_v1_HeartbeatResponse_position_MSGTYPE quark_version_v1_Position
@@ -4273,6 +4360,7 @@ X(a, STATIC,   OPTIONAL, UINT32,   called_basis_points,   7) \
 X(a, STATIC,   SINGULAR, UENUM,    wait,              8) \
 X(a, STATIC,   SINGULAR, BOOL,     pins,              9) \
 X(a, STATIC,   OPTIONAL, UINT32,   newcomer_basis_points,  10) \
+X(a, CALLBACK, REPEATED, MESSAGE,  endpoints,        11) \
 X(a, CALLBACK, SINGULAR, STRING,   tester_link,      20) \
 X(a, CALLBACK, SINGULAR, STRING,   tester_header,    21) \
 X(a, CALLBACK, SINGULAR, STRING,   no_testers_reason,  22)
@@ -4280,6 +4368,7 @@ X(a, CALLBACK, SINGULAR, STRING,   no_testers_reason,  22)
 #define quark_version_v1_RolloutProgress_DEFAULT NULL
 #define quark_version_v1_RolloutProgress_step_left_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_RolloutProgress_comparisons_MSGTYPE quark_version_v1_Comparison
+#define quark_version_v1_RolloutProgress_endpoints_MSGTYPE quark_version_v1_ComparedEndpoint
 
 #define quark_version_v1_GetRolloutRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -4992,13 +5081,15 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  uncompared,        7) \
 X(a, STATIC,   SINGULAR, UINT64,   placed,            8) \
 X(a, STATIC,   SINGULAR, BOOL,     takes_pins,        9) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  pin_idle,         10) \
-X(a, STATIC,   SINGULAR, BOOL,     connected,        11)
+X(a, STATIC,   SINGULAR, BOOL,     connected,        11) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  excused,          12)
 #define quark_version_v1_ProxiedCalls_CALLBACK NULL
 #define quark_version_v1_ProxiedCalls_DEFAULT NULL
 #define quark_version_v1_ProxiedCalls_totals_MSGTYPE quark_version_v1_CallSum
 #define quark_version_v1_ProxiedCalls_earlier_users_MSGTYPE quark_version_v1_CallSum
 #define quark_version_v1_ProxiedCalls_uncompared_MSGTYPE quark_version_v1_CallSum
 #define quark_version_v1_ProxiedCalls_pin_idle_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_ProxiedCalls_excused_MSGTYPE quark_version_v1_CallSum
 
 #define quark_version_v1_QuietMove_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT32,   slot,              1) \
@@ -5015,11 +5106,14 @@ X(a, CALLBACK, REPEATED, MESSAGE,  silos,             5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  quiet_moves,       6) \
 X(a, STATIC,   SINGULAR, BOOL,     leaving,           7) \
 X(a, STATIC,   SINGULAR, BOOL,     pins,              8) \
-X(a, STATIC,   SINGULAR, UINT64,   rollout,           9)
+X(a, STATIC,   SINGULAR, UINT64,   rollout,           9) \
+X(a, STATIC,   SINGULAR, UINT64,   voted_rollout,    10) \
+X(a, CALLBACK, REPEATED, MESSAGE,  endpoints,        11)
 #define quark_version_v1_ReportProxyRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyRequest_DEFAULT NULL
 #define quark_version_v1_ReportProxyRequest_silos_MSGTYPE quark_version_v1_ProxiedCalls
 #define quark_version_v1_ReportProxyRequest_quiet_moves_MSGTYPE quark_version_v1_QuietMove
+#define quark_version_v1_ReportProxyRequest_endpoints_MSGTYPE quark_version_v1_EndpointCalls
 
 #define quark_version_v1_PinnedUsers_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, BOOL,     taken,             1) \
@@ -5056,7 +5150,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  pinned_users,     11)
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
-X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4)
+X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4) \
+X(a, CALLBACK, REPEATED, STRING,   tolerated_endpoints,   5)
 #define quark_version_v1_ReportProxyResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyResponse_DEFAULT NULL
 #define quark_version_v1_ReportProxyResponse_position_MSGTYPE quark_version_v1_Position
@@ -5102,6 +5197,8 @@ extern const pb_msgdesc_t quark_version_v1_UpdateSiloResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_UnregisterSiloRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_UnregisterSiloResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_CallCount_msg;
+extern const pb_msgdesc_t quark_version_v1_EndpointCalls_msg;
+extern const pb_msgdesc_t quark_version_v1_Vote_msg;
 extern const pb_msgdesc_t quark_version_v1_HeartbeatRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_HeartbeatResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_RegisterSiloVersionsRequest_msg;
@@ -5241,6 +5338,8 @@ extern const pb_msgdesc_t quark_version_v1_GetProxiesResponse_msg;
 #define quark_version_v1_UnregisterSiloRequest_fields &quark_version_v1_UnregisterSiloRequest_msg
 #define quark_version_v1_UnregisterSiloResponse_fields &quark_version_v1_UnregisterSiloResponse_msg
 #define quark_version_v1_CallCount_fields &quark_version_v1_CallCount_msg
+#define quark_version_v1_EndpointCalls_fields &quark_version_v1_EndpointCalls_msg
+#define quark_version_v1_Vote_fields &quark_version_v1_Vote_msg
 #define quark_version_v1_HeartbeatRequest_fields &quark_version_v1_HeartbeatRequest_msg
 #define quark_version_v1_HeartbeatResponse_fields &quark_version_v1_HeartbeatResponse_msg
 #define quark_version_v1_RegisterSiloVersionsRequest_fields &quark_version_v1_RegisterSiloVersionsRequest_msg
@@ -5379,6 +5478,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_UpdateSiloRequest_size depends on runtime parameters */
 /* quark_version_v1_UnregisterSiloRequest_size depends on runtime parameters */
 /* quark_version_v1_CallCount_size depends on runtime parameters */
+/* quark_version_v1_EndpointCalls_size depends on runtime parameters */
 /* quark_version_v1_HeartbeatRequest_size depends on runtime parameters */
 /* quark_version_v1_RegisterSiloVersionsRequest_size depends on runtime parameters */
 /* quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_size depends on runtime parameters */
@@ -5488,8 +5588,16 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_UnregisterSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_UpdateSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #endif
+#define quark_version_v1_PinnedUsers_size        91
+#define quark_version_v1_ProblemCount_size       10
+#define quark_version_v1_QuietMove_size          17
+#define quark_version_v1_StatusCount_size        8
+#define quark_version_v1_TrafficPoint_size       36
+#define quark_version_v1_Vote_size               20
+#define quark_version_v1_WatchEnd_size           0
+#define quark_version_v1_WatchProgress_size      24
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_BuildClaim_size)
-#define quark_version_v1_HeartbeatResponse_size  (103 + quark_version_v1_Position_size + quark_version_v1_BuildClaim_size)
+#define quark_version_v1_HeartbeatResponse_size  (105 + quark_version_v1_Position_size + quark_version_v1_BuildClaim_size)
 #endif
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_AssemblyVersionInfo_size)
 #define quark_version_v1_GetActorTypeVersionResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_AssemblyVersionInfo_size)
@@ -5507,13 +5615,6 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_ResumeExpiryResponse_size (54 + quark_version_v1_Position_size)
 #define quark_version_v1_WatchReset_size         (6 + quark_version_v1_Position_size)
 #endif
-#define quark_version_v1_PinnedUsers_size        91
-#define quark_version_v1_ProblemCount_size       10
-#define quark_version_v1_QuietMove_size          17
-#define quark_version_v1_StatusCount_size        8
-#define quark_version_v1_TrafficPoint_size       36
-#define quark_version_v1_WatchEnd_size           0
-#define quark_version_v1_WatchProgress_size      24
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Drain_size)
 #define quark_version_v1_CancelDrainResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_Drain_size)
 #define quark_version_v1_GetDrainResponse_size   (60 + quark_version_v1_Position_size + quark_version_v1_Drain_size)
@@ -5525,8 +5626,8 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Position_size) && defined(quark_version_v1_Record_size) && defined(quark_version_v1_RecordKey_size) && defined(quark_version_v1_Change_size)
 #define quark_version_v1_WatchResponse_size      (6 + quark_version_v1_Position_size + sizeof(union quark_version_v1_WatchResponse_event_size_union))
 #endif
-#if defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size)
-#define quark_version_v1_ProxiedCalls_size       (78 + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size)
+#if defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size)
+#define quark_version_v1_ProxiedCalls_size       (84 + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size)
 #endif
 
 #ifdef __cplusplus

@@ -457,6 +457,141 @@ void   quark__version__v1__tolerance__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__tolerance__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__vote_counts__init
+                     (Quark__Version__V1__VoteCounts         *message)
+{
+  static const Quark__Version__V1__VoteCounts init_value = QUARK__VERSION__V1__VOTE_COUNTS__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__vote_counts__get_packed_size
+                     (const Quark__Version__V1__VoteCounts *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__vote_counts__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__vote_counts__pack
+                     (const Quark__Version__V1__VoteCounts *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__vote_counts__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__vote_counts__pack_to_buffer
+                     (const Quark__Version__V1__VoteCounts *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__vote_counts__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__VoteCounts *
+       quark__version__v1__vote_counts__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__VoteCounts *)
+     protobuf_c_message_unpack (&quark__version__v1__vote_counts__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__vote_counts__free_unpacked
+                     (Quark__Version__V1__VoteCounts *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__vote_counts__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__compared_endpoint__init
+                     (Quark__Version__V1__ComparedEndpoint         *message)
+{
+  static const Quark__Version__V1__ComparedEndpoint init_value = QUARK__VERSION__V1__COMPARED_ENDPOINT__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__compared_endpoint__get_packed_size
+                     (const Quark__Version__V1__ComparedEndpoint *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__compared_endpoint__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__compared_endpoint__pack
+                     (const Quark__Version__V1__ComparedEndpoint *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__compared_endpoint__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__compared_endpoint__pack_to_buffer
+                     (const Quark__Version__V1__ComparedEndpoint *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__compared_endpoint__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__ComparedEndpoint *
+       quark__version__v1__compared_endpoint__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__ComparedEndpoint *)
+     protobuf_c_message_unpack (&quark__version__v1__compared_endpoint__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__compared_endpoint__free_unpacked
+                     (Quark__Version__V1__ComparedEndpoint *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__compared_endpoint__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__endpoint_finding__init
+                     (Quark__Version__V1__EndpointFinding         *message)
+{
+  static const Quark__Version__V1__EndpointFinding init_value = QUARK__VERSION__V1__ENDPOINT_FINDING__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__endpoint_finding__get_packed_size
+                     (const Quark__Version__V1__EndpointFinding *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__endpoint_finding__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__endpoint_finding__pack
+                     (const Quark__Version__V1__EndpointFinding *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__endpoint_finding__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__endpoint_finding__pack_to_buffer
+                     (const Quark__Version__V1__EndpointFinding *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__endpoint_finding__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__EndpointFinding *
+       quark__version__v1__endpoint_finding__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__EndpointFinding *)
+     protobuf_c_message_unpack (&quark__version__v1__endpoint_finding__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__endpoint_finding__free_unpacked
+                     (Quark__Version__V1__EndpointFinding *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__endpoint_finding__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__compared_calls__init
                      (Quark__Version__V1__ComparedCalls         *message)
 {
@@ -1896,7 +2031,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout_type__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__tolerance__field_descriptors[2] =
+static const ProtobufCFieldDescriptor quark__version__v1__tolerance__field_descriptors[3] =
 {
   {
     "failures",
@@ -1922,15 +2057,28 @@ static const ProtobufCFieldDescriptor quark__version__v1__tolerance__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "endpoints",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__Tolerance, n_endpoints),
+    offsetof(Quark__Version__V1__Tolerance, endpoints),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__tolerance__field_indices_by_name[] = {
+  2,   /* field[2] = endpoints */
   0,   /* field[0] = failures */
   1,   /* field[1] = latency */
 };
 static const ProtobufCIntRange quark__version__v1__tolerance__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__tolerance__descriptor =
 {
@@ -1940,11 +2088,385 @@ const ProtobufCMessageDescriptor quark__version__v1__tolerance__descriptor =
   "Quark__Version__V1__Tolerance",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Tolerance),
-  2,
+  3,
   quark__version__v1__tolerance__field_descriptors,
   quark__version__v1__tolerance__field_indices_by_name,
   1,  quark__version__v1__tolerance__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__tolerance__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__vote_counts__field_descriptors[9] =
+{
+  {
+    "votes",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, votes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failed",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, failed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "dropped",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, dropped),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "refused",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, refused),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "redirected",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, redirected),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "empty",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, empty),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "timed",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, timed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "slow",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, slow),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "median_ms",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__VoteCounts, median_ms),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__vote_counts__field_indices_by_name[] = {
+  2,   /* field[2] = dropped */
+  5,   /* field[5] = empty */
+  1,   /* field[1] = failed */
+  8,   /* field[8] = median_ms */
+  4,   /* field[4] = redirected */
+  3,   /* field[3] = refused */
+  7,   /* field[7] = slow */
+  6,   /* field[6] = timed */
+  0,   /* field[0] = votes */
+};
+static const ProtobufCIntRange quark__version__v1__vote_counts__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 9 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__vote_counts__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.VoteCounts",
+  "VoteCounts",
+  "Quark__Version__V1__VoteCounts",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__VoteCounts),
+  9,
+  quark__version__v1__vote_counts__field_descriptors,
+  quark__version__v1__vote_counts__field_indices_by_name,
+  1,  quark__version__v1__vote_counts__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__vote_counts__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__compared_endpoint__field_descriptors[6] =
+{
+  {
+    "endpoint",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ComparedEndpoint, endpoint),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "target",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ComparedEndpoint, target),
+    &quark__version__v1__vote_counts__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "current",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ComparedEndpoint, current),
+    &quark__version__v1__vote_counts__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "slow_above_ms",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ComparedEndpoint, slow_above_ms),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unseen",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ComparedEndpoint, unseen),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "tolerated",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ComparedEndpoint, tolerated),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__compared_endpoint__field_indices_by_name[] = {
+  2,   /* field[2] = current */
+  0,   /* field[0] = endpoint */
+  3,   /* field[3] = slow_above_ms */
+  1,   /* field[1] = target */
+  5,   /* field[5] = tolerated */
+  4,   /* field[4] = unseen */
+};
+static const ProtobufCIntRange quark__version__v1__compared_endpoint__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__compared_endpoint__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.ComparedEndpoint",
+  "ComparedEndpoint",
+  "Quark__Version__V1__ComparedEndpoint",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__ComparedEndpoint),
+  6,
+  quark__version__v1__compared_endpoint__field_descriptors,
+  quark__version__v1__compared_endpoint__field_indices_by_name,
+  1,  quark__version__v1__compared_endpoint__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__compared_endpoint__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__endpoint_finding__field_descriptors[8] =
+{
+  {
+    "endpoint",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, endpoint),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "kind",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, kind),
+    &quark__version__v1__vote_kind__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "target_bad",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, target_bad),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "target_votes",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, target_votes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "current_bad",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, current_bad),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "current_votes",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, current_votes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "text",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, text),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "question",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, question),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__endpoint_finding__field_indices_by_name[] = {
+  4,   /* field[4] = current_bad */
+  5,   /* field[5] = current_votes */
+  0,   /* field[0] = endpoint */
+  1,   /* field[1] = kind */
+  7,   /* field[7] = question */
+  2,   /* field[2] = target_bad */
+  3,   /* field[3] = target_votes */
+  6,   /* field[6] = text */
+};
+static const ProtobufCIntRange quark__version__v1__endpoint_finding__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 8 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__endpoint_finding__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.EndpointFinding",
+  "EndpointFinding",
+  "Quark__Version__V1__EndpointFinding",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__EndpointFinding),
+  8,
+  quark__version__v1__endpoint_finding__field_descriptors,
+  quark__version__v1__endpoint_finding__field_indices_by_name,
+  1,  quark__version__v1__endpoint_finding__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__endpoint_finding__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor quark__version__v1__compared_calls__field_descriptors[3] =
@@ -2011,7 +2533,7 @@ const ProtobufCMessageDescriptor quark__version__v1__compared_calls__descriptor 
   (ProtobufCMessageInit) quark__version__v1__compared_calls__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__comparison__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__comparison__field_descriptors[7] =
 {
   {
     "actor_type",
@@ -2085,6 +2607,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__comparison__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "votes",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Comparison, votes),
+    &quark__version__v1__endpoint_finding__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__comparison__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
@@ -2093,11 +2627,12 @@ static const unsigned quark__version__v1__comparison__field_indices_by_name[] = 
   4,   /* field[4] = slow_above_ms */
   2,   /* field[2] = target */
   1,   /* field[1] = verdict */
+  6,   /* field[6] = votes */
 };
 static const ProtobufCIntRange quark__version__v1__comparison__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__comparison__descriptor =
 {
@@ -2107,7 +2642,7 @@ const ProtobufCMessageDescriptor quark__version__v1__comparison__descriptor =
   "Quark__Version__V1__Comparison",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Comparison),
-  6,
+  7,
   quark__version__v1__comparison__field_descriptors,
   quark__version__v1__comparison__field_indices_by_name,
   1,  quark__version__v1__comparison__number_ranges,
@@ -2412,7 +2947,7 @@ const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
   (ProtobufCMessageInit) quark__version__v1__step_state__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[39] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[44] =
 {
   {
     "number",
@@ -2811,6 +3346,66 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "endpoints",
+    34,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__Rollout, n_endpoints),
+    offsetof(Quark__Version__V1__Rollout, endpoints),
+    &quark__version__v1__compared_endpoint__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "accepted_findings",
+    35,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__Rollout, n_accepted_findings),
+    offsetof(Quark__Version__V1__Rollout, accepted_findings),
+    &quark__version__v1__endpoint_finding__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unseen_endpoints",
+    36,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__Rollout, n_unseen_endpoints),
+    offsetof(Quark__Version__V1__Rollout, unseen_endpoints),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unseen_types",
+    37,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__Rollout, n_unseen_types),
+    offsetof(Quark__Version__V1__Rollout, unseen_types),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "proxied",
+    38,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, proxied),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "step_time",
     40,
     PROTOBUF_C_LABEL_NONE,
@@ -2885,15 +3480,17 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
 };
 static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   28,   /* field[28] = absolute */
+  34,   /* field[34] = accepted_findings */
   2,   /* field[2] = actor_types */
-  38,   /* field[38] = actor_types_left_out */
-  35,   /* field[35] = admitted */
+  43,   /* field[43] = actor_types_left_out */
+  40,   /* field[40] = admitted */
   21,   /* field[21] = automatic */
   7,   /* field[7] = changed_at */
   15,   /* field[15] = crashes */
   16,   /* field[16] = current_crashes */
   31,   /* field[31] = current_run_time */
   12,   /* field[12] = decision */
+  33,   /* field[33] = endpoints */
   19,   /* field[19] = etag */
   26,   /* field[26] = from_build */
   18,   /* field[18] = mod_revision */
@@ -2901,19 +3498,20 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   0,   /* field[0] = number */
   11,   /* field[11] = on_bad_version */
   9,   /* field[9] = one_way */
+  37,   /* field[37] = proxied */
   23,   /* field[23] = reason */
   22,   /* field[22] = replaced_by */
   10,   /* field[10] = require_comparison */
   13,   /* field[13] = rolled_back_as */
   24,   /* field[24] = service */
-  37,   /* field[37] = service_deleted */
-  36,   /* field[36] = skipped */
+  42,   /* field[42] = service_deleted */
+  41,   /* field[41] = skipped */
   6,   /* field[6] = started_at */
   5,   /* field[5] = state */
   4,   /* field[4] = step */
   8,   /* field[8] = step_spent */
   14,   /* field[14] = step_state */
-  33,   /* field[33] = step_time */
+  38,   /* field[38] = step_time */
   3,   /* field[3] = steps */
   25,   /* field[25] = target_build */
   30,   /* field[30] = target_run_time */
@@ -2921,16 +3519,18 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   32,   /* field[32] = tester_token */
   29,   /* field[29] = tolerate */
   27,   /* field[27] = undone */
+  35,   /* field[35] = unseen_endpoints */
+  36,   /* field[36] = unseen_types */
   20,   /* field[20] = whole_build */
-  34,   /* field[34] = zero_keys */
+  39,   /* field[39] = zero_keys */
 };
 static const ProtobufCIntRange quark__version__v1__rollout__number_ranges[4 + 1] =
 {
   { 1, 0 },
-  { 40, 33 },
-  { 60, 35 },
-  { 70, 38 },
-  { 0, 39 }
+  { 40, 38 },
+  { 60, 40 },
+  { 70, 43 },
+  { 0, 44 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
 {
@@ -2940,7 +3540,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   "Quark__Version__V1__Rollout",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Rollout),
-  39,
+  44,
   quark__version__v1__rollout__field_descriptors,
   quark__version__v1__rollout__field_indices_by_name,
   4,  quark__version__v1__rollout__number_ranges,
@@ -3360,7 +3960,7 @@ const ProtobufCEnumDescriptor quark__version__v1__bad_version_action__descriptor
   quark__version__v1__bad_version_action__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[6] =
+static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[7] =
 {
   { "VERDICT_UNSPECIFIED", "QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED", 0 },
   { "VERDICT_NOT_WORSE", "QUARK__VERSION__V1__VERDICT__VERDICT_NOT_WORSE", 1 },
@@ -3368,12 +3968,14 @@ static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_numb
   { "VERDICT_SLOWER", "QUARK__VERSION__V1__VERDICT__VERDICT_SLOWER", 3 },
   { "VERDICT_CRASHES", "QUARK__VERSION__V1__VERDICT__VERDICT_CRASHES", 4 },
   { "VERDICT_STOPPED", "QUARK__VERSION__V1__VERDICT__VERDICT_STOPPED", 5 },
+  { "VERDICT_ANSWERS_DIFFER", "QUARK__VERSION__V1__VERDICT__VERDICT_ANSWERS_DIFFER", 6 },
 };
 static const ProtobufCIntRange quark__version__v1__verdict__value_ranges[] = {
-{0, 0},{0, 6}
+{0, 0},{0, 7}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[6] =
+static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[7] =
 {
+  { "VERDICT_ANSWERS_DIFFER", 6 },
   { "VERDICT_CRASHES", 4 },
   { "VERDICT_FAILS_MORE", 2 },
   { "VERDICT_NOT_WORSE", 1 },
@@ -3388,12 +3990,52 @@ const ProtobufCEnumDescriptor quark__version__v1__verdict__descriptor =
   "Verdict",
   "Quark__Version__V1__Verdict",
   "quark.version.v1",
-  6,
+  7,
   quark__version__v1__verdict__enum_values_by_number,
-  6,
+  7,
   quark__version__v1__verdict__enum_values_by_name,
   1,
   quark__version__v1__verdict__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__vote_kind__enum_values_by_number[8] =
+{
+  { "VOTE_KIND_UNSPECIFIED", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED", 0 },
+  { "VOTE_KIND_GOOD", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_GOOD", 1 },
+  { "VOTE_KIND_FAILED", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_FAILED", 2 },
+  { "VOTE_KIND_DROPPED", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_DROPPED", 3 },
+  { "VOTE_KIND_REFUSED", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_REFUSED", 4 },
+  { "VOTE_KIND_REDIRECTED", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_REDIRECTED", 5 },
+  { "VOTE_KIND_EMPTY", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_EMPTY", 6 },
+  { "VOTE_KIND_SLOW", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW", 7 },
+};
+static const ProtobufCIntRange quark__version__v1__vote_kind__value_ranges[] = {
+{0, 0},{0, 8}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__vote_kind__enum_values_by_name[8] =
+{
+  { "VOTE_KIND_DROPPED", 3 },
+  { "VOTE_KIND_EMPTY", 6 },
+  { "VOTE_KIND_FAILED", 2 },
+  { "VOTE_KIND_GOOD", 1 },
+  { "VOTE_KIND_REDIRECTED", 5 },
+  { "VOTE_KIND_REFUSED", 4 },
+  { "VOTE_KIND_SLOW", 7 },
+  { "VOTE_KIND_UNSPECIFIED", 0 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__vote_kind__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.VoteKind",
+  "VoteKind",
+  "Quark__Version__V1__VoteKind",
+  "quark.version.v1",
+  8,
+  quark__version__v1__vote_kind__enum_values_by_number,
+  8,
+  quark__version__v1__vote_kind__enum_values_by_name,
+  1,
+  quark__version__v1__vote_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
 static const ProtobufCEnumValue quark__version__v1__drain_phase__enum_values_by_number[9] =

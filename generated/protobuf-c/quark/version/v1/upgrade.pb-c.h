@@ -28,6 +28,9 @@ typedef struct Quark__Version__V1__StepCalls Quark__Version__V1__StepCalls;
 typedef struct Quark__Version__V1__Baseline Quark__Version__V1__Baseline;
 typedef struct Quark__Version__V1__RolloutType Quark__Version__V1__RolloutType;
 typedef struct Quark__Version__V1__Tolerance Quark__Version__V1__Tolerance;
+typedef struct Quark__Version__V1__VoteCounts Quark__Version__V1__VoteCounts;
+typedef struct Quark__Version__V1__ComparedEndpoint Quark__Version__V1__ComparedEndpoint;
+typedef struct Quark__Version__V1__EndpointFinding Quark__Version__V1__EndpointFinding;
 typedef struct Quark__Version__V1__ComparedCalls Quark__Version__V1__ComparedCalls;
 typedef struct Quark__Version__V1__Comparison Quark__Version__V1__Comparison;
 typedef struct Quark__Version__V1__Crash Quark__Version__V1__Crash;
@@ -107,9 +110,42 @@ typedef enum _Quark__Version__V1__Verdict {
   /*
    * Somebody froze the rollout, or it could not begin. The rollout's `reason` says why.
    */
-  QUARK__VERSION__V1__VERDICT__VERDICT_STOPPED = 5
+  QUARK__VERSION__V1__VERDICT__VERDICT_STOPPED = 5,
+  /*
+   * The target refuses, redirects or empties answers that the current version gives. The comparison's `votes` has the numbers.
+   */
+  QUARK__VERSION__V1__VERDICT__VERDICT_ANSWERS_DIFFER = 6
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__VERDICT)
 } Quark__Version__V1__Verdict;
+/*
+ * What a user has got from an endpoint.
+ */
+typedef enum _Quark__Version__V1__VoteKind {
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED = 0,
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_GOOD = 1,
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_FAILED = 2,
+  /*
+   * A WebSocket or an event stream that the silo ended at once.
+   */
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_DROPPED = 3,
+  /*
+   * A status from 400 to 499, except 410.
+   */
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_REFUSED = 4,
+  /*
+   * A status from 300 to 399, except 304.
+   */
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_REDIRECTED = 5,
+  /*
+   * The status 200 without a body.
+   */
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_EMPTY = 6,
+  /*
+   * Only in an EndpointFinding.
+   */
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW = 7
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__VOTE_KIND)
+} Quark__Version__V1__VoteKind;
 /*
  * Where a drain is.
  */
@@ -554,10 +590,104 @@ struct  Quark__Version__V1__Tolerance
    * A call that takes less is never slow. The tracker rounds it up to a power of two of milliseconds.
    */
   Google__Protobuf__Duration *latency;
+  /*
+   * The guard does not judge these endpoints of a service: "GET /old *", "/old *" for any method, or "Cart.Checkout". At most 64.
+   */
+  size_t n_endpoints;
+  char **endpoints;
 };
 #define QUARK__VERSION__V1__TOLERANCE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__tolerance__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL }
+    , (char *)protobuf_c_empty_string, NULL, 0,NULL }
+
+
+/*
+ * The votes of one build for an endpoint. Each of the 1,024 slots has one, so users or actors in the same slot count as one.
+ */
+struct  Quark__Version__V1__VoteCounts
+{
+  ProtobufCMessage base;
+  uint32_t votes;
+  uint32_t failed;
+  uint32_t dropped;
+  uint32_t refused;
+  uint32_t redirected;
+  uint32_t empty;
+  /*
+   * The votes on speed. Failures and refusals have none, and neither have answers from cold caches.
+   */
+  uint32_t timed;
+  /*
+   * Those of them that took at least the endpoint's `slow_above_ms`.
+   */
+  uint32_t slow;
+  uint32_t median_ms;
+};
+#define QUARK__VERSION__V1__VOTE_COUNTS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__vote_counts__descriptor) \
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0 }
+
+
+/*
+ * An endpoint is a folded request such as "POST /orders * pay", or a method such as "Cart.Checkout".
+ */
+struct  Quark__Version__V1__ComparedEndpoint
+{
+  ProtobufCMessage base;
+  /*
+   * "other" stands for all that have no entry.
+   */
+  char *endpoint;
+  Quark__Version__V1__VoteCounts *target;
+  Quark__Version__V1__VoteCounts *current;
+  /*
+   * 0: the current build has too few votes on speed.
+   */
+  uint32_t slow_above_ms;
+  /*
+   * It has 1 % of the current build's requests, and the target has fewer than 15 votes.
+   */
+  protobuf_c_boolean unseen;
+  /*
+   * `tolerate` names it.
+   */
+  protobuf_c_boolean tolerated;
+};
+#define QUARK__VERSION__V1__COMPARED_ENDPOINT__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__compared_endpoint__descriptor) \
+    , (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0 }
+
+
+/*
+ * Votes that speak against the target.
+ */
+struct  Quark__Version__V1__EndpointFinding
+{
+  ProtobufCMessage base;
+  /*
+   * Empty: all endpoints together.
+   */
+  char *endpoint;
+  Quark__Version__V1__VoteKind kind;
+  /*
+   * How many of each build's votes are of this kind.
+   */
+  uint32_t target_bad;
+  uint32_t target_votes;
+  uint32_t current_bad;
+  uint32_t current_votes;
+  /*
+   * For people: "POST /cart/checkout answered 500 for 7 of 7 users, against 0 of 60".
+   */
+  char *text;
+  /*
+   * The change may be meant, so the rollout freezes, whatever `on_bad_version` says.
+   */
+  protobuf_c_boolean question;
+};
+#define QUARK__VERSION__V1__ENDPOINT_FINDING__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__endpoint_finding__descriptor) \
+    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 /*
@@ -596,10 +726,14 @@ struct  Quark__Version__V1__Comparison
    * Only in a suspicion: the revision of the change that raised it.
    */
   uint64_t revision;
+  /*
+   * The votes that are the finding. If the sums of calls are, it names the endpoint that explains them best, if one does.
+   */
+  Quark__Version__V1__EndpointFinding *votes;
 };
 #define QUARK__VERSION__V1__COMPARISON__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__comparison__descriptor) \
-    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED, NULL, NULL, 0, 0 }
+    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED, NULL, NULL, 0, 0, NULL }
 
 
 /*
@@ -850,6 +984,31 @@ struct  Quark__Version__V1__Rollout
    */
   char *tester_token;
   /*
+   * Output only, with `service`: the worst first. The tracker writes them when a step ends or the rollout stops.
+   * The audit log leaves them out.
+   */
+  size_t n_endpoints;
+  Quark__Version__V1__ComparedEndpoint **endpoints;
+  /*
+   * Output only: findings that an operator has accepted by resuming. They do not stop this rollout again.
+   */
+  size_t n_accepted_findings;
+  Quark__Version__V1__EndpointFinding **accepted_findings;
+  /*
+   * Output only: endpoints that were `unseen` when the last step below 100 % ended.
+   */
+  size_t n_unseen_endpoints;
+  char **unseen_endpoints;
+  /*
+   * Output only, if a service's rollout has completed: types that were busy on the old build and had no call on the target.
+   */
+  size_t n_unseen_types;
+  char **unseen_types;
+  /*
+   * Output only: a proxy reports the service, so its actors are users and its calls are requests.
+   */
+  protobuf_c_boolean proxied;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -861,7 +1020,7 @@ struct  Quark__Version__V1__Rollout
 };
 #define QUARK__VERSION__V1__ROLLOUT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0,NULL, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -1148,6 +1307,63 @@ Quark__Version__V1__Tolerance *
 void   quark__version__v1__tolerance__free_unpacked
                      (Quark__Version__V1__Tolerance *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__VoteCounts methods */
+void   quark__version__v1__vote_counts__init
+                     (Quark__Version__V1__VoteCounts         *message);
+size_t quark__version__v1__vote_counts__get_packed_size
+                     (const Quark__Version__V1__VoteCounts   *message);
+size_t quark__version__v1__vote_counts__pack
+                     (const Quark__Version__V1__VoteCounts   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__vote_counts__pack_to_buffer
+                     (const Quark__Version__V1__VoteCounts   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__VoteCounts *
+       quark__version__v1__vote_counts__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__vote_counts__free_unpacked
+                     (Quark__Version__V1__VoteCounts *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__ComparedEndpoint methods */
+void   quark__version__v1__compared_endpoint__init
+                     (Quark__Version__V1__ComparedEndpoint         *message);
+size_t quark__version__v1__compared_endpoint__get_packed_size
+                     (const Quark__Version__V1__ComparedEndpoint   *message);
+size_t quark__version__v1__compared_endpoint__pack
+                     (const Quark__Version__V1__ComparedEndpoint   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__compared_endpoint__pack_to_buffer
+                     (const Quark__Version__V1__ComparedEndpoint   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__ComparedEndpoint *
+       quark__version__v1__compared_endpoint__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__compared_endpoint__free_unpacked
+                     (Quark__Version__V1__ComparedEndpoint *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__EndpointFinding methods */
+void   quark__version__v1__endpoint_finding__init
+                     (Quark__Version__V1__EndpointFinding         *message);
+size_t quark__version__v1__endpoint_finding__get_packed_size
+                     (const Quark__Version__V1__EndpointFinding   *message);
+size_t quark__version__v1__endpoint_finding__pack
+                     (const Quark__Version__V1__EndpointFinding   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__endpoint_finding__pack_to_buffer
+                     (const Quark__Version__V1__EndpointFinding   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__EndpointFinding *
+       quark__version__v1__endpoint_finding__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__endpoint_finding__free_unpacked
+                     (Quark__Version__V1__EndpointFinding *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__ComparedCalls methods */
 void   quark__version__v1__compared_calls__init
                      (Quark__Version__V1__ComparedCalls         *message);
@@ -1313,6 +1529,15 @@ typedef void (*Quark__Version__V1__RolloutType_Closure)
 typedef void (*Quark__Version__V1__Tolerance_Closure)
                  (const Quark__Version__V1__Tolerance *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__VoteCounts_Closure)
+                 (const Quark__Version__V1__VoteCounts *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__ComparedEndpoint_Closure)
+                 (const Quark__Version__V1__ComparedEndpoint *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__EndpointFinding_Closure)
+                 (const Quark__Version__V1__EndpointFinding *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__ComparedCalls_Closure)
                  (const Quark__Version__V1__ComparedCalls *message,
                   void *closure_data);
@@ -1344,6 +1569,7 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__standing__descriptor
 extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_state__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__bad_version_action__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__verdict__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__vote_kind__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__drain_phase__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__drain_pins__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__build__descriptor;
@@ -1356,6 +1582,9 @@ extern const ProtobufCMessageDescriptor quark__version__v1__step_calls__descript
 extern const ProtobufCMessageDescriptor quark__version__v1__baseline__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__tolerance__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__vote_counts__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__compared_endpoint__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__endpoint_finding__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__compared_calls__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__comparison__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__crash__descriptor;

@@ -547,6 +547,96 @@ void   quark__version__v1__call_count__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__call_count__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__endpoint_calls__init
+                     (Quark__Version__V1__EndpointCalls         *message)
+{
+  static const Quark__Version__V1__EndpointCalls init_value = QUARK__VERSION__V1__ENDPOINT_CALLS__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__endpoint_calls__get_packed_size
+                     (const Quark__Version__V1__EndpointCalls *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__endpoint_calls__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__endpoint_calls__pack
+                     (const Quark__Version__V1__EndpointCalls *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__endpoint_calls__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__endpoint_calls__pack_to_buffer
+                     (const Quark__Version__V1__EndpointCalls *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__endpoint_calls__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__EndpointCalls *
+       quark__version__v1__endpoint_calls__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__EndpointCalls *)
+     protobuf_c_message_unpack (&quark__version__v1__endpoint_calls__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__endpoint_calls__free_unpacked
+                     (Quark__Version__V1__EndpointCalls *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__endpoint_calls__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__vote__init
+                     (Quark__Version__V1__Vote         *message)
+{
+  static const Quark__Version__V1__Vote init_value = QUARK__VERSION__V1__VOTE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__vote__get_packed_size
+                     (const Quark__Version__V1__Vote *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__vote__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__vote__pack
+                     (const Quark__Version__V1__Vote *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__vote__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__vote__pack_to_buffer
+                     (const Quark__Version__V1__Vote *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__vote__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__Vote *
+       quark__version__v1__vote__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__Vote *)
+     protobuf_c_message_unpack (&quark__version__v1__vote__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__vote__free_unpacked
+                     (Quark__Version__V1__Vote *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__vote__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__heartbeat_request__init
                      (Quark__Version__V1__HeartbeatRequest         *message)
 {
@@ -7258,7 +7348,7 @@ const ProtobufCMessageDescriptor quark__version__v1__unregister_silo_response__d
   (ProtobufCMessageInit) quark__version__v1__unregister_silo_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__call_count__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__call_count__field_descriptors[7] =
 {
   {
     "actor_type",
@@ -7332,19 +7422,32 @@ static const ProtobufCFieldDescriptor quark__version__v1__call_count__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "methods",
+    7,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__CallCount, n_methods),
+    offsetof(Quark__Version__V1__CallCount, methods),
+    &quark__version__v1__endpoint_calls__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__call_count__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
   5,   /* field[5] = actors */
   3,   /* field[3] = failed */
   4,   /* field[4] = latency_buckets */
+  6,   /* field[6] = methods */
   2,   /* field[2] = ok */
   1,   /* field[1] = version */
 };
 static const ProtobufCIntRange quark__version__v1__call_count__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__call_count__descriptor =
 {
@@ -7354,11 +7457,191 @@ const ProtobufCMessageDescriptor quark__version__v1__call_count__descriptor =
   "Quark__Version__V1__CallCount",
   "quark.version.v1",
   sizeof(Quark__Version__V1__CallCount),
-  6,
+  7,
   quark__version__v1__call_count__field_descriptors,
   quark__version__v1__call_count__field_indices_by_name,
   1,  quark__version__v1__call_count__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__call_count__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__endpoint_calls__field_descriptors[6] =
+{
+  {
+    "endpoint",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointCalls, endpoint),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "votes",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__EndpointCalls, n_votes),
+    offsetof(Quark__Version__V1__EndpointCalls, votes),
+    &quark__version__v1__vote__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "calls",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointCalls, calls),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failed",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointCalls, failed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "latency_buckets",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Quark__Version__V1__EndpointCalls, n_latency_buckets),
+    offsetof(Quark__Version__V1__EndpointCalls, latency_buckets),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "target",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointCalls, target),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__endpoint_calls__field_indices_by_name[] = {
+  2,   /* field[2] = calls */
+  0,   /* field[0] = endpoint */
+  3,   /* field[3] = failed */
+  4,   /* field[4] = latency_buckets */
+  5,   /* field[5] = target */
+  1,   /* field[1] = votes */
+};
+static const ProtobufCIntRange quark__version__v1__endpoint_calls__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.EndpointCalls",
+  "EndpointCalls",
+  "Quark__Version__V1__EndpointCalls",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__EndpointCalls),
+  6,
+  quark__version__v1__endpoint_calls__field_descriptors,
+  quark__version__v1__endpoint_calls__field_indices_by_name,
+  1,  quark__version__v1__endpoint_calls__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__endpoint_calls__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[4] =
+{
+  {
+    "slot",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Vote, slot),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "kind",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Vote, kind),
+    &quark__version__v1__vote_kind__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "status",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Vote, status),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "time_ms",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Vote, time_ms),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__vote__field_indices_by_name[] = {
+  1,   /* field[1] = kind */
+  0,   /* field[0] = slot */
+  2,   /* field[2] = status */
+  3,   /* field[3] = time_ms */
+};
+static const ProtobufCIntRange quark__version__v1__vote__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Vote",
+  "Vote",
+  "Quark__Version__V1__Vote",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__Vote),
+  4,
+  quark__version__v1__vote__field_descriptors,
+  quark__version__v1__vote__field_indices_by_name,
+  1,  quark__version__v1__vote__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__vote__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_request__field_descriptors[9] =
@@ -7503,7 +7786,7 @@ const ProtobufCMessageDescriptor quark__version__v1__heartbeat_request__descript
   (ProtobufCMessageInit) quark__version__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__field_descriptors[9] =
 {
   {
     "position",
@@ -7601,6 +7884,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__fi
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "wants_votes",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HeartbeatResponse, wants_votes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__heartbeat_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -7611,11 +7906,12 @@ static const unsigned quark__version__v1__heartbeat_response__field_indices_by_n
   3,   /* field[3] = incarnation */
   4,   /* field[4] = lease_remaining_ms */
   0,   /* field[0] = position */
+  8,   /* field[8] = wants_votes */
 };
 static const ProtobufCIntRange quark__version__v1__heartbeat_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__heartbeat_response__descriptor =
 {
@@ -7625,7 +7921,7 @@ const ProtobufCMessageDescriptor quark__version__v1__heartbeat_response__descrip
   "Quark__Version__V1__HeartbeatResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__HeartbeatResponse),
-  8,
+  9,
   quark__version__v1__heartbeat_response__field_descriptors,
   quark__version__v1__heartbeat_response__field_indices_by_name,
   1,  quark__version__v1__heartbeat_response__number_ranges,
@@ -12644,7 +12940,7 @@ const ProtobufCMessageDescriptor quark__version__v1__start_rollout_response__des
   (ProtobufCMessageInit) quark__version__v1__start_rollout_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[13] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__field_descriptors[14] =
 {
   {
     "waits_for",
@@ -12767,6 +13063,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__fiel
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "endpoints",
+    11,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__RolloutProgress, n_endpoints),
+    offsetof(Quark__Version__V1__RolloutProgress, endpoints),
+    &quark__version__v1__compared_endpoint__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "tester_link",
     20,
     PROTOBUF_C_LABEL_NONE,
@@ -12806,23 +13114,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_progress__fiel
 static const unsigned quark__version__v1__rollout_progress__field_indices_by_name[] = {
   6,   /* field[6] = called_basis_points */
   4,   /* field[4] = comparisons */
+  10,   /* field[10] = endpoints */
   9,   /* field[9] = newcomer_basis_points */
-  12,   /* field[12] = no_testers_reason */
+  13,   /* field[13] = no_testers_reason */
   8,   /* field[8] = pins */
   5,   /* field[5] = stalled */
   1,   /* field[1] = step_left */
   2,   /* field[2] = target_silos */
   3,   /* field[3] = target_silos_needed */
-  11,   /* field[11] = tester_header */
-  10,   /* field[10] = tester_link */
+  12,   /* field[12] = tester_header */
+  11,   /* field[11] = tester_link */
   7,   /* field[7] = wait */
   0,   /* field[0] = waits_for */
 };
 static const ProtobufCIntRange quark__version__v1__rollout_progress__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 20, 10 },
-  { 0, 13 }
+  { 20, 11 },
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descriptor =
 {
@@ -12832,7 +13141,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_progress__descripto
   "Quark__Version__V1__RolloutProgress",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutProgress),
-  13,
+  14,
   quark__version__v1__rollout_progress__field_descriptors,
   quark__version__v1__rollout_progress__field_indices_by_name,
   2,  quark__version__v1__rollout_progress__number_ranges,
@@ -18776,7 +19085,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[12] =
 {
   {
     "incarnation",
@@ -18910,11 +19219,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "excused",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, excused),
+    &quark__version__v1__call_sum__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[] = {
   2,   /* field[2] = busy_slots */
   10,   /* field[10] = connected */
   5,   /* field[5] = earlier_users */
+  11,   /* field[11] = excused */
   4,   /* field[4] = idle */
   0,   /* field[0] = incarnation */
   9,   /* field[9] = pin_idle */
@@ -18927,7 +19249,7 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
 static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
 {
@@ -18937,7 +19259,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
   "Quark__Version__V1__ProxiedCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedCalls),
-  11,
+  12,
   quark__version__v1__proxied_calls__field_descriptors,
   quark__version__v1__proxied_calls__field_indices_by_name,
   1,  quark__version__v1__proxied_calls__number_ranges,
@@ -18995,7 +19317,7 @@ const ProtobufCMessageDescriptor quark__version__v1__quiet_move__descriptor =
   (ProtobufCMessageInit) quark__version__v1__quiet_move__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[11] =
 {
   {
     "cluster",
@@ -19105,10 +19427,35 @@ static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "voted_rollout",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ReportProxyRequest, voted_rollout),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "endpoints",
+    11,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__ReportProxyRequest, n_endpoints),
+    offsetof(Quark__Version__V1__ReportProxyRequest, endpoints),
+    &quark__version__v1__endpoint_calls__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__report_proxy_request__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
   0,   /* field[0] = cluster */
+  10,   /* field[10] = endpoints */
   6,   /* field[6] = leaving */
   7,   /* field[7] = pins */
   2,   /* field[2] = proxy_id */
@@ -19116,11 +19463,12 @@ static const unsigned quark__version__v1__report_proxy_request__field_indices_by
   3,   /* field[3] = report */
   8,   /* field[8] = rollout */
   4,   /* field[4] = silos */
+  9,   /* field[9] = voted_rollout */
 };
 static const ProtobufCIntRange quark__version__v1__report_proxy_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descriptor =
 {
@@ -19130,7 +19478,7 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   "Quark__Version__V1__ReportProxyRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ReportProxyRequest),
-  9,
+  11,
   quark__version__v1__report_proxy_request__field_descriptors,
   quark__version__v1__report_proxy_request__field_indices_by_name,
   1,  quark__version__v1__report_proxy_request__number_ranges,
@@ -19434,7 +19782,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   (ProtobufCMessageInit) quark__version__v1__proxied_silo__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_response__field_descriptors[4] =
+static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_response__field_descriptors[5] =
 {
   {
     "position",
@@ -19484,17 +19832,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_response_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "tolerated_endpoints",
+    5,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__ReportProxyResponse, n_tolerated_endpoints),
+    offsetof(Quark__Version__V1__ReportProxyResponse, tolerated_endpoints),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__report_proxy_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
   0,   /* field[0] = position */
   3,   /* field[3] = silos */
+  4,   /* field[4] = tolerated_endpoints */
 };
 static const ProtobufCIntRange quark__version__v1__report_proxy_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 0, 5 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__report_proxy_response__descriptor =
 {
@@ -19504,7 +19865,7 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_response__desc
   "Quark__Version__V1__ReportProxyResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ReportProxyResponse),
-  4,
+  5,
   quark__version__v1__report_proxy_response__field_descriptors,
   quark__version__v1__report_proxy_response__field_indices_by_name,
   1,  quark__version__v1__report_proxy_response__number_ranges,
@@ -20052,7 +20413,7 @@ const ProtobufCEnumDescriptor quark__version__v1__restore_outcome__descriptor =
   quark__version__v1__restore_outcome__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[16] =
+static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[17] =
 {
   { "ROLLOUT_WAIT_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED", 0 },
   { "ROLLOUT_WAIT_NOTHING", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_NOTHING", 1 },
@@ -20070,11 +20431,12 @@ static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by
   { "ROLLOUT_WAIT_RESUME", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_RESUME", 13 },
   { "ROLLOUT_WAIT_OPERATOR", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_OPERATOR", 14 },
   { "ROLLOUT_WAIT_ADDRESS", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ADDRESS", 15 },
+  { "ROLLOUT_WAIT_VOTES", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VOTES", 16 },
 };
 static const ProtobufCIntRange quark__version__v1__rollout_wait__value_ranges[] = {
-{0, 0},{0, 16}
+{0, 0},{0, 17}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[16] =
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[17] =
 {
   { "ROLLOUT_WAIT_ADDRESS", 15 },
   { "ROLLOUT_WAIT_ANSWERS", 9 },
@@ -20092,6 +20454,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_valu
   { "ROLLOUT_WAIT_SILOS", 3 },
   { "ROLLOUT_WAIT_TIME", 2 },
   { "ROLLOUT_WAIT_UNSPECIFIED", 0 },
+  { "ROLLOUT_WAIT_VOTES", 16 },
 };
 const ProtobufCEnumDescriptor quark__version__v1__rollout_wait__descriptor =
 {
@@ -20100,9 +20463,9 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_wait__descriptor =
   "RolloutWait",
   "Quark__Version__V1__RolloutWait",
   "quark.version.v1",
-  16,
+  17,
   quark__version__v1__rollout_wait__enum_values_by_number,
-  16,
+  17,
   quark__version__v1__rollout_wait__enum_values_by_name,
   1,
   quark__version__v1__rollout_wait__value_ranges,

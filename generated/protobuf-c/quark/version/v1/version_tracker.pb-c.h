@@ -35,6 +35,8 @@ typedef struct Quark__Version__V1__UpdateSiloResponse Quark__Version__V1__Update
 typedef struct Quark__Version__V1__UnregisterSiloRequest Quark__Version__V1__UnregisterSiloRequest;
 typedef struct Quark__Version__V1__UnregisterSiloResponse Quark__Version__V1__UnregisterSiloResponse;
 typedef struct Quark__Version__V1__CallCount Quark__Version__V1__CallCount;
+typedef struct Quark__Version__V1__EndpointCalls Quark__Version__V1__EndpointCalls;
+typedef struct Quark__Version__V1__Vote Quark__Version__V1__Vote;
 typedef struct Quark__Version__V1__HeartbeatRequest Quark__Version__V1__HeartbeatRequest;
 typedef struct Quark__Version__V1__HeartbeatResponse Quark__Version__V1__HeartbeatResponse;
 typedef struct Quark__Version__V1__RegisterSiloVersionsRequest Quark__Version__V1__RegisterSiloVersionsRequest;
@@ -540,7 +542,11 @@ typedef enum _Quark__Version__V1__RolloutWait {
   /*
    * A silo of the target has the same address as a silo of another build.
    */
-  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ADDRESS = 15
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ADDRESS = 15,
+  /*
+   * With `require_comparison`: a busy endpoint has too few votes of the target.
+   */
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VOTES = 16
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_WAIT)
 } Quark__Version__V1__RolloutWait;
 typedef enum _Quark__Version__V1__TrafficPeriod {
@@ -964,10 +970,69 @@ struct  Quark__Version__V1__CallCount
    * About how many different actors of the type were called in the last minute. Left out: `actors` of `activity` counts.
    */
   uint32_t actors;
+  /*
+   * The part of these calls whose method the silo has named. At most 64.
+   */
+  size_t n_methods;
+  Quark__Version__V1__EndpointCalls **methods;
 };
 #define QUARK__VERSION__V1__CALL_COUNT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__call_count__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0,NULL }
+
+
+/*
+ * The calls of one endpoint since the last report.
+ */
+struct  Quark__Version__V1__EndpointCalls
+{
+  ProtobufCMessage base;
+  /*
+   * From a silo: the method, without the type. At most 120 bytes of UTF-8, without control characters.
+   */
+  char *endpoint;
+  /*
+   * The first answers of at most 128 slots. The tracker keeps a slot's first vote in each step, so a repeat does no harm.
+   */
+  size_t n_votes;
+  Quark__Version__V1__Vote **votes;
+  uint64_t calls;
+  /*
+   * Only from silos: as in CallCount, with each call in one bucket.
+   */
+  uint64_t failed;
+  size_t n_latency_buckets;
+  uint64_t *latency_buckets;
+  /*
+   * Only from proxies: the rollout's target answered, and not its current build.
+   */
+  protobuf_c_boolean target;
+};
+#define QUARK__VERSION__V1__ENDPOINT_CALLS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__endpoint_calls__descriptor) \
+    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0,NULL, 0 }
+
+
+struct  Quark__Version__V1__Vote
+{
+  ProtobufCMessage base;
+  /*
+   * Below 1,024. A silo may use any hash of the actor's id that all silos of the service use.
+   */
+  uint32_t slot;
+  Quark__Version__V1__VoteKind kind;
+  /*
+   * The HTTP status, if there was one and it shows the kind.
+   */
+  uint32_t status;
+  /*
+   * Rounded up. 0: not known.
+   */
+  uint32_t time_ms;
+};
+#define QUARK__VERSION__V1__VOTE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__vote__descriptor) \
+    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0 }
 
 
 struct  Quark__Version__V1__HeartbeatRequest
@@ -1029,10 +1094,14 @@ struct  Quark__Version__V1__HeartbeatResponse
    * For a silo of a service. It replaces the one that the silo has kept.
    */
   Quark__Version__V1__BuildClaim *claim;
+  /*
+   * The silo's service has an open rollout. Otherwise the silo may leave `CallCount.methods` out.
+   */
+  protobuf_c_boolean wants_votes;
 };
 #define QUARK__VERSION__V1__HEARTBEAT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__heartbeat_response__descriptor) \
-    , NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL }
+    , NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, 0 }
 
 
 struct  Quark__Version__V1__RegisterSiloVersionsRequest__ActorTypeVersionsEntry
@@ -2267,6 +2336,11 @@ struct  Quark__Version__V1__RolloutProgress
    * For people, in place of these two: why the rollout has no testers.
    */
   char *no_testers_reason;
+  /*
+   * As in the rollout, but up to date.
+   */
+  size_t n_endpoints;
+  Quark__Version__V1__ComparedEndpoint **endpoints;
   Quark__Version__V1__RolloutProgress__CalledBasisPointsCase _called_basis_points_case;
   union {
     /*
@@ -2284,7 +2358,7 @@ struct  Quark__Version__V1__RolloutProgress
 };
 #define QUARK__VERSION__V1__ROLLOUT_PROGRESS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_progress__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0, 0, QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET, {0}, QUARK__VERSION__V1__ROLLOUT_PROGRESS___NEWCOMER_BASIS_POINTS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, NULL, 0, 0, 0,NULL, 0, 0, QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0,NULL, QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET, {0}, QUARK__VERSION__V1__ROLLOUT_PROGRESS___NEWCOMER_BASIS_POINTS__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__GetRolloutRequest
@@ -3775,10 +3849,14 @@ struct  Quark__Version__V1__ProxiedCalls
    * With `takes_pins`: the silo has an open request, WebSocket or event stream.
    */
   protobuf_c_boolean connected;
+  /*
+   * Not in `totals`: the calls of tolerated endpoints, and of users who fail far more often than the others.
+   */
+  Quark__Version__V1__CallSum *excused;
 };
 #define QUARK__VERSION__V1__PROXIED_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_calls__descriptor) \
-    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0 }
+    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0, NULL }
 
 
 /*
@@ -3833,10 +3911,19 @@ struct  Quark__Version__V1__ReportProxyRequest
    * With `pins`: the number of the rollout whose earlier users the proxy counts apart, or 0.
    */
   uint64_t rollout;
+  /*
+   * The number of the rollout that `endpoints` are for.
+   */
+  uint64_t voted_rollout;
+  /*
+   * At most 65 for each build.
+   */
+  size_t n_endpoints;
+  Quark__Version__V1__EndpointCalls **endpoints;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL }
 
 
 /*
@@ -3944,10 +4031,15 @@ struct  Quark__Version__V1__ReportProxyResponse
    */
   size_t n_silos;
   Quark__Version__V1__ProxiedSilo **silos;
+  /*
+   * `tolerate.endpoints` of the type's open rollout.
+   */
+  size_t n_tolerated_endpoints;
+  char **tolerated_endpoints;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL }
+    , NULL, NULL, NULL, 0,NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__GetProxiesRequest
@@ -4225,6 +4317,44 @@ Quark__Version__V1__CallCount *
                       const uint8_t       *data);
 void   quark__version__v1__call_count__free_unpacked
                      (Quark__Version__V1__CallCount *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__EndpointCalls methods */
+void   quark__version__v1__endpoint_calls__init
+                     (Quark__Version__V1__EndpointCalls         *message);
+size_t quark__version__v1__endpoint_calls__get_packed_size
+                     (const Quark__Version__V1__EndpointCalls   *message);
+size_t quark__version__v1__endpoint_calls__pack
+                     (const Quark__Version__V1__EndpointCalls   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__endpoint_calls__pack_to_buffer
+                     (const Quark__Version__V1__EndpointCalls   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__EndpointCalls *
+       quark__version__v1__endpoint_calls__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__endpoint_calls__free_unpacked
+                     (Quark__Version__V1__EndpointCalls *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__Vote methods */
+void   quark__version__v1__vote__init
+                     (Quark__Version__V1__Vote         *message);
+size_t quark__version__v1__vote__get_packed_size
+                     (const Quark__Version__V1__Vote   *message);
+size_t quark__version__v1__vote__pack
+                     (const Quark__Version__V1__Vote   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__vote__pack_to_buffer
+                     (const Quark__Version__V1__Vote   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__Vote *
+       quark__version__v1__vote__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__vote__free_unpacked
+                     (Quark__Version__V1__Vote *message,
                       ProtobufCAllocator *allocator);
 /* Quark__Version__V1__HeartbeatRequest methods */
 void   quark__version__v1__heartbeat_request__init
@@ -6607,6 +6737,12 @@ typedef void (*Quark__Version__V1__UnregisterSiloResponse_Closure)
 typedef void (*Quark__Version__V1__CallCount_Closure)
                  (const Quark__Version__V1__CallCount *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__EndpointCalls_Closure)
+                 (const Quark__Version__V1__EndpointCalls *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__Vote_Closure)
+                 (const Quark__Version__V1__Vote *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__HeartbeatRequest_Closure)
                  (const Quark__Version__V1__HeartbeatRequest *message,
                   void *closure_data);
@@ -7014,6 +7150,8 @@ extern const ProtobufCMessageDescriptor quark__version__v1__update_silo_response
 extern const ProtobufCMessageDescriptor quark__version__v1__unregister_silo_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__unregister_silo_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__call_count__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__heartbeat_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__heartbeat_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__register_silo_versions_request__descriptor;

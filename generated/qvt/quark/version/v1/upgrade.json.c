@@ -120,9 +120,48 @@ const struct json_message_type quark_version_v1_rollout_type_json_type = {
 static const struct json_field quark_version_v1_tolerance_fields[] = {
     {"failures", ",\"failures\":", NULL, NULL},
     {"latency", ",\"latency\":", &google_protobuf_duration_json_type, NULL},
+    {"endpoints", ",\"endpoints\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_tolerance_json_type = {
     &quark__version__v1__tolerance__descriptor, quark_version_v1_tolerance_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_vote_counts_fields[] = {
+    {"votes", ",\"votes\":", NULL, NULL},
+    {"failed", ",\"failed\":", NULL, NULL},
+    {"dropped", ",\"dropped\":", NULL, NULL},
+    {"refused", ",\"refused\":", NULL, NULL},
+    {"redirected", ",\"redirected\":", NULL, NULL},
+    {"empty", ",\"empty\":", NULL, NULL},
+    {"timed", ",\"timed\":", NULL, NULL},
+    {"slow", ",\"slow\":", NULL, NULL},
+    {"medianMs", ",\"medianMs\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_vote_counts_json_type = {
+    &quark__version__v1__vote_counts__descriptor, quark_version_v1_vote_counts_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_compared_endpoint_fields[] = {
+    {"endpoint", ",\"endpoint\":", NULL, NULL},
+    {"target", ",\"target\":", &quark_version_v1_vote_counts_json_type, NULL},
+    {"current", ",\"current\":", &quark_version_v1_vote_counts_json_type, NULL},
+    {"slowAboveMs", ",\"slowAboveMs\":", NULL, NULL},
+    {"unseen", ",\"unseen\":", NULL, NULL},
+    {"tolerated", ",\"tolerated\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_compared_endpoint_json_type = {
+    &quark__version__v1__compared_endpoint__descriptor, quark_version_v1_compared_endpoint_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_endpoint_finding_fields[] = {
+    {"endpoint", ",\"endpoint\":", NULL, NULL},
+    {"kind", ",\"kind\":", NULL, NULL},
+    {"targetBad", ",\"targetBad\":", NULL, NULL},
+    {"targetVotes", ",\"targetVotes\":", NULL, NULL},
+    {"currentBad", ",\"currentBad\":", NULL, NULL},
+    {"currentVotes", ",\"currentVotes\":", NULL, NULL},
+    {"text", ",\"text\":", NULL, NULL},
+    {"question", ",\"question\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_endpoint_finding_json_type = {
+    &quark__version__v1__endpoint_finding__descriptor, quark_version_v1_endpoint_finding_fields, false, NULL, NULL};
 
 static const struct json_field quark_version_v1_compared_calls_fields[] = {
     {"calls", ",\"calls\":", NULL, NULL},
@@ -139,6 +178,7 @@ static const struct json_field quark_version_v1_comparison_fields[] = {
     {"current", ",\"current\":", &quark_version_v1_compared_calls_json_type, NULL},
     {"slowAboveMs", ",\"slowAboveMs\":", NULL, NULL},
     {"revision", ",\"revision\":", NULL, NULL},
+    {"votes", ",\"votes\":", &quark_version_v1_endpoint_finding_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_comparison_json_type = {
     &quark__version__v1__comparison__descriptor, quark_version_v1_comparison_fields, false, NULL, NULL};
@@ -209,6 +249,11 @@ static const struct json_field quark_version_v1_rollout_fields[] = {
     {"targetRunTime", ",\"targetRunTime\":", &google_protobuf_duration_json_type, NULL},
     {"currentRunTime", ",\"currentRunTime\":", &google_protobuf_duration_json_type, NULL},
     {"testerToken", ",\"testerToken\":", NULL, NULL},
+    {"endpoints", ",\"endpoints\":", &quark_version_v1_compared_endpoint_json_type, NULL},
+    {"acceptedFindings", ",\"acceptedFindings\":", &quark_version_v1_endpoint_finding_json_type, NULL},
+    {"unseenEndpoints", ",\"unseenEndpoints\":", NULL, NULL},
+    {"unseenTypes", ",\"unseenTypes\":", NULL, NULL},
+    {"proxied", ",\"proxied\":", NULL, NULL},
     {"stepTime", ",\"stepTime\":", &google_protobuf_duration_json_type, NULL},
     {"zeroKeys", ",\"zeroKeys\":", &google_protobuf_field_mask_json_type, NULL},
     {"admitted", ",\"admitted\":", NULL, NULL},
@@ -257,6 +302,9 @@ const struct json_message_type *const quark_version_v1_upgrade_json_types[] = {
     &quark_version_v1_baseline_json_type,
     &quark_version_v1_rollout_type_json_type,
     &quark_version_v1_tolerance_json_type,
+    &quark_version_v1_vote_counts_json_type,
+    &quark_version_v1_compared_endpoint_json_type,
+    &quark_version_v1_endpoint_finding_json_type,
     &quark_version_v1_compared_calls_json_type,
     &quark_version_v1_comparison_json_type,
     &quark_version_v1_crash_json_type,

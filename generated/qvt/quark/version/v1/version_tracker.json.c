@@ -138,9 +138,30 @@ static const struct json_field quark_version_v1_call_count_fields[] = {
     {"failed", ",\"failed\":", NULL, NULL},
     {"latencyBuckets", ",\"latencyBuckets\":", NULL, NULL},
     {"actors", ",\"actors\":", NULL, NULL},
+    {"methods", ",\"methods\":", &quark_version_v1_endpoint_calls_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_call_count_json_type = {
     &quark__version__v1__call_count__descriptor, quark_version_v1_call_count_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_endpoint_calls_fields[] = {
+    {"endpoint", ",\"endpoint\":", NULL, NULL},
+    {"votes", ",\"votes\":", &quark_version_v1_vote_json_type, NULL},
+    {"calls", ",\"calls\":", NULL, NULL},
+    {"failed", ",\"failed\":", NULL, NULL},
+    {"latencyBuckets", ",\"latencyBuckets\":", NULL, NULL},
+    {"target", ",\"target\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_endpoint_calls_json_type = {
+    &quark__version__v1__endpoint_calls__descriptor, quark_version_v1_endpoint_calls_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_vote_fields[] = {
+    {"slot", ",\"slot\":", NULL, NULL},
+    {"kind", ",\"kind\":", NULL, NULL},
+    {"status", ",\"status\":", NULL, NULL},
+    {"timeMs", ",\"timeMs\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_vote_json_type = {
+    &quark__version__v1__vote__descriptor, quark_version_v1_vote_fields, false, NULL, NULL};
 
 static const struct json_field quark_version_v1_heartbeat_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
@@ -165,6 +186,7 @@ static const struct json_field quark_version_v1_heartbeat_response_fields[] = {
     {"drainPhase", ",\"drainPhase\":", NULL, NULL},
     {"drainLeft", ",\"drainLeft\":", &google_protobuf_duration_json_type, NULL},
     {"claim", ",\"claim\":", &quark_version_v1_build_claim_json_type, NULL},
+    {"wantsVotes", ",\"wantsVotes\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_heartbeat_response_json_type = {
     &quark__version__v1__heartbeat_response__descriptor, quark_version_v1_heartbeat_response_fields, false, NULL, NULL};
@@ -725,6 +747,7 @@ static const struct json_field quark_version_v1_rollout_progress_fields[] = {
     {"wait", ",\"wait\":", NULL, NULL},
     {"pins", ",\"pins\":", NULL, NULL},
     {"newcomerBasisPoints", ",\"newcomerBasisPoints\":", NULL, NULL},
+    {"endpoints", ",\"endpoints\":", &quark_version_v1_compared_endpoint_json_type, NULL},
     {"testerLink", ",\"testerLink\":", NULL, NULL},
     {"testerHeader", ",\"testerHeader\":", NULL, NULL},
     {"noTestersReason", ",\"noTestersReason\":", NULL, NULL},
@@ -1373,6 +1396,7 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"takesPins", ",\"takesPins\":", NULL, NULL},
     {"pinIdle", ",\"pinIdle\":", &google_protobuf_duration_json_type, NULL},
     {"connected", ",\"connected\":", NULL, NULL},
+    {"excused", ",\"excused\":", &quark_version_v1_call_sum_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
     &quark__version__v1__proxied_calls__descriptor, quark_version_v1_proxied_calls_fields, false, NULL, NULL};
@@ -1394,6 +1418,8 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"leaving", ",\"leaving\":", NULL, NULL},
     {"pins", ",\"pins\":", NULL, NULL},
     {"rollout", ",\"rollout\":", NULL, NULL},
+    {"votedRollout", ",\"votedRollout\":", NULL, NULL},
+    {"endpoints", ",\"endpoints\":", &quark_version_v1_endpoint_calls_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};
@@ -1432,6 +1458,7 @@ static const struct json_field quark_version_v1_report_proxy_response_fields[] =
     {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
     {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"silos", ",\"silos\":", &quark_version_v1_proxied_silo_json_type, NULL},
+    {"toleratedEndpoints", ",\"toleratedEndpoints\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_response_json_type = {
     &quark__version__v1__report_proxy_response__descriptor, quark_version_v1_report_proxy_response_fields, false, NULL, NULL};
@@ -1471,6 +1498,8 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_unregister_silo_request_json_type,
     &quark_version_v1_unregister_silo_response_json_type,
     &quark_version_v1_call_count_json_type,
+    &quark_version_v1_endpoint_calls_json_type,
+    &quark_version_v1_vote_json_type,
     &quark_version_v1_heartbeat_request_json_type,
     &quark_version_v1_heartbeat_response_json_type,
     &quark_version_v1_register_silo_versions_request_json_type,
