@@ -35,7 +35,8 @@ qvt_library(qvt_rules
 
 # Only qvtd and qvtctl need these, so they stay out of libqvt.
 qvt_library(qvt_guard_rules
-    SOURCES builds.c comparison.c crashes.c fallback.c finding.c readiness.c rollout_plan.c rollout_settings.c shares.c verdict.c
+    SOURCES builds.c comparison.c crashes.c endpoint.c fallback.c finding.c readiness.c rollout_plan.c rollout_settings.c
+        shares.c tally.c verdict.c voter.c votes.c
     LINK qvt_rules qvt_messages m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.

@@ -1,5 +1,4 @@
-/* Endpoints: how requests fold to names such as "POST /orders/{id}/pay", and which names get a place. Pure.
- * A real name has a star for each id. A C comment cannot show that. */
+/* Endpoints: the method and path of a request with a star for each id, or the method of an actor type. Pure. */
 #ifndef QVT_RULES_ENDPOINT_H
 #define QVT_RULES_ENDPOINT_H
 
@@ -15,6 +14,8 @@ enum {
     ENDPOINT_COUNT,
     ENDPOINT_CANDIDATES = 2048
 };
+
+#define ENDPOINT_OTHER_NAME "other"
 
 struct endpoint_name {
     char text[ENDPOINT_NAME_MAX + 1];

@@ -26,6 +26,14 @@ struct vote {
 /* The kind of an HTTP answer that has come whole. */
 enum proto_vote_kind vote_kind_of(unsigned status, bool is_empty);
 
+/* The kinds of answers that show that a build has the endpoint. */
+#define VOTES_SERVED (1u << VOTE_KIND_GOOD | 1u << VOTE_KIND_REDIRECTED | 1u << VOTE_KIND_EMPTY)
+
+static inline bool vote_is_served(enum proto_vote_kind kind)
+{
+    return (VOTES_SERVED >> kind & 1) != 0;
+}
+
 /* The answers of one slot. The layout is that of CountedVotes in exchange.proto. All zero: the slot has no vote. */
 struct votes_slot {
     uint8_t step;
@@ -34,6 +42,9 @@ struct votes_slot {
     uint8_t kinds;   /* 1 << kind for each of its answers in that step */
     uint8_t slowest; /* the class of its longest time */
 };
+
+/* The shortest time of a class. */
+uint64_t votes_least_ms(uint8_t time);
 
 struct votes_side {
     uint64_t calls;
@@ -71,9 +82,19 @@ struct votes_report {
 void votes_add(struct votes *votes, const struct votes_report *report);
 
 /* Takes what another tracker knows of an endpoint. Doing so twice changes no vote. `told` may have any content. */
-void votes_merge(struct votes *votes, const char *endpoint, const struct votes_endpoint *told);
+void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *told);
+
+/* How many slots have got an answer of the kinds VOTES_SERVED. */
+size_t votes_count_served(const struct votes_side *side);
+
+/* After so many calls, an endpoint that the other build has never served counts as one of this build alone. The current
+ * build needs more, because a target with a small share may get its first call of an endpoint late. */
+static inline unsigned votes_one_sided_min(bool is_target)
+{
+    return is_target ? 3 : 200;
+}
 
 /* Whether the other build has votes, but only this one serves the endpoint. The sums of calls then leave its times out. */
-bool votes_is_one_sided(const struct votes *votes, const char *endpoint, bool is_target);
+bool votes_is_one_sided(const struct votes *votes, const char *name, bool is_target);
 
 #endif

@@ -5,6 +5,8 @@ foreach(module IN ITEMS address build_key builds comparison crashes drain etag f
 endforeach()
 
 qvt_test(rules_builds_stories_test SOURCES builds_stories_test.c workload.c LINK test_support qvt_guard_rules)
+qvt_test(rules_endpoint_test SOURCES endpoint_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_tally_test SOURCES tally_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_finding_test SOURCES finding_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_verdict_silence_test SOURCES verdict_silence_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_pins_test SOURCES verdict_pins_test.c LINK test_support qvt_guard_rules)
