@@ -24,7 +24,7 @@ internal sealed class OptionsFromConfiguration(IConfiguration configuration) : I
             }
             else
             {
-                CheckValue(entry, type);
+                CheckValue(entry, Nullable.GetUnderlyingType(type) ?? type);
             }
         });
         section.Bind(options);

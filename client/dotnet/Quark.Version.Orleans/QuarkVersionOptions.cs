@@ -20,6 +20,12 @@ public sealed class QuarkVersionOptions : TrackerOptions
     /// </summary>
     public string? Build { get; set; }
 
+    /// <summary>
+    /// The port at which this process serves HTTP to users. The silo then offers the type <c>SERVICE-web</c> for <c>qvtctl route haproxy</c>.
+    /// 0 says that the host's web server has no users, so the silo does not warn of it.
+    /// </summary>
+    public int? WebPort { get; set; }
+
     /// <summary>The version of all grain classes. Default: each class has the version of its assembly.</summary>
     public string? Version { get; set; }
 
@@ -86,6 +92,14 @@ public sealed class QuarkVersionOptions : TrackerOptions
         {
             throw new ArgumentException($"MovesAtOnce is {MovesAtOnce}; it must be at least 1");
         }
+        if (WebPort is < 0 or > ushort.MaxValue)
+        {
+            throw new ArgumentException($"WebPort is {WebPort}; it must be 0 to 65535");
+        }
+        if (HasWebPort && BuildName.WithVariables(Service, Build).Service.Length == 0)
+        {
+            throw new ArgumentException("WebPort needs a service; set the option Service or QVT_SERVICE");
+        }
         if (!Enum.IsDefined(VersionSource))
         {
             throw new ArgumentException($"VersionSource is {VersionSource}; it must be Assembly, Informational or File");
@@ -95,6 +109,8 @@ public sealed class QuarkVersionOptions : TrackerOptions
             throw new ArgumentException($"Version is \"{Version}\"; it must be a version such as 2.1.0");
         }
     }
+
+    internal bool HasWebPort => WebPort > 0;
 
     internal RolloutMoves RolloutMovesOf(string actorType) => RolloutMovesByType.TryGetValue(actorType, out RolloutMoves moves) ? moves : RolloutMoves;
 }

@@ -89,6 +89,7 @@ public static class QuarkVersionSiloBuilderExtensions
         services.AddHook<IOutgoingGrainCallFilter, UnknownMethods>();
         services.AddHook<ITypeConverter, UnknownMethods>();
         services.AddHook<IHostedService, HungCalls>();
+        services.AddHook<IHostedService, WebFrontEnd>();
         services.AddHook<ILifecycleParticipant<ISiloLifecycle>, SiloLife>();
         services.AddHook<ILifecycleParticipant<ISiloLifecycle>, ReleaseWarnings>();
         services.AddHook<ILifecycleParticipant<ISiloLifecycle>, SiloNotes>();

@@ -32,7 +32,10 @@ internal sealed class SiloLife(
         {
             logger.LogWarning("RolloutMovesByType names {Type}, but this silo has no such grain type. The type of HelloGrain is hello", type);
         }
-        await link.BecomeActiveAsync(cancel);
+        if (!options.Value.HasWebPort)
+        {
+            await link.BecomeActiveAsync(cancel); // With a web port, WebFrontEnd does this later.
+        }
         moving = Task.Run(() => mover.RunAsync(stop.Token), CancellationToken.None);
         following = Task.Run(FollowChangesAsync, CancellationToken.None);
     }

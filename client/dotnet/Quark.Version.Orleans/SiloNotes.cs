@@ -8,7 +8,7 @@ namespace Quark.Version.Orleans;
 /// Tells the tracker of trouble that no count of calls shows, in two labels of the silo. While a silo has the label <c>qvt.hold</c>,
 /// no step of its rollouts ends. The status of these rollouts shows the label <c>qvt.warning</c>.
 /// </summary>
-internal sealed class SiloNotes(Activations activations, TrackerLink link, IOptions<QuarkVersionOptions> options, ILogger<SiloNotes> logger)
+internal sealed class SiloNotes(Activations activations, TrackerLink link, WebFrontEnd web, IOptions<QuarkVersionOptions> options, ILogger<SiloNotes> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     // A rollout causes a limited number of moves, so it can afford to wait for each slow one.
@@ -23,6 +23,8 @@ internal sealed class SiloNotes(Activations activations, TrackerLink link, IOpti
 
     /// <summary>A silo that uses another grain directory, or null.</summary>
     public SiloAddress? OtherDirectory { get; set; }
+
+    private bool HasNewestBuild => link.Build is { IsTarget: true } or { IsCurrent: true, Service.Rollout: 0 };
 
     /// <summary>Notes that the placement filters of this type have refused all silos that the tracker wanted for a grain.</summary>
     public void NoteFilter(string actorType) => filteredUntilMs[actorType] = Environment.TickCount64 + FilterNoteMs;
@@ -47,6 +49,7 @@ internal sealed class SiloNotes(Activations activations, TrackerLink link, IOpti
             Set("qvt.hold", Name(hangsUntilMs) is { } hanging ? $"grains of {hanging} hang in a move or in their activation" : null);
             Set("qvt.warning", OtherDirectory is { } other ? $"it uses another grain directory than the silo at {other.Endpoint}, so grains can run twice"
                 : Name(filteredUntilMs) is { } filtered ? $"placement filters keep grains of {filtered} from the silos that a rollout or a drain wants for them"
+                : web.IsUnguarded && HasNewestBuild ? "the rollout does not judge its HTTP requests. Set the option WebPort (0 if it serves no users)"
                 : null);
         }
     }

@@ -35,6 +35,11 @@ internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, 
             Labels = { options.Value.Labels },
             ActorTypeVersions = { classes.All.ToDictionary(grain => grain.ActorType, Describe) },
         };
+        if (options.Value.WebPort is > 0 and int webPort)
+        {
+            silo.Port = (uint)webPort; // Other silos take Orleans' port from the label.
+            silo.ActorTypeVersions.Add($"{silo.Service}-web", new() { Version = "0" });
+        }
         silo.Labels[AddressLabel] = local.SiloAddress.ToParsableString();
         silo.Labels[ServicesLabel] = "1";
         foreach (var (interfaces, index) in Interfaces(classes.All).Chunk(InterfacesInLabel).Select((chunk, index) => (chunk, index)))
