@@ -40,6 +40,7 @@ qvt_library(qvt_client
         core/link.c
         core/log.c
         core/loop.c
+        core/method_counts.c
         core/options.c
         core/query.c
         core/registration.c

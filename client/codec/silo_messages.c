@@ -167,6 +167,7 @@ qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out
         .drain_phase = (qvt_drain_phase)decode_enum((int)response.drain_phase, QVT_DRAIN_CANCELLED),
         .drain_left_ms = decode_duration_ms(&response.drain_left),
         .is_aged = response.has_age,
+        .wants_votes = response.wants_votes,
     };
     memcpy(out->store_id, store_id, sizeof store_id);
     return QVT_OK;

@@ -79,6 +79,7 @@ struct silo_pulse_answer {
     qvt_drain_phase drain_phase;
     uint32_t drain_left_ms;
     bool is_aged; /* the tracker cannot reach its store */
+    bool wants_votes;
     char store_id[QVT_STORE_ID_MAX + 1];
 };
 QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out);

@@ -34,6 +34,10 @@ static struct call_type others = {.owner = &unreported};
 
 void call_counts_deinit(struct call_counts *counts)
 {
+    struct method_hooks *methods = atomic_load(&counts->methods);
+    if (methods != NULL) {
+        methods->destroy(methods);
+    }
     for (size_t i = 0; i < CALL_TYPE_CHAINS; i++) {
         struct call_type *type = atomic_load(&counts->chains[i]);
         while (type != NULL) {
@@ -115,16 +119,6 @@ struct call_type *call_counts_next(struct call_counts *counts, const struct call
 
 /* ---- counting ---- */
 
-static unsigned bucket_of(uint64_t latency_us)
-{
-    if (latency_us == CALL_LATENCY_UNKNOWN) {
-        return CALL_BUCKETS;
-    }
-    const uint64_t ms = latency_us / 1000;
-    const unsigned bits = ms == 0 ? 0 : 64 - (unsigned)__builtin_clzll(ms);
-    return bits < CALL_BUCKETS ? bits : CALL_BUCKETS - 1;
-}
-
 void call_type_note(struct call_type *type, uint64_t latency_us, bool failed)
 {
     if (mine.stripe == 0) {
@@ -132,10 +126,10 @@ void call_type_note(struct call_type *type, uint64_t latency_us, bool failed)
     }
     struct call_stripe *stripe = &type->stripes[mine.stripe - 1];
     _Atomic(uint64_t) *lists = failed ? stripe->failed : stripe->ok;
-    if (latency_us != CALL_LATENCY_UNKNOWN && latency_us / 1000 >= call_counts_hang_ms(type->owner)) {
+    if (call_is_overdue(type->owner, latency_us)) {
         atomic_fetch_add_explicit(&stripe->overdue, 1, memory_order_release);
     } else {
-        atomic_fetch_add_explicit(&lists[bucket_of(latency_us)], 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(&lists[call_bucket(latency_us)], 1, memory_order_relaxed);
     }
 }
 
@@ -151,8 +145,8 @@ void call_counts_note_many(struct call_counts *counts, const char *actor_type, u
 {
     struct call_type *type = call_counts_type(counts, actor_type);
     if (type != NULL) {
-        atomic_fetch_add(&type->stripes[0].ok[bucket_of(CALL_LATENCY_UNKNOWN)], ok);
-        atomic_fetch_add(&type->stripes[0].failed[bucket_of(CALL_LATENCY_UNKNOWN)], failed);
+        atomic_fetch_add(&type->stripes[0].ok[call_bucket(CALL_LATENCY_UNKNOWN)], ok);
+        atomic_fetch_add(&type->stripes[0].failed[call_bucket(CALL_LATENCY_UNKNOWN)], failed);
     }
 }
 

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include <pb.h>
+
 #include "client/core/actor_census.h"
 
 /* A call is in one bucket. Bucket i has those of less than 2^i ms that are in no bucket before; the last one of these
@@ -48,11 +50,22 @@ struct call_type {
     char name[];
 };
 
+/* What the reports need of method_counts.c. */
+struct method_hooks {
+    /* Takes the methods for the next report, and adds their calls to their types. */
+    void (*take)(struct method_hooks *hooks);
+    /* Writes what was taken as CallCount.methods. *arg is the struct call_type. */
+    bool (*write)(pb_ostream_t *stream, const pb_field_t *field, void *const *arg);
+    void (*destroy)(struct method_hooks *hooks);
+};
+
 /* Starts zeroed. */
 struct call_counts {
     _Atomic(struct call_type *) chains[CALL_TYPE_CHAINS];
     _Atomic(uint32_t) type_count;
-    _Atomic(uint64_t) hang_ms; /* 0: the default */
+    _Atomic(uint64_t) hang_ms;              /* 0: the default */
+    _Atomic(struct method_hooks *) methods; /* NULL: no method was counted yet */
+    atomic_bool skips_methods;              /* the tracker has said that it wants no votes */
 };
 
 /* A call that takes this long counts as failed. */
@@ -76,6 +89,21 @@ struct call_type *call_counts_own_type(struct call_counts *counts, const char *a
 struct call_type *call_counts_next(struct call_counts *counts, const struct call_type *type);
 
 #define CALL_LATENCY_UNKNOWN UINT64_MAX
+
+static inline unsigned call_bucket(uint64_t latency_us)
+{
+    if (latency_us == CALL_LATENCY_UNKNOWN) {
+        return CALL_BUCKETS;
+    }
+    const uint64_t ms = latency_us / 1000;
+    const unsigned bits = ms == 0 ? 0 : 64 - (unsigned)__builtin_clzll(ms);
+    return bits < CALL_BUCKETS ? bits : CALL_BUCKETS - 1;
+}
+
+static inline bool call_is_overdue(const struct call_counts *counts, uint64_t latency_us)
+{
+    return latency_us != CALL_LATENCY_UNKNOWN && latency_us / 1000 >= call_counts_hang_ms(counts);
+}
 
 /* Counts one call. */
 void call_type_note(struct call_type *type, uint64_t latency_us, bool failed);

@@ -39,6 +39,10 @@ static void count_hung_once(struct call_type *type)
 
 static void gather(struct call_counts *counts, int64_t now_ms)
 {
+    struct method_hooks *methods = atomic_load(&counts->methods);
+    if (methods != NULL) {
+        methods->take(methods);
+    }
     call_report_take(counts, counts, now_ms);
     for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
         count_hung_once(type);
@@ -49,17 +53,22 @@ static void gather(struct call_counts *counts, int64_t now_ms)
 
 static bool write_buckets(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
 {
-    const struct call_sums *sums = *arg;
+    const uint64_t *buckets = *arg;
     size_t count = CALL_BUCKETS;
-    while (count > 0 && sums->buckets[count - 1] == 0) {
+    while (count > 0 && buckets[count - 1] == 0) {
         count--;
     }
     for (size_t i = 0; i < count; i++) {
-        if (!pb_encode_tag_for_field(stream, field) || !pb_encode_varint(stream, sums->buckets[i])) {
+        if (!pb_encode_tag_for_field(stream, field) || !pb_encode_varint(stream, buckets[i])) {
             return false;
         }
     }
     return true;
+}
+
+pb_callback_t call_report_pack_buckets(const uint64_t buckets[CALL_LISTS])
+{
+    return pack_with(write_buckets, buckets);
 }
 
 static qvt_status encode_type(struct call_report *report, struct call_type *type, const char *version)
@@ -75,8 +84,9 @@ static qvt_status encode_type(struct call_report *report, struct call_type *type
     report->has_calls |= count.ok + count.failed > 0;
     count.actor_type = pack_text(type->name);
     count.version = pack_text(pack_plain_version(version, room));
-    count.latency_buckets.funcs.encode = write_buckets;
-    count.latency_buckets.arg = &type->sums;
+    count.latency_buckets = call_report_pack_buckets(type->sums.buckets);
+    const struct method_hooks *methods = atomic_load(&type->owner->methods);
+    count.methods = pack_with(methods == NULL ? NULL : methods->write, type);
     return pack_field(&report->calls, quark_version_v1_HeartbeatRequest_calls_tag, quark_version_v1_CallCount_fields,
                       &count);
 }

@@ -31,6 +31,9 @@ void call_report_take(struct call_counts *counts, struct call_counts *from, int6
 /* Tells the next report that so many calls of the type hang now. It counts each of them as failed only once. */
 void call_report_add_hanging(struct call_counts *counts, const char *actor_type, uint32_t calls);
 
+/* A field `latency_buckets`. It borrows the buckets. */
+pb_callback_t call_report_pack_buckets(const uint64_t buckets[CALL_LISTS]);
+
 /* A tracker has answered a heartbeat with the report of this number. */
 void call_report_answered(struct call_report *report, uint64_t number);
 

@@ -292,6 +292,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     }
     lease->is_asking = false;
     call_report_answered(&registration->report, lease->report);
+    atomic_store(&client_of(lease)->facts.counts.skips_methods, !answer.wants_votes);
     if (homes != NULL && homes->renewed(homes, &answer, lease->sent_us, &error) != QVT_OK) {
         registration_refused(registration, &error);
         return;

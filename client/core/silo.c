@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "client/core/call.h"
 #include "client/core/client.h"
+#include "client/core/method_counts.h"
 #include "client/core/options.h"
 
 /* A write under way. */
@@ -181,6 +182,17 @@ void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t l
 {
     if (actor_type != NULL && !client_is_foreign(client)) {
         call_counts_note(&client->facts.counts, actor_type, latency_us, failed);
+    }
+}
+
+void qvt_client_note_method(qvt_client *client, const char *actor_type, const char *actor_id, const char *method,
+                            uint64_t latency_us, bool failed)
+{
+    struct call_counts *counts = &client->facts.counts;
+    if (atomic_load_explicit(&counts->skips_methods, memory_order_relaxed) || actor_id == NULL || method == NULL) {
+        qvt_client_note_call(client, actor_type, latency_us, failed);
+    } else if (actor_type != NULL && !client_is_foreign(client)) {
+        method_counts_note(counts, actor_type, actor_id, method, latency_us, failed);
     }
 }
 

@@ -408,10 +408,16 @@ void actor_settle(struct actor *actor)
     }
 }
 
-/* Counts the turn as a call, unless host_survey has counted it. Without the lock. */
-static void count_call(struct host *host, struct actor *actor, uint64_t latency_us, bool failed)
+/* Counts the turn as a call, unless host_survey has counted it. call is NULL outside handle. Without the lock. */
+static void count_call(struct host *host, struct actor *actor, const struct host_call *call, uint64_t latency_us,
+                       bool failed)
 {
-    if (!atomic_exchange_explicit(&actor->is_counted, true, memory_order_relaxed)) {
+    if (atomic_exchange_explicit(&actor->is_counted, true, memory_order_relaxed)) {
+        return;
+    }
+    if (call != NULL && call->note_method != NULL) {
+        call->note_method(host->driver.data, &actor->shown, call->method, latency_us, failed);
+    } else {
         host->driver.note_call(host->driver.data, actor->shown.actor_type, latency_us, failed);
     }
 }
@@ -439,7 +445,7 @@ static void add_to_load(struct actor *actor, int64_t took_us)
 static void count_failure(struct host *host, struct actor *actor, qvt_status status)
 {
     if (status != QVT_OK) {
-        count_call(host, actor, CALL_LATENCY_UNKNOWN, true);
+        count_call(host, actor, NULL, CALL_LATENCY_UNKNOWN, true);
     }
 }
 
@@ -473,18 +479,19 @@ static void turn_restore(struct host *host, struct actor *actor, const qvt_homed
 static void turn_handle(struct host *host, struct actor *actor, const qvt_homed_type *type)
 {
     struct letter *letter = actor_take(actor);
-    qvt_homed_message message = {qvt_slice_make(letter->bytes, letter->len), letter->context, NULL};
+    char method[METHOD_NAME_MAX + 1];
+    struct host_call call = {{qvt_slice_make(letter->bytes, letter->len), letter->context, NULL}, NULL, method};
     actor->letter = letter;
     if (letter->kind == LETTER_TIMER) {
-        message = (qvt_homed_message){qvt_slice_make("", 0), NULL, letter->bytes};
+        call.message = (qvt_homed_message){qvt_slice_make("", 0), NULL, letter->bytes};
         timer_repeat(letter, actor->began_us);
     }
     list_remove(&actor->in_slot);
     list_push_back(&actor->slot->actors, &actor->in_slot);
     pthread_mutex_unlock(&host->lock);
-    const qvt_status status = type->handle(&actor->shown, &message);
+    const qvt_status status = type->handle(&actor->shown, &call.message);
     const int64_t took_us = host_now_us(host) - actor->began_us;
-    count_call(host, actor, (uint64_t)took_us, status != QVT_OK);
+    count_call(host, actor, &call, (uint64_t)took_us, status != QVT_OK);
     pthread_mutex_lock(&host->lock);
     add_to_load(actor, took_us);
     actor->letter = NULL;

@@ -10,6 +10,7 @@
 #include "client/host/homes/homes.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/wire.h"
@@ -441,6 +442,23 @@ static void note_call(void *data, const char *actor_type, uint64_t latency_us, b
 {
     const struct homes *homes = data;
     qvt_client_note_call(homes->client, actor_type, latency_us, failed);
+}
+
+static void note_method(void *data, const qvt_homed_actor *actor, const char *method, uint64_t latency_us, bool failed)
+{
+    const struct homes *homes = data;
+    qvt_client_note_method(homes->client, actor->actor_type, actor->actor_id, method, latency_us, failed);
+}
+
+void qvt_homed_name_method(const qvt_homed_message *message, const char *method)
+{
+    struct host_call *call = (struct host_call *)(uintptr_t)message;
+    const size_t len = method == NULL ? SIZE_MAX : strlen(method);
+    call->note_method = NULL;
+    if (len <= METHOD_NAME_MAX) {
+        call->note_method = note_method;
+        memcpy(call->method, method, len + 1);
+    }
 }
 
 bool homes_may_log(struct homes *homes)

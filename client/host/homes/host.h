@@ -8,7 +8,7 @@
 
 #include "qvt/homes.h"
 #include "base/clock.h"
-#include "client/core/call_counts.h"
+#include "client/core/method_counts.h"
 #include "rules/home.h"
 #include "rules/home_links.h"
 
@@ -31,6 +31,14 @@ struct chunk {
     uint64_t total;
     uint64_t offset;
     qvt_slice data;
+};
+
+/* A call of handle. */
+struct host_call {
+    qvt_homed_message message;
+    /* If handle sets this, the host calls it in place of the driver's note_call, with the driver's data. */
+    void (*note_method)(void *data, const qvt_homed_actor *actor, const char *method, uint64_t latency_us, bool failed);
+    char *method; /* has room for METHOD_NAME_MAX bytes and a NUL */
 };
 
 /* Only wake runs under the host's lock. The actor types that the functions get live as long as the host. */

@@ -207,6 +207,10 @@ QVT_API uint32_t qvt_homed_slot(const char *actor_type, const char *actor_id);
  * or moves. Moves leave one of several threads to the other actors, and half of them while calls wait. All these calls must have returned before you call qvt_silo_free. */
 QVT_API void qvt_silo_work(qvt_silo *silo);
 
+/* Inside handle: names the method of this call, as qvt_client_note_method does. message is the pointer that handle got. The
+ * name is copied. */
+QVT_API void qvt_homed_name_method(const qvt_homed_message *message, const char *method);
+
 /* Inside save: sets the state that travels. Copied. Without it, the actor starts from storage. NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_pack(qvt_homed_actor *actor, const qvt_homed_state *state);
 

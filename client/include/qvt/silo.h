@@ -141,6 +141,16 @@ QVT_API void qvt_client_set_empty(qvt_client *client, bool is_empty);
  * already. Takes no lock and makes no system call, except for the first call of a type, which allocates memory. Any thread. */
 QVT_API void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t latency_us, bool failed);
 
+/* Counts a call in place of qvt_client_note_call or qvt_actor_note_call, and names its method. The rollout of a service then
+ * judges each method by itself. With a mailbox, call qvt_actor_call_ended and then this function, in place of
+ * qvt_mailbox_done or qvt_mailbox_failed.
+ *
+ * method is 1 to 120 bytes of printable UTF-8, such as "Checkout". With any other method, or if method or actor_id is NULL,
+ * the call counts without a name. Until the first heartbeat is answered, and while the service has an open rollout, this
+ * function takes a lock and may allocate memory. Any thread. */
+QVT_API void qvt_client_note_method(qvt_client *client, const char *actor_type, const char *actor_id,
+                                    const char *method, uint64_t latency_us, bool failed);
+
 /* Counts many calls at once whose latency is not known, as qvt_client_note_call counts one. Any thread. */
 QVT_API void qvt_client_note_calls(qvt_client *client, const char *actor_type, uint64_t succeeded, uint64_t failed);
 

@@ -53,6 +53,11 @@ void answer_heartbeat_age(struct buf *out)
     encode(out, quark_version_v1_HeartbeatResponse_fields, &answer);
 }
 
+void answer_heartbeat_wants_votes(struct buf *out)
+{
+    encode(out, quark_version_v1_HeartbeatResponse_fields, &(quark_version_v1_HeartbeatResponse){.wants_votes = true});
+}
+
 void answer_heartbeat(struct buf *out, uint32_t lease_remaining_ms, int drain_phase)
 {
     quark_version_v1_HeartbeatResponse answer = quark_version_v1_HeartbeatResponse_init_zero;

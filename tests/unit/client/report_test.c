@@ -56,6 +56,33 @@ static void refused_report_comes_again_after_the_silo_has_registered_anew(void)
     qvt_client_free(client);
 }
 
+static void methods_are_reported_before_the_first_answer_and_while_the_tracker_wants_votes(void)
+{
+    qvt_silo_options silo = a_silo();
+    qvt_client *client = tracker_connect(NULL);
+    tracker.hold_heartbeats = true;
+    qvt_client_note_method(client, "Order", "1", "Pay", 10, false);
+    qvt_client_note_method(client, "Order", NULL, "Ship", 10, false);
+    qvt_client_note_method(client, "Order", "1", NULL, 10, false);
+    qvt_client_note_method(client, NULL, "1", "Ship", 10, false);
+    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    pthread_mutex_lock(&tracker.lock);
+    await_heartbeats(2);
+    CU_ASSERT(tracker.methods == tracker.heartbeats && tracker.ok == 3); /* each repetition has the method */
+    tracker.hold_heartbeats = false;
+    for (unsigned wants_votes = 0; wants_votes <= 1; wants_votes++) {
+        const uint64_t before = tracker.report;
+        tracker.wants_votes = wants_votes;
+        AWAIT(tracker.report >= before + 2);
+        tracker.methods = 0;
+        qvt_client_note_method(client, "Order", "1", "Pay", 10, true);
+        AWAIT(tracker.failed > wants_votes);
+        CU_ASSERT_EQUAL(tracker.methods > 0, wants_votes);
+    }
+    pthread_mutex_unlock(&tracker.lock);
+    qvt_client_free(client);
+}
+
 static void last_calls_are_reported_before_the_silo_unregisters(void)
 {
     qvt_client *client = connect_quietly(NULL);
@@ -149,6 +176,7 @@ static void save_that_fails_at_the_end_is_reported(void)
 
 SUITE_MAIN("client/report", SUITE_CASE(report_without_an_answer_comes_again_and_newer_calls_wait),
            SUITE_CASE(refused_report_comes_again_after_the_silo_has_registered_anew),
+           SUITE_CASE(methods_are_reported_before_the_first_answer_and_while_the_tracker_wants_votes),
            SUITE_CASE(last_calls_are_reported_before_the_silo_unregisters),
            SUITE_CASE(silo_without_calls_unregisters_at_once),
            SUITE_CASE(last_report_without_an_answer_does_not_keep_the_silo_from_leaving),

@@ -102,9 +102,17 @@ static void serve_versions(struct fake_call *call)
     arena_deinit(&arena);
 }
 
+static bool count_method(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    (void)field, (void)arg;
+    tracker.methods++;
+    return pb_read(stream, NULL, stream->bytes_left);
+}
+
 static bool add_calls(pb_istream_t *stream, const pb_field_t *field, void **arg)
 {
     quark_version_v1_CallCount *sum = *arg, count = quark_version_v1_CallCount_init_zero;
+    count.methods = decode_each(count_method, NULL);
     const bool is_read = pb_decode(stream, quark_version_v1_CallCount_fields, &count);
     (void)field;
     sum->ok += count.ok;
@@ -156,6 +164,9 @@ static void serve_heartbeat(struct fake_call *call)
     } else {
         count_once(request.report, &calls);
         answer_heartbeat(&call->answer, tracker.remaining_ms, (int)tracker.drain_phase);
+        if (tracker.wants_votes) {
+            answer_heartbeat_wants_votes(&call->answer);
+        }
         if (tracker.is_cut) {
             answer_heartbeat_age(&call->answer);
         }

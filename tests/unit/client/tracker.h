@@ -28,6 +28,8 @@ struct tracker {
     uint32_t ttl_ms;       /* that is granted */
     uint32_t remaining_ms; /* that heartbeats answer */
     bool is_cut;           /* from its store: heartbeats answer with an age */
+    bool wants_votes;
+    unsigned methods; /* entries of CallCount.methods in all heartbeats */
     bool hold_finds;
     unsigned failing_finds;     /* so many from now on end with UNAVAILABLE */
     const char *failing_reason; /* of failing finds and registrations */

@@ -1,0 +1,42 @@
+#!/usr/bin/python3
+"""A rare method fails beside other errors. The rollout stops, and names that method."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+
+import harness  # noqa: E402
+
+SILO = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin")) / "libqvt_naming_silo"
+
+
+class Methods(harness.TestCase):
+    def release(self, kind):
+        server = self.serve("--home-lease=3s")
+        environment = {**os.environ, "QVT_ENDPOINTS": server.grpc}
+        policy = [harness.BIN_DIR / "qvtctl", "policy", "set", "--steps", "50%,100%", "--step-time", "1h"]
+        subprocess.run(policy, env=environment, check=True, stdout=subprocess.DEVNULL)
+        for build in ("good", "bad"):
+            silo = subprocess.Popen([SILO, build, kind], env=environment)
+            self.addCleanup(silo.wait)
+            self.addCleanup(silo.kill)
+            harness.until(lambda: "ACTIVE" in server.curl("GET", f"/v1/silos/{build}").body, what="the silo")
+
+        def rollout():
+            return server.curl("GET", "/v1/actor-types/Cart/rollout").json.get("rollout", {})
+
+        harness.until(lambda: rollout().get("state") == "ROLLOUT_STATE_ROLLED_BACK", what="the rollback")
+        self.assertRegex(rollout()["decision"]["votes"]["text"], r"^Cart\.Checkout failed for (\d+) of \1 actors, against 0 of")
+
+    def test_calls_that_the_silo_counts(self):
+        self.release("plain")
+
+    def test_calls_of_homed_actors(self):
+        self.release("homed")
+
+
+if __name__ == "__main__":
+    harness.main()
