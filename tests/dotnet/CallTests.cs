@@ -45,7 +45,7 @@ public sealed class CallTests : TrackerTest
         RunningCall call = lease.Calls("Order").Begin(17);
         await Task.Delay(20 * lease.HangTime);
         call.End(failed: false);
-        Assert.True(lease.Calls("Order").TakeReport("Order", "1.0.0") is { Ok: 0, Failed: 1, Actors: 1 });
+        Assert.True(lease.TakeReport() is [{ Ok: 0, Failed: 1, Actors: 1 }]);
     }
 
     [Fact]

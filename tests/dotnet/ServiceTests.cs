@@ -59,6 +59,30 @@ public sealed class ServiceTests : SiloTest
         Assert.All(await a.Ask("plain", Keys), answer => Assert.Equal("c", answer.Silo));
     }
 
+    [Theory]
+    [InlineData(nameof(IRisky.Call))]
+    [InlineData(nameof(IRisky.Count))]
+    public async Task ARareMethodThatFailsBesideOtherErrorsIsNamed(string method)
+    {
+        TestSilo a = await StartBuild("a", "shop", "f00d");
+        TestSilo b = await StartBuild("b", "shop", "beef");
+        await Operate("rollout pause shop");
+        a.Script.OnCall = key => key.StartsWith("broken") ? throw new IOException() : Task.CompletedTask;
+        b.Script.OnCall = _ => throw new IOException();
+        IRisky Grain(string key) => a.Get<IGrainFactory>().GetGrain<IRisky>(GrainId.Create("counting", key));
+        Task Rare(IRisky grain) => method == nameof(IRisky.Call) ? grain.Call() : grain.Count(1).ToListAsync().AsTask();
+        int round = 0;
+        await Wait.Until(async () =>
+        {
+            // Both builds fail a quarter of these calls.
+            var others = Enumerable.Range(0, 32).Select(i => i < 8 ? Grain($"broken-{round}-{i}").Await(default) : Grain($"{round}-{i}").Where());
+            await Task.WhenAll(others.Append(Rare(Grain($"rare-{round++}")))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Array.ForEach([a, b], silo => silo.Get<TrackerLink>().Lease.RenewNow());
+            return (await RolloutOf("shop")).Rollout.State == RolloutState.RolledBack;
+        });
+        Assert.Matches($@"^counting\.{method} failed for (\d+) of \1 actors, against 0 of", (await RolloutOf("shop")).Rollout.Decision.Votes.Text);
+    }
+
     [Fact]
     public async Task ARolloutMovesNoGrainOfAnotherServiceAndSendsItNone()
     {

@@ -12,16 +12,17 @@ public sealed class CallCounter
     private const int Buckets = 24;
 
     private readonly SiloLease lease;
+    private readonly string actorType;
     private readonly RecentActors actors = new();
 
     // A call changes one number only, so that the totals of a report always agree with its buckets.
     private readonly ulong[] counts = new ulong[2 * Buckets];
 
     // When each running call began, by its number. Whoever removes an entry counts the call.
-    private readonly ConcurrentDictionary<long, long> running = new();
+    private readonly ConcurrentDictionary<long, (long Began, NamedCall? Named)> running = new();
     private long lastNumber;
 
-    internal CallCounter(SiloLease lease) => this.lease = lease;
+    internal CallCounter(SiloLease lease, string actorType) => (this.lease, this.actorType) = (lease, actorType);
 
     /// <summary>
     /// Begins a call to an actor. If the call still runs after <see cref="SiloLease.HangTime"/>, it counts as failed, and its end
@@ -29,38 +30,40 @@ public sealed class CallCounter
     /// </summary>
     /// <example><c>using RunningCall call = counter.Begin(id); Serve(id); call.End(failed: false);</c></example>
     /// <param name="actorId">The counter uses its hash code to estimate how many actors are called.</param>
-    public RunningCall Begin<TId>(TId actorId) where TId : notnull
+    public RunningCall Begin<TId>(TId actorId) where TId : notnull => Begin(actorId, method: null);
+
+    /// <summary>Begins a call, and names its method. The rollout of a service then judges each method by itself.</summary>
+    /// <param name="actorId">Its <c>ToString</c> must give the actor's id, and the same text on every silo.</param>
+    /// <param name="method">1 to 120 bytes of printable UTF-8. With any other text, the call counts without a name.</param>
+    public RunningCall Begin<TId>(TId actorId, string? method) where TId : notnull
     {
+        NamedCall? named = method is not null && lease.WantsVotes ? new(method, RolloutSlots.Slot(actorType, actorId.ToString() ?? "")) : null;
         actors.Note(HashCode.Combine(actorId), Environment.TickCount64);
         long number = Interlocked.Increment(ref lastNumber);
-        running[number] = Stopwatch.GetTimestamp();
+        running[number] = (Stopwatch.GetTimestamp(), named);
         return new RunningCall(this, number);
     }
 
-    /// <summary>Counts a call that has ended. It takes no lock. Prefer <see cref="Begin"/>, which also reports hangs and actors.</summary>
-    public void Count(TimeSpan took, bool failed)
-    {
-        double milliseconds = Math.Max(took.TotalMilliseconds, lease.FastEnough.TotalMilliseconds);
-        int bucket = 64 - BitOperations.LeadingZeroCount((ulong)milliseconds);
-        Interlocked.Increment(ref counts[Math.Min(bucket, Buckets - 1) + (failed ? Buckets : 0)]);
-    }
+    /// <summary>Counts a call that has ended. It takes no lock. Prefer <see cref="Begin{TId}(TId)"/>, which also reports hangs and actors.</summary>
+    public void Count(TimeSpan took, bool failed) => Count(took, failed, named: null);
 
     /// <summary>Counts an activation or a save that failed outside a call. The tracker takes it for a failed call.</summary>
     public void CountFailure() => Count(TimeSpan.Zero, failed: true);
 
     internal void End(long number, bool failed)
     {
-        if (running.TryRemove(number, out long began))
+        if (running.TryRemove(number, out var call))
         {
-            TimeSpan took = Stopwatch.GetElapsedTime(began);
-            Count(took, failed || took >= lease.HangTime);
+            TimeSpan took = Stopwatch.GetElapsedTime(call.Began);
+            Count(took, failed || took >= lease.HangTime, call.Named);
         }
     }
 
     /// <summary>Returns the calls since the last report, and begins to count anew. Null if there were none.</summary>
-    internal CallCount? TakeReport(string actorType, string version)
+    /// <remarks>Lock <see cref="SiloLease.Methods"/>, so that a named call is in the sums and in the methods of the same report.</remarks>
+    internal CallCount? TakeReport(string version)
     {
-        foreach (var hanging in running.Where(call => Stopwatch.GetElapsedTime(call.Value) >= lease.HangTime))
+        foreach (var hanging in running.Where(call => Stopwatch.GetElapsedTime(call.Value.Began) >= lease.HangTime))
         {
             End(hanging.Key, failed: true);
         }
@@ -78,6 +81,24 @@ public sealed class CallCounter
             return null;
         }
         report.Actors = actors.Estimate(Environment.TickCount64);
+        lease.Methods.MoveTo(report);
         return report;
+    }
+
+    private void Count(TimeSpan took, bool failed, NamedCall? named)
+    {
+        double milliseconds = Math.Max(took.TotalMilliseconds, lease.FastEnough.TotalMilliseconds);
+        int bucket = Math.Min(64 - BitOperations.LeadingZeroCount((ulong)milliseconds), Buckets - 1);
+        ref ulong count = ref counts[bucket + (failed ? Buckets : 0)];
+        if (named is null)
+        {
+            Interlocked.Increment(ref count);
+            return;
+        }
+        lock (lease.Methods)
+        {
+            Interlocked.Increment(ref count);
+            lease.Methods.Note(actorType, named, milliseconds, bucket, failed);
+        }
     }
 }

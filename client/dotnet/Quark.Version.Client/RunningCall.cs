@@ -1,6 +1,6 @@
 namespace Quark.Version.Client;
 
-/// <summary>A call that <see cref="CallCounter.Begin"/> began. It counts once, however often it is ended or disposed.</summary>
+/// <summary>A call that <see cref="CallCounter.Begin{TId}(TId)"/> began. It counts once, however often it is ended or disposed.</summary>
 public readonly struct RunningCall : IDisposable
 {
     private readonly CallCounter? counter;

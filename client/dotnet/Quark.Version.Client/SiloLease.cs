@@ -56,7 +56,7 @@ public sealed class SiloLease : IAsyncDisposable
         }
         status = silo.Status == SiloStatus.Unspecified ? SiloStatus.Active : silo.Status;
         labels = toldLabels = silo.Labels.ToImmutableDictionary();
-        counters = silo.ActorTypeVersions.Keys.ToFrozenDictionary(type => type, _ => new CallCounter(this));
+        counters = silo.ActorTypeVersions.Keys.ToFrozenDictionary(type => type, type => new CallCounter(this, type));
         retry = new Retry(client.Logger, $"lease of silo {silo.SiloId}");
     }
 
@@ -91,6 +91,11 @@ public sealed class SiloLease : IAsyncDisposable
 
     /// <summary>Completes if another process takes the silo id. The lease is then over for good.</summary>
     public Task Superseded => superseded.Task;
+
+    internal MethodVotes Methods { get; } = new();
+
+    /// <summary>Without an answer, the silo cannot know whether its service has an open rollout.</summary>
+    internal bool WantsVotes => lastAnswer?.WantsVotes ?? silo.Service.Length > 0;
 
     /// <summary>The counter of one of the silo's actor types.</summary>
     public CallCounter Calls(string actorType) => counters[actorType];
@@ -172,6 +177,14 @@ public sealed class SiloLease : IAsyncDisposable
         catch (TrackerException error)
         {
             client.Logger.LogWarning("Silo {Silo} could not unregister, so its lease will run out: {Error}", silo.SiloId, error.Message);
+        }
+    }
+
+    internal CallCount[] TakeReport()
+    {
+        lock (Methods)
+        {
+            return [.. counters.Select(type => type.Value.TakeReport(silo.ActorTypeVersions[type.Key].Version)).OfType<CallCount>()];
         }
     }
 
@@ -274,7 +287,7 @@ public sealed class SiloLease : IAsyncDisposable
         // A tracker may have counted a report whose answer was lost. It knows the report by its number, so newer calls must wait.
         if (reportedCalls is null)
         {
-            reportedCalls = [.. counters.Select(type => type.Value.TakeReport(type.Key, silo.ActorTypeVersions[type.Key].Version)).OfType<CallCount>()];
+            reportedCalls = TakeReport();
             reportNumber++;
         }
         Activity? activity = Activity?.Invoke();

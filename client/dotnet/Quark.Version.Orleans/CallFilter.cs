@@ -1,6 +1,6 @@
 namespace Quark.Version.Orleans;
 
-/// <summary>Counts the calls that the application's grains serve, by type and outcome. A call that hangs counts as failed.</summary>
+/// <summary>Counts the calls that the application's grains serve, by type, method and outcome. A call that hangs counts as failed.</summary>
 internal sealed class CallFilter(GrainClasses classes, Activations activations, TrackerLink link, CallOutcomes outcomes, HungCalls hung)
     : IIncomingGrainCallFilter
 {
@@ -14,9 +14,9 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
     {
         CallCounter counter = grain?.Counter ?? link.Lease.Calls(grainClass.ActorType);
         // Shares do not steer stateless workers. They count as one actor, so that the tracker does not wait for their calls.
-        GrainId actor = grain is null ? default : context.TargetId;
+        IdSpan actor = grain is null ? default : context.TargetId.Key;
         bool isWork = CallOutcomes.IsWork(context);
-        RunningCall? timed = isWork && !CallOutcomes.IsEnumeration(context) ? counter.Begin(actor) : null;
+        RunningCall? timed = isWork && !CallOutcomes.IsEnumeration(context) ? counter.Begin(actor, context.MethodName) : null;
         bool? failed = false;
         outcomes.Begin(context);
         grain?.BeginCall();
@@ -34,7 +34,7 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
         {
             if (isWork && failed is not null)
             {
-                (timed ?? counter.Begin(actor)).End(failed.Value);
+                (timed ?? counter.Begin(actor, CallOutcomes.EnumeratedMethod(context))).End(failed.Value);
             }
             outcomes.End(context);
             grainClass.NoteCall();

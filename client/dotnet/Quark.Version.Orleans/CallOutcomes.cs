@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Options;
+using Orleans.Serialization.Invocation;
 
 namespace Quark.Version.Orleans;
 
@@ -19,6 +20,10 @@ internal sealed class CallOutcomes(UnknownMethods unknownMethods, Activations ac
 
     /// <summary>Such a call waits for the next element, so its time says nothing about the version.</summary>
     public static bool IsEnumeration(IIncomingGrainCallContext call) => call.Request.GetInterfaceType() == typeof(IAsyncEnumerableGrainExtension);
+
+    /// <summary>Only the first call of an enumeration names the grain's method. The later ones are called MoveNext.</summary>
+    public static string EnumeratedMethod(IIncomingGrainCallContext call) =>
+        call.Request.GetArgumentCount() > 1 && call.Request.GetArgument(1) is IInvokable request ? request.GetMethodName() : call.MethodName;
 
     public void Begin(IIncomingGrainCallContext call)
     {
