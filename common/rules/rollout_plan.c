@@ -60,6 +60,20 @@ static bool find_flagged(const struct rollout_plan_question *question, unsigned 
     return false;
 }
 
+/* Votes come first, because their finding names an endpoint. */
+static bool find_fault(const struct rollout_plan_question *question, struct rollout_plan *plan)
+{
+    static const enum rollout_flag faults[] = {ROLLOUT_OUTVOTED, ROLLOUT_WORSE, ROLLOUT_CRASHES};
+    for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
+        if (find_flagged(question, faults[i], plan)) {
+            plan->next = question->rolls_back ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
+            plan->objection = faults[i];
+            return true;
+        }
+    }
+    return false;
+}
+
 /* An objection to the target version stops the rollout at once, even if the step has time left. */
 static bool find_objection(const struct rollout_plan_question *question, struct rollout_plan *plan)
 {
@@ -69,9 +83,9 @@ static bool find_objection(const struct rollout_plan_question *question, struct 
     } else if (!question->one_way && find_flagged(question, ROLLOUT_UNREADABLE, plan)) {
         plan->next = ROLLOUT_FREEZES;
         plan->objection = ROLLOUT_UNREADABLE;
-    } else if (find_flagged(question, ROLLOUT_WORSE, plan) || find_flagged(question, ROLLOUT_CRASHES, plan)) {
-        plan->next = question->rolls_back ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
-        plan->objection = question->types[plan->type].flags & ROLLOUT_WORSE ? ROLLOUT_WORSE : ROLLOUT_CRASHES;
+    } else if (!find_fault(question, plan) && find_flagged(question, ROLLOUT_QUESTIONED, plan)) {
+        plan->next = ROLLOUT_FREEZES;
+        plan->objection = ROLLOUT_QUESTIONED;
     }
     return plan->next != ROLLOUT_STAYS;
 }
@@ -114,6 +128,9 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (expects_calls && question->require_comparison && !question->has_passed &&
         find_flagged(question, ROLLOUT_UNCOMPARED, plan)) {
         return ROLLOUT_WAITS_FOR_COMPARISON;
+    }
+    if (question->lacks_votes && !question->has_passed) {
+        return ROLLOUT_WAITS_FOR_VOTES;
     }
     /* The approval comes last, so that nobody is asked for it while the step still lacks evidence. */
     return question->lacks_approval ? ROLLOUT_WAITS_FOR_APPROVAL : ROLLOUT_WAITS_FOR_NOTHING;
@@ -158,6 +175,9 @@ struct rollout_plan rollout_plan_make(const struct rollout_plan_question *questi
     bool lacks_silos = find_scarcest(question, rollout_share_ahead(question), &plan) > 0;
     if (!rollout_is_open(question->state)) {
         return plan;
+    }
+    if (question->is_asking && find_objection(question, &plan) && plan.next == ROLLOUT_FREEZES) {
+        plan.next = ROLLOUT_STAYS; /* it is frozen already, but it may still roll back */
     }
     if (question->state == ROLLOUT_STATE_FROZEN || find_objection(question, &plan)) {
         plan.waits_for = ROLLOUT_WAITS_FOR_OPERATOR;

@@ -43,6 +43,8 @@ enum rollout_flag {
     ROLLOUT_UNHEARD = 64,       /* some of its silos are suspect while expiry is paused, so they may have crashed */
     ROLLOUT_HARMED = 128,       /* both versions fail far more than the baseline */
     ROLLOUT_LACKS_STATES = 256, /* it cannot read the saved states, so it gets no actors */
+    ROLLOUT_OUTVOTED = 512,     /* there is a finding about its votes */
+    ROLLOUT_QUESTIONED = 1024,  /* the same, but the change may be meant */
 };
 
 /* One actor type of the rollout. */
@@ -66,6 +68,8 @@ struct rollout_plan_question {
     bool lacks_approval;        /* the step needs an approval, and nobody has given it */
     bool lacks_type;            /* the target lacks an actor type that callers still use */
     bool shares_address;        /* calls for the target may reach another build */
+    bool lacks_votes;           /* the step still waits for the votes of a busy endpoint */
+    bool is_asking;             /* a question has frozen the rollout */
     bool one_way;
     bool require_comparison;
     bool rolls_back; /* after a finding; else the rollout freezes */
@@ -94,6 +98,7 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent */
     ROLLOUT_WAITS_FOR_CALLERS,     /* of a type that the target lacks */
     ROLLOUT_WAITS_FOR_COMPARISON,
+    ROLLOUT_WAITS_FOR_VOTES, /* this wait ends by itself */
     ROLLOUT_WAITS_FOR_APPROVAL,
     ROLLOUT_WAITS_FOR_RESUME,  /* it is paused */
     ROLLOUT_WAITS_FOR_OPERATOR /* it is frozen */
@@ -105,6 +110,7 @@ static inline bool rollout_may_stall(enum rollout_wait wait)
     switch (wait) {
     case ROLLOUT_WAITS_FOR_NOTHING:
     case ROLLOUT_WAITS_FOR_TIME:
+    case ROLLOUT_WAITS_FOR_VOTES:
     case ROLLOUT_WAITS_FOR_APPROVAL:
     case ROLLOUT_WAITS_FOR_RESUME:
     case ROLLOUT_WAITS_FOR_OPERATOR: return false;

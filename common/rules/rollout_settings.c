@@ -5,7 +5,8 @@
 typedef Quark__Version__V1__RolloutStep step_message;
 
 const char *const ROLLOUT_SETTING_NAMES[ROLLOUT_SETTINGS] = {
-    "steps", "onBadVersion", "requireComparison", "keepCurrent", "maxLoad", "tolerate.failures", "tolerate.latency"};
+    "steps",   "onBadVersion",      "requireComparison", "keepCurrent",
+    "maxLoad", "tolerate.failures", "tolerate.latency",  "tolerate.endpoints"};
 
 /* The names in `zero_keys`. The other keys cannot be false or 0. */
 static char ZERO_PATHS[ROLLOUT_SETTINGS][24] = {
@@ -56,6 +57,15 @@ static const Quark__Version__V1__Tolerance *tolerance_of(const rollout_policy_me
     return values->tolerate != NULL ? values->tolerate : &none;
 }
 
+static bool has_same_endpoints(const Quark__Version__V1__Tolerance *a, const Quark__Version__V1__Tolerance *b)
+{
+    bool is_same = a->n_endpoints == b->n_endpoints;
+    for (size_t i = 0; is_same && i < a->n_endpoints; i++) {
+        is_same = strcmp(a->endpoints[i], b->endpoints[i]) == 0;
+    }
+    return is_same;
+}
+
 static bool has_same_value(const rollout_policy_message *a, const rollout_policy_message *b, enum rollout_setting key)
 {
     switch (key) {
@@ -66,6 +76,7 @@ static bool has_same_value(const rollout_policy_message *a, const rollout_policy
     case SETTING_MAX_LOAD: return a->max_load == b->max_load;
     case SETTING_FAILURES: return strcmp(tolerance_of(a)->failures, tolerance_of(b)->failures) == 0;
     case SETTING_LATENCY: return is_same_time(tolerance_of(a)->latency, tolerance_of(b)->latency);
+    case SETTING_ENDPOINTS: return has_same_endpoints(tolerance_of(a), tolerance_of(b));
     }
     return true;
 }
@@ -92,8 +103,12 @@ static bool copy_value(struct rollout_settings *to, const rollout_policy_message
     case SETTING_MAX_LOAD: to->values.max_load = from->max_load; break;
     case SETTING_FAILURES: to->tolerance.failures = tolerance_of(from)->failures; break;
     case SETTING_LATENCY: to->tolerance.latency = tolerance_of(from)->latency; break;
+    case SETTING_ENDPOINTS:
+        to->tolerance.endpoints = tolerance_of(from)->endpoints;
+        to->tolerance.n_endpoints = tolerance_of(from)->n_endpoints;
+        break;
     }
-    if (key == SETTING_FAILURES || key == SETTING_LATENCY) {
+    if (key == SETTING_FAILURES || key == SETTING_LATENCY || key == SETTING_ENDPOINTS) {
         to->values.tolerate = &to->tolerance;
     }
     return true;

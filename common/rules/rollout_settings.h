@@ -18,9 +18,10 @@ enum rollout_setting {
     SETTING_MAX_LOAD,
     SETTING_FAILURES,
     SETTING_LATENCY,
+    SETTING_ENDPOINTS,
 };
 
-#define ROLLOUT_SETTINGS (SETTING_LATENCY + 1)
+#define ROLLOUT_SETTINGS (SETTING_ENDPOINTS + 1)
 
 /* As files name the keys: "keepCurrent", "tolerate.failures". */
 extern const char *const ROLLOUT_SETTING_NAMES[ROLLOUT_SETTINGS];

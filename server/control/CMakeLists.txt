@@ -24,4 +24,5 @@ qvt_library(qvt_control
         traffic.c
         type_silos.c
         versions.c
+        votes.c
     LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

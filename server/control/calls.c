@@ -342,6 +342,7 @@ void calls_init(struct calls *calls, struct replica *replica, struct store *stor
 {
     *calls = (struct calls){.reports = {.store = store}};
     traffic_init(&calls->traffic, replica, store, tracker);
+    ballots_init(&calls->ballots, replica, store, tracker);
     exchange_init(&calls->exchange, &SUBJECT, calls, replica, store, tracker);
 }
 
@@ -358,24 +359,50 @@ void calls_turn(struct calls *calls, int64_t now_us)
     if (calls->types.count > 0) {
         exchange_turn(&calls->exchange, now_us, TELL_EVERY_US);
     }
+    if (!list_is_empty(&calls->ballots.all)) {
+        exchange_turn(&calls->ballots.exchange, now_us, TELL_EVERY_US);
+    }
 }
 
 int64_t calls_deadline_us(const struct calls *calls)
 {
     int64_t due_us = calls->types.count > 0 ? exchange_deadline_us(&calls->exchange) : INT64_MAX;
+    if (!list_is_empty(&calls->ballots.all)) {
+        due_us = earlier_of(due_us, exchange_deadline_us(&calls->ballots.exchange));
+    }
     return earlier_of(due_us, traffic_deadline_us(&calls->traffic));
 }
 
 /* ---- counting ---- */
 
-static void count_for_rollout(struct calls *calls, const struct registry_silo *silo, qvt_slice actor_type,
-                              struct verdict_report *report)
+/* NULL: no open rollout compares the silo's calls of this type. */
+static struct calls_of_type *find_compared(const struct calls *calls, const struct registry_silo *silo,
+                                           qvt_slice actor_type, bool *is_target)
 {
     const struct rollout_place place = calls->types.count == 0
                                            ? (struct rollout_place){.rollout = NULL}
                                            : registry_rollout_place(registry_of(calls), silo, actor_type);
-    struct calls_of_type *type = place.rollout == NULL ? NULL : find_type(calls, place.rollout->number, actor_type);
-    report->is_target = place.side == ROLLOUT_SIDE_TARGET;
+    *is_target = place.side == ROLLOUT_SIDE_TARGET;
+    return place.rollout == NULL ? NULL : find_type(calls, place.rollout->number, actor_type);
+}
+
+static void count_methods(struct calls *calls, const struct registry_silo *silo, const struct report_facts *facts,
+                          const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
+{
+    bool is_target;
+    const struct calls_of_type *type = find_compared(calls, silo, qvt_slice_text(count->actor_type), &is_target);
+    if (type != NULL && type->step->ballot != NULL) {
+        struct ballot *ballot = type->step->ballot;
+        const struct votes_report from = {.type = type->index, .is_target = is_target, .has_pins = type->own.has_pins};
+        ballot->cold.since_us = later_of(ballot->cold.since_us, is_target ? facts->first_calls_us : INT64_MIN);
+        ballot_note_methods(ballot, from, facts->began_us, count, compared);
+    }
+}
+
+static void count_for_rollout(struct calls *calls, const struct registry_silo *silo, qvt_slice actor_type,
+                              struct verdict_report *report)
+{
+    struct calls_of_type *type = find_compared(calls, silo, actor_type, &report->is_target);
     if (type != NULL) {
         verdict_count(&type->own, report, type->step->cold, type->suspected_us);
         calls->has_changed = true;
@@ -417,7 +444,7 @@ static void count_calls(struct calls *calls, const struct registry_silo *silo, c
     count_for_rollout(calls, silo, names->actor_type, &report);
 }
 
-void calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
+bool calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
                 const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
     const struct report_facts facts = reports_note(&calls->reports, registry_of(calls), silo, heartbeat);
@@ -441,6 +468,9 @@ void calls_note(struct calls *calls, struct proxies *proxies, const struct regis
         struct joined_calls joined = {.actors = count->actors};
         comparison_add(&joined.visitors, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
         joined.compared = joined.visitors;
+        if (count->n_methods > 0 && !facts.is_repeated) {
+            count_methods(calls, silo, &facts, count, &joined.compared);
+        }
         if (has_proxies) {
             (void)proxies_join_calls(proxies, silo, names.actor_type, heartbeat->report, &joined);
         }
@@ -457,6 +487,8 @@ void calls_note(struct calls *calls, struct proxies *proxies, const struct regis
             count_calls(calls, silo, &names, &facts, &joined, heartbeat->activity);
         }
     }
+    return calls->types.count > 0 && build != NULL &&
+           registry_open_rollout(registry_of(calls), build_service(build)->image) != NULL;
 }
 
 struct verdict_counts calls_sum(const struct calls_of_type *type)

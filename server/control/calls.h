@@ -8,6 +8,7 @@
 #include "server/store/store.h"
 #include "server/control/proxies.h"
 #include "server/control/traffic.h"
+#include "server/control/votes.h"
 
 /* When each process of a silo sent heartbeats to this tracker, and which of its reports were counted. Times:
  * store_monotonic_us. */
@@ -26,12 +27,14 @@ struct calls_step {
     int64_t started_at_us; /* of the rollout, by the wall clock; a new cluster reuses the numbers of rollouts */
     uint32_t step;
     struct verdict_cold cold;
+    struct ballot *ballot; /* NULL: the rollout has no service */
 };
 
 /* The calls of one type in the step that runs. Its owner sets it up, and clears the counts that are outdated. */
 struct calls_of_type {
     const struct calls_step *step;
     qvt_slice actor_type;
+    uint32_t index;       /* among the rollout's types */
     uint64_t suspicion;   /* the revision that raised it; 0: there is none */
     int64_t suspected_us; /* as for verdict_count */
     struct verdict_counts own;
@@ -42,6 +45,7 @@ struct calls {
     struct table types; /* struct calls_of_type */
     struct reports reports;
     struct traffic traffic;
+    struct ballots ballots;
     struct exchange exchange;
     bool has_changed; /* calls of an open rollout were counted; the one who judges them clears it */
 };
@@ -58,8 +62,8 @@ void calls_add(struct calls *calls, struct calls_of_type *type);
 void calls_remove(struct calls *calls, const struct calls_of_type *type);
 
 /* The heartbeat of the silo was answered. Calls of a type count only if the silo offers the type at this version.
- * The proxies add the calls that they have seen. They may be NULL. */
-void calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
+ * The proxies add the calls that they have seen. They may be NULL. Returns whether the silo's service has an open rollout. */
+bool calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
                 const Quark__Version__V1__HeartbeatRequest *heartbeat);
 
 /* The counts of all trackers. */

@@ -32,7 +32,8 @@ qvt_status controller_new(struct controller **out, const struct controller_optio
     controller->options = *options;
     demand_init(&controller->demand, options->replica, options->store, options->tracker);
     calls_init(&controller->calls, options->replica, options->store, options->tracker);
-    rollouts_init(&controller->rollouts, options->replica, options->store, &controller->calls, &controller->demand);
+    rollouts_init(&controller->rollouts, options->replica, options->store, &controller->calls, &controller->demand,
+                  &controller->proxies);
     recordings_init(&controller->recordings, &controller->calls.traffic);
     builds_init(&controller->builds, options->replica, options->store, &controller->rollouts.witness);
     replica_set_witness(options->replica, &controller->rollouts.witness);

@@ -48,9 +48,9 @@ struct leads {
 /* The calls of one type on one incarnation of a silo. */
 struct ledger {
     uint64_t key;
-    struct comparison_calls totals, earlier_users, uncompared; /* as in ProxiedCalls; for the next heartbeat */
-    struct comparison_calls held;                              /* the silo's own calls that were not compared yet */
-    int64_t mixed_until_us; /* until then, its own calls may have some that must not be compared */
+    struct comparison_calls totals, earlier_users, uncompared, excused; /* as in ProxiedCalls; for the next heartbeat */
+    struct comparison_calls held; /* the silo's own calls that were not compared yet */
+    int64_t mixed_until_us;       /* until then, its own calls may have some that must not be compared */
     bool has_own_times;
     uint32_t busy_slots;
     bool has_report; /* since the last heartbeat */
@@ -147,6 +147,7 @@ static void fill_ledgers(struct proxies *proxies, const proxy_report *report, co
                        report->pins ? growth_of(calls->placed, last->placed) : UINT64_MAX);
             add_growth(&ledger->earlier_users, calls->earlier_users, last->earlier_users, 0);
             add_growth(&ledger->uncompared, calls->uncompared, last->uncompared, UINT64_MAX);
+            add_growth(&ledger->excused, calls->excused, last->excused, UINT64_MAX);
             if (report->rollout > before->rollout) {
                 /* A rollout has begun, so the calls that wait for a heartbeat are those of earlier users. */
                 comparison_join(&ledger->earlier_users, &ledger->totals);
@@ -252,8 +253,11 @@ static void ignore_outcome(void *data, qvt_status status)
 
 qvt_status proxies_note(struct proxies *proxies, const proxy_report *report, qvt_error *error)
 {
+    proxy_report without_votes = *report;
+    without_votes.n_endpoints = 0;
+    without_votes.endpoints = NULL;
     forget_silent(proxies);
-    const qvt_status status = keep_report(proxies, report, now_us(proxies), true);
+    const qvt_status status = keep_report(proxies, &without_votes, now_us(proxies), true);
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL,
                              "no room for the report: a cluster has at most %d proxies, with 16 MiB of reports",
@@ -398,8 +402,8 @@ static bool has_just_taken_lead(const struct lead *lead, int64_t at_us)
     return lead->calls > 0 && at_us - lead->since_us < PROXY_LAG_US;
 }
 
-/* A silo counts its testers too. So its own calls are not compared while it has testers. If a silo that may have
- * testers reports calls first, they are held until the proxies could report them. */
+/* A silo counts testers and excused calls too. So its own calls are not compared while it has any. If a silo that
+ * may have testers reports calls first, they are held until the proxies could report them. */
 static struct comparison_calls join_compared(struct ledger *ledger, const struct comparison_calls *own,
                                              bool may_have_testers, int64_t at_us)
 {
@@ -425,7 +429,9 @@ static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at
     struct comparison_calls proxied = ledger->totals;
     comparison_join(&proxied, &ledger->earlier_users);
     comparison_join(&proxied, &ledger->uncompared);
-    ledger->mixed_until_us = left_out > 0 ? at_us + SILO_LAG_US : ledger->mixed_until_us;
+    comparison_join(&proxied, &ledger->excused);
+    ledger->mixed_until_us =
+        left_out + comparison_count(&ledger->excused) > 0 ? at_us + SILO_LAG_US : ledger->mixed_until_us;
     ledger->has_own_times = !has_pins && (ledger->has_own_times || comparison_count_timed(&own) > 0);
     const struct comparison_calls all =
         join_calls(&ledger->leads, &own, &proxied, ledger->has_own_times ? &own : &proxied, at_us);
@@ -435,7 +441,7 @@ static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at
         calls->visitors.pinned = growth_of(comparison_count(&calls->visitors), placed);
         calls->visitors.pinned_timed = growth_of(comparison_count_timed(&calls->visitors), placed);
     }
-    calls->compared = has_pins ? ledger->totals : join_compared(ledger, &own, may_have_testers, at_us);
+    calls->compared = has_pins ? ledger->totals : join_compared(ledger, &calls->compared, may_have_testers, at_us);
     calls->compared.left_out = left_out;
     calls->actors = calls->actors > 0 ? calls->actors : ledger->busy_slots;
 }
@@ -472,10 +478,10 @@ bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *sil
     if (!store_is_shared(proxies->exchange.store) ||
         now_us(proxies) - ledger->taken_us <= (int64_t)silo->lease_ttl_ms * 1000) {
         join_ledger(ledger, build != NULL && build->standing != STANDING_PROVEN, now_us(proxies), calls);
-    } else if (calls->has_pins || comparison_count(&ledger->uncompared) > 0) {
+    } else if (calls->has_pins || comparison_count(&ledger->uncompared) + comparison_count(&ledger->excused) > 0) {
         calls->compared = (struct comparison_calls){.ok = 0};
     }
-    ledger->totals = ledger->earlier_users = ledger->uncompared = (struct comparison_calls){.ok = 0};
+    ledger->totals = ledger->earlier_users = ledger->uncompared = ledger->excused = (struct comparison_calls){.ok = 0};
     ledger->has_report = false;
     ledger->heartbeat = proxies->heartbeats;
     ledger->number = number;

@@ -32,6 +32,7 @@
 
 #define GAP_MAX_US (3 * MEASURE_EVERY_US)
 #define NOTE_EVERY_MAX_US INT64_C(60000000)
+#define USUAL_INTERVAL_US INT64_C(5000000) /* between two reports of a silo */
 
 struct measured_type {
     struct calls_of_type calls;
@@ -43,16 +44,19 @@ struct measured_type {
 struct measure {
     struct calls *calls;
     struct demand *demand;
+    const struct proxies *proxies;
     struct image *image;
     struct image *first_image; /* calls borrow the names of the types from it */
     struct position head;      /* of the mirror when the measure took the record */
     struct calls_step step;
+    struct ballot ballot;
     struct rollout_evidence evidence;
     bool time_runs;
     bool may_step;            /* when the clock last advanced */
     bool has_silos;           /* every type has a silo of the target */
     uint32_t target_silos;    /* the most that a type had living at the last look */
     uint32_t current_silos;   /* the same for the current version */
+    uint32_t offers;          /* of the target's silos at the last look, in all types together */
     int64_t step_began_us;    /* by counted_us */
     int64_t changed_us;       /* the same: when the record last changed */
     int64_t ticked_us;        /* store_monotonic_us */
@@ -149,7 +153,8 @@ static void begin_step(struct measure *measure, bool takes_calls)
     }
 }
 
-static void follow_suspicion(struct measure *measure, struct measured_type *type, const comparison_message *suspicion)
+static void follow_suspicion(struct measure *measure, struct measured_type *type, const comparison_message *suspicion,
+                             bool has_just_frozen)
 {
     const struct comparison_sides none = {.target = {.ok = 0}};
     struct calls_of_type *calls = &type->calls;
@@ -158,7 +163,7 @@ static void follow_suspicion(struct measure *measure, struct measured_type *type
     }
     if (suspicion != NULL) {
         verdict_begin_suspicion(&type->memory, measure->counted_us);
-    } else if (rollout_state_of(measure->image) != ROLLOUT_STATE_FROZEN) {
+    } else if (!has_just_frozen) {
         const struct verdict_counts counts = calls_sum(calls);
         verdict_clear_suspicion(&type->memory, &counts);
     }
@@ -167,10 +172,10 @@ static void follow_suspicion(struct measure *measure, struct measured_type *type
     calls->own.doubted = calls->own.fresh = calls->others.doubted = calls->others.fresh = none;
 }
 
-static void follow_suspicions(struct measure *measure)
+static void follow_suspicions(struct measure *measure, bool has_just_frozen)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
-        follow_suspicion(measure, &measure->types[i], rollout_of(measure)->actor_types[i]->suspicion);
+        follow_suspicion(measure, &measure->types[i], rollout_of(measure)->actor_types[i]->suspicion, has_just_frozen);
     }
 }
 
@@ -226,7 +231,9 @@ static void measure_follow(struct measure *measure, struct image *image)
     measure->changed_us = measure->counted_us;
     follow_baselines(measure);
     follow_run_times(measure);
-    follow_suspicions(measure);
+    follow_suspicions(measure, rollout_state_of(image) == ROLLOUT_STATE_FROZEN && rollout->state != before->state);
+    ballot_follow(&measure->ballot, rollout);
+    measure->offers = has_crashed ? 0 : measure->offers;
     image_unref(old);
     set_clock(measure);
 }
@@ -260,6 +267,7 @@ static qvt_status measure_new(struct measure **out, const struct rollouts *rollo
     }
     measure->calls = calls;
     measure->demand = rollouts->demand;
+    measure->proxies = rollouts->proxies;
     measure->image = image_ref(image);
     measure->first_image = image_ref(image);
     measure->head = *registry_head(registry_of(measure));
@@ -270,12 +278,18 @@ static qvt_status measure_new(struct measure **out, const struct rollouts *rollo
     cool_down(measure);
     begin_step(measure, !store_is_shared(store_of(measure)));
     follow_run_times(measure);
-    follow_suspicions(measure);
+    follow_suspicions(measure, false);
+    ballot_follow(&measure->ballot, rollout);
+    if (rollout_has_service(rollout)) {
+        measure->step.ballot = &measure->ballot;
+        list_push_back(&calls->ballots.all, &measure->ballot.in_ballots);
+    }
     if (was_open) {
         join_late(measure);
     }
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         measure->types[i].calls.step = &measure->step;
+        measure->types[i].calls.index = (uint32_t)i;
         measure->types[i].calls.actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
         calls_add(calls, &measure->types[i].calls);
     }
@@ -288,6 +302,9 @@ static void measure_free(struct measure *measure)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
         calls_remove(measure->calls, &measure->types[i].calls);
+    }
+    if (measure->step.ballot != NULL) {
+        ballot_deinit(&measure->ballot);
     }
     image_unref(measure->image);
     image_unref(measure->first_image);
@@ -402,6 +419,22 @@ static void judge_fallback(struct measure *measure)
     }
 }
 
+static void judge_votes(struct measure *measure, bool needs_newest)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    int64_t interval_us = 0;
+    for (size_t i = 0; rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        const struct calls_of_type *calls = &measure->types[i].calls;
+        interval_us = later_of(interval_us, later_of(calls->own.interval_us, calls->others.interval_us));
+        measure->evidence.is_proxied |=
+            proxies_next(measure->proxies, rollout->actor_types[i]->actor_type, &(size_t){0}) != NULL;
+    }
+    const int64_t settle_us = 2 * (interval_us > 0 ? interval_us : USUAL_INTERVAL_US) + EXCHANGE_EVERY_US;
+    const struct ballot_question question = {measure->counted_us, settle_us, measure->evidence.is_fallback_worse,
+                                             needs_newest};
+    measure->evidence.votes = ballot_judge(&measure->ballot, &question);
+}
+
 /* Whether the calls of a step that waits for approval should be written into the record, where the approver reads them.
  * An approval may take days, so the notes get rarer, down to one a minute. */
 static bool is_note_due(const struct measure *measure)
@@ -414,7 +447,8 @@ static bool is_note_due(const struct measure *measure)
 
 /* Judges the calls, and returns the evidence for a rollout_witness. NULL: the batch of a command has changed the step
  * or the crashes, and the measure does not know that yet. */
-static const struct rollout_evidence *measure_evidence(struct measure *measure, const rollout_message *rollout)
+static const struct rollout_evidence *measure_evidence(struct measure *measure, const rollout_message *rollout,
+                                                       bool is_for_command)
 {
     if (rollout->step != measure->step.step || count_crashed(rollout) != count_crashed(rollout_of(measure))) {
         return NULL;
@@ -430,16 +464,30 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
         judge_type(measure, i);
     }
     judge_fallback(measure);
+    judge_votes(measure, is_for_command);
     return &measure->evidence;
+}
+
+/* A proxy's vote does not name its silo. So after a silo of the target has started, all votes count as cold. */
+static void adjust_ballot(struct measure *measure, bool has_new_silo)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    struct ballot *ballot = &measure->ballot;
+    ballot->is_open = measure->has_silos && rollout_basis_points(rollout) > 0 &&
+                      !rollout_bars_target(rollout_state_of(measure->image), rollout->decision != NULL);
+    ballot->cold.time_us = measure->step.cold.time_us;
+    ballot->cold.since_us =
+        has_new_silo ? measure->ticked_us : later_of(ballot->cold.since_us, measure->step.cold.since_us);
 }
 
 /* Sets has_silos before calls are judged, because a target without silos must not count as silent. */
 static void look_for_silos(struct measure *measure)
 {
     const rollout_message *rollout = rollout_of(measure);
+    const uint32_t offers_before = measure->offers;
     advance_clock(measure);
     measure->has_silos = true;
-    measure->target_silos = measure->current_silos = 0;
+    measure->target_silos = measure->current_silos = measure->offers = 0;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const struct rollout_plan_type type = {
             .target =
@@ -451,7 +499,9 @@ static void look_for_silos(struct measure *measure)
         measure->current_silos =
             type.current.living > measure->current_silos ? type.current.living : measure->current_silos;
         measure->types[i].is_alone = type.current.offered == 0;
+        measure->offers += type.target.offered;
     }
+    adjust_ballot(measure, measure->offers > offers_before);
 }
 
 /* Makes the view of the rollout, as rollout_view_init does. The plan in it decides whether the step's time runs from now on. */
@@ -460,7 +510,7 @@ static qvt_status measure_view(struct measure *measure, struct rollout_view *vie
     const rollout_message *rollout = rollout_of(measure);
     *view = (struct rollout_view){.types = NULL};
     look_for_silos(measure);
-    QVT_TRY(rollout_view_init(view, registry_of(measure), rollout, measure_evidence(measure, rollout)));
+    QVT_TRY(rollout_view_init(view, registry_of(measure), rollout, measure_evidence(measure, rollout, false)));
     measure->time_runs = view->plan.time_runs;
     if (!measure->has_silos) {
         cool_down(measure);
@@ -606,7 +656,7 @@ void rollouts_note(struct rollouts *rollouts, const struct change *change)
 static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout)
 {
     struct measure *measure = find_measure(data, rollout);
-    return measure == NULL ? NULL : measure_evidence(measure, rollout);
+    return measure == NULL ? NULL : measure_evidence(measure, rollout, true);
 }
 
 static struct rollout_baseline tell_baseline(void *data, const rollout_message *rollout,
@@ -698,10 +748,10 @@ void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
 }
 
 void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls,
-                   struct demand *demand)
+                   struct demand *demand, const struct proxies *proxies)
 {
-    *rollouts =
-        (struct rollouts){.replica = replica, .store = store, .calls = calls, .demand = demand, .is_stale = true};
+    *rollouts = (struct rollouts){
+        .replica = replica, .store = store, .calls = calls, .demand = demand, .proxies = proxies, .is_stale = true};
     rollouts->witness = (struct rollout_witness){tell_evidence, tell_baseline, check_callers, rollouts, NULL};
 }
 

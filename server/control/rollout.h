@@ -12,6 +12,7 @@ struct rollouts {
     struct store *store;
     struct calls *calls;
     struct demand *demand;
+    const struct proxies *proxies;
     struct rollout_witness witness; /* for commands */
     struct table open;              /* struct open_rollout, by number */
     bool is_stale;                  /* they must be read anew from the registry */
@@ -22,7 +23,7 @@ struct rollouts {
 
 /* Everything is borrowed. The rollouts must stay where they are until the replica is closed. */
 void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls,
-                   struct demand *demand);
+                   struct demand *demand, const struct proxies *proxies);
 void rollouts_deinit(struct rollouts *rollouts);
 
 /* The mirror shows the change now. NULL: it was loaded anew. */

@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/error_field.h"
+#include "rules/tally.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/mirror/state.h"
 
@@ -156,8 +157,10 @@ uint32_t rollout_count_approvals(const rollout_message *rollout)
 static unsigned bit_of_finding(const comparison_message *finding, const char *actor_type)
 {
     const bool is_known = finding != NULL && (unsigned)finding->verdict < VERDICT_ARRAY_SIZE;
-    return is_known && (actor_type == NULL || strcmp(finding->actor_type, actor_type) == 0) ? 1u << finding->verdict
-                                                                                            : 0;
+    const bool is_of_all = is_known && finding->votes != NULL && finding->votes->endpoint[0] == '\0';
+    return is_known && (actor_type == NULL || is_of_all || strcmp(finding->actor_type, actor_type) == 0)
+               ? 1u << finding->verdict
+               : 0;
 }
 
 unsigned rollout_findings(const rollout_message *rollout, const char *actor_type)
@@ -173,6 +176,20 @@ unsigned rollout_findings(const rollout_message *rollout, const char *actor_type
 bool rollout_has_accepted_crashes(const rollout_message *rollout)
 {
     return (rollout_findings(rollout, NULL) & 1u << COMPARISON_CRASHES) != 0;
+}
+
+/* Such a finding repeats its votes as calls, for programs that know no votes. */
+bool rollout_is_found_by_votes(const comparison_message *finding)
+{
+    const struct comparison calls = rollout_read_comparison(finding);
+    return finding != NULL && finding->votes != NULL && finding->votes->target_votes == calls.target_calls &&
+           finding->votes->current_votes == calls.current_calls;
+}
+
+bool rollout_requires_votes(const rollout_message *rollout)
+{
+    return rollout->require_comparison && !rollout->skipped &&
+           rollout_next_basis_points(rollout) == ROLLOUT_BASIS_POINTS_ALL;
 }
 
 /* ---- calls and crashes ---- */
@@ -229,6 +246,22 @@ struct comparison_tolerance rollout_read_tolerance(const rollout_message *rollou
                                          (uint64_t)(duration_us(rollout->tolerate->latency) + 999) / 1000};
 }
 
+struct endpoint_list rollout_tolerated_endpoints(const rollout_message *rollout)
+{
+    const Quark__Version__V1__Tolerance *tolerance = rollout->tolerate;
+    return tolerance == NULL ? (struct endpoint_list){NULL, 0}
+                             : (struct endpoint_list){tolerance->endpoints, tolerance->n_endpoints};
+}
+
+qvt_status rollout_check_endpoint(const char *name, const char *field, qvt_error *error)
+{
+    if (endpoint_is_valid(name)) {
+        return QVT_OK;
+    }
+    return qvt_error_field(error, field, "\"%s\": an endpoint has 1 to %d bytes, and no control characters",
+                           UTF8_SHORT_TEXT(name), ENDPOINT_NAME_MAX);
+}
+
 qvt_status rollout_check_tolerance(const Quark__Version__V1__Tolerance *tolerance, const char *root, qvt_error *error)
 {
     const Google__Protobuf__Duration *latency = tolerance == NULL ? NULL : tolerance->latency;
@@ -243,6 +276,14 @@ qvt_status rollout_check_tolerance(const Quark__Version__V1__Tolerance *toleranc
         snprintf(field, sizeof field, "%s.tolerate.latency", root);
         return qvt_error_field(error, field, "%" PRId64 " s %" PRId32 " ns: from 0 to 1 hour", latency->seconds,
                                latency->nanos);
+    }
+    for (size_t i = 0; tolerance != NULL && i < tolerance->n_endpoints; i++) {
+        snprintf(field, sizeof field, "%s.tolerate.endpoints[%zu]", root, i);
+        QVT_TRY(rollout_check_endpoint(tolerance->endpoints[i], field, error));
+        if (i == ENDPOINT_PLACES) {
+            return qvt_error_field(error, field, "%zu endpoints; at most %d are allowed", tolerance->n_endpoints,
+                                   ENDPOINT_PLACES);
+        }
     }
     return QVT_OK;
 }
@@ -352,6 +393,8 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
         .lacks_reports = evidence == NULL || evidence->lacks_reports,
         .lacks_approval = rollout_lacks_approval(rollout),
         .lacks_type = evidence != NULL && evidence->lacked_type.len > 0,
+        .is_asking = (int)rollout->state == ROLLOUT_STATE_FROZEN && rollout_is_found_by_votes(rollout->decision) &&
+                     rollout->decision->votes->question,
         .one_way = rollout->one_way != 0,
         .require_comparison = rollout->require_comparison != 0,
         .rolls_back = rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK,
@@ -392,6 +435,17 @@ static bool stays_suspected(const rollout_message *rollout, const struct rollout
     return false;
 }
 
+static void mark_votes(struct rollout_view *view, const rollout_message *rollout, const struct rollout_votes *votes)
+{
+    const bool may_wait = rollout_requires_votes(rollout) && view->question.left_us > -VOTES_WAIT_MAX_US;
+    for (size_t i = 0; may_wait && i < votes->count; i++) {
+        view->question.lacks_votes |= votes->endpoints[i]->unseen != 0;
+    }
+    if (votes->flag != 0) {
+        view->types[votes->tally->finding.type].flags |= votes->flag;
+    }
+}
+
 qvt_status rollout_view_init(struct rollout_view *view, const struct registry *registry, const rollout_message *rollout,
                              const struct rollout_evidence *evidence)
 {
@@ -412,6 +466,10 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
             view->needs_update |= evidence->types[i].verdict.move != VERDICT_STAYS;
         }
     }
+    if (evidence != NULL) {
+        mark_votes(view, rollout, &evidence->votes);
+        view->needs_update |= evidence->is_proxied && !rollout->proxied;
+    }
     if (view->question.has_passed || view->question.left_us <= 0) {
         view->hold = rollout_find_note(registry, rollout, SILO_NOTE_HOLD);
         view->question.is_held = view->hold.silo_id.len > 0;
@@ -423,7 +481,8 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
         view->control_basis_points = stays_suspected(rollout, evidence) ? rollout_control_share(&view->question) : 0;
         view->needs_update |= view->control_basis_points != rollout_control_basis_points(rollout);
     }
-    view->needs_update &= view->question.state != ROLLOUT_STATE_FROZEN;
+    view->needs_update &=
+        view->question.state != ROLLOUT_STATE_FROZEN || (view->question.is_asking && view->question.rolls_back);
     return QVT_OK;
 }
 

@@ -5,6 +5,7 @@
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "qvt/error.h"
 #include "rules/crashes.h"
+#include "rules/endpoint.h"
 #include "rules/rollout_plan.h"
 #include "rules/verdict.h"
 #include "server/mirror/owner.h"
@@ -12,11 +13,14 @@
 #include "server/record/message_time.h"
 
 #define ROLLOUT_KEY_MAX 21u
+#define ROLLOUT_ACCEPTED_MAX 128u /* entries of `accepted_findings` */
 
 typedef Quark__Version__V1__ActorTypeState type_state_message;
 typedef Quark__Version__V1__StepState step_state_message;
 typedef Quark__Version__V1__Comparison comparison_message;
 typedef Quark__Version__V1__CallSum call_sum_message;
+typedef Quark__Version__V1__ComparedEndpoint endpoint_message;
+typedef Quark__Version__V1__EndpointFinding finding_message;
 
 /* The key of the record: the number with 20 digits, and a NUL. */
 qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number);
@@ -92,6 +96,12 @@ unsigned rollout_findings(const rollout_message *rollout, const char *actor_type
 /* Whether crashes have stopped the rollout in this step already. */
 bool rollout_has_accepted_crashes(const rollout_message *rollout);
 
+/* Whether the votes are the finding, and do not only explain one of the sums. NULL is fine. */
+bool rollout_is_found_by_votes(const comparison_message *finding);
+
+/* Whether this step waits for the votes of busy endpoints. */
+bool rollout_requires_votes(const rollout_message *rollout);
+
 /* ---- calls and crashes ---- */
 
 /* The calls of a version in the last 10 minutes. */
@@ -116,6 +126,10 @@ bool rollout_lacks_control(const rollout_message *rollout, const rollout_type_me
 
 /* All zero if the rollout tolerates nothing. */
 struct comparison_tolerance rollout_read_tolerance(const rollout_message *rollout);
+struct endpoint_list rollout_tolerated_endpoints(const rollout_message *rollout);
+
+/* INVALID_ARGUMENT unless endpoint_is_valid. */
+QVT_MUST_CHECK qvt_status rollout_check_endpoint(const char *name, const char *field, qvt_error *error);
 
 /* INVALID_ARGUMENT, with a field below `root`. tolerance: NULL is fine. */
 QVT_MUST_CHECK qvt_status rollout_check_tolerance(const Quark__Version__V1__Tolerance *tolerance, const char *root,
@@ -143,6 +157,13 @@ struct rollout_type_evidence {
     struct verdict verdict;
 };
 
+struct rollout_votes {
+    struct tally *tally; /* NULL: the tracker knows no votes */
+    unsigned flag;       /* what the tally's finding means now: ROLLOUT_OUTVOTED, QUESTIONED, SUSPECTED, or 0 */
+    endpoint_message **endpoints; /* the worst first */
+    size_t count;
+};
+
 /* What a tracker has measured in the step that runs. */
 struct rollout_evidence {
     int64_t time_us;        /* how much of the step's time has run */
@@ -151,9 +172,11 @@ struct rollout_evidence {
     bool is_note_due;       /* the step lacks an approval, and the record has not changed for some seconds */
     qvt_slice lacked_type;  /* the target of a service lacks it, and callers still use it; empty: there is none */
     bool lacks_reports;
-    bool is_fallback_worse;              /* rules/fallback.h */
-    bool holds_steps;                    /* the tracker takes no steps, because the store may have lost a decision */
-    bool may_lack_silos;                 /* the store has lost data, and may lack silos that are ready */
+    bool is_fallback_worse; /* rules/fallback.h */
+    bool holds_steps;       /* the tracker takes no steps, because the store may have lost a decision */
+    bool may_lack_silos;    /* the store has lost data, and may lack silos that are ready */
+    bool is_proxied;
+    struct rollout_votes votes;
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
 };
 

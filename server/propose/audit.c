@@ -101,7 +101,8 @@ static void put_rollout(struct encoder *encoder, const struct image *image, bool
     struct wire_field field;
     size_t types = 0, bytes = 0, left_out = 0;
     while (wire_next(&rest, &field)) {
-        if (field.number == ROLLOUT_FIELD_TESTER_TOKEN) {
+        if (field.number == ROLLOUT_FIELD_TESTER_TOKEN || field.number == ROLLOUT_FIELD_ENDPOINTS ||
+            field.number == ROLLOUT_FIELD_UNSEEN_TYPES) {
             continue;
         }
         const rollout_type_message *type =

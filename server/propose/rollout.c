@@ -24,6 +24,7 @@ typedef Quark__Version__V1__ControlRolloutRequest control_request;
 static qvt_status take_next_step(struct rollout_draft *edit, struct proposal *out)
 {
     uint32_t next = edit->rollout->step + 1;
+    QVT_TRY(rollout_note_unseen(edit));
     rollout_draft_begin_step(edit, next);
     return rollout_draft_commit(
         edit, next == edit->rollout->n_steps ? CHANGE_EVENT_ROLLOUT_COMPLETED : CHANGE_EVENT_ROLLOUT_STEPPED, out);
@@ -76,6 +77,7 @@ static qvt_status check_readable(const struct rollout_draft *edit)
 static qvt_status resume_or_advance(struct rollout_draft *edit, int action, struct proposal *out)
 {
     forget_freeze(edit);
+    QVT_TRY(rollout_accept_votes(edit));
     if (action == ACTION(ADVANCE)) {
         return take_next_step(edit, out);
     }
@@ -333,21 +335,20 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
 
 /* ---- trackers ---- */
 
-static qvt_status stop_by_finding(struct rollout_draft *edit, const struct rollout_plan *plan,
-                                  const struct rollout_evidence *evidence, struct proposal *out)
+static qvt_status stop_by_finding(struct rollout_draft *edit, const struct rollout_view *view, struct proposal *out)
 {
-    const struct verdict *verdict = &evidence->types[plan->type].verdict;
-    struct comparison finding = plan->objection == ROLLOUT_WORSE ? verdict->reason : verdict->step;
-    finding.verdict = plan->objection == ROLLOUT_CRASHES ? COMPARISON_CRASHES : finding.verdict;
-    const char *why = finding_kind_of((int)finding.verdict)->why;
-    if (plan->objection == ROLLOUT_UNREADABLE) {
-        why = "the current version cannot read the states that the target saves";
-    } else if (plan->objection == ROLLOUT_LACKS_STATES) {
-        why = "the target cannot read the saved states";
+    const struct rollout_plan *plan = &view->plan;
+    const char *why = plan->objection == ROLLOUT_UNREADABLE
+                          ? "the current version cannot read the states that the target saves"
+                          : "the target cannot read the saved states";
+    if (plan->objection == ROLLOUT_UNREADABLE || plan->objection == ROLLOUT_LACKS_STATES) {
+        QVT_TRY(rollout_note_finding(edit, plan->type, NULL));
+    } else {
+        QVT_TRY(rollout_note_objection(edit, view));
+        const comparison_message *decision = edit->rollout->decision;
+        why = decision->votes != NULL ? decision->votes->text : finding_kind_of((int)decision->verdict)->why;
     }
-    const bool has_finding = plan->objection == ROLLOUT_WORSE || plan->objection == ROLLOUT_CRASHES;
     edit->draft->change.why = qvt_slice_text(why);
-    QVT_TRY(rollout_note_finding(edit, plan->type, has_finding ? &finding : NULL));
     if (plan->next == ROLLOUT_ROLLS_BACK) {
         return roll_back(edit, out);
     }
@@ -375,12 +376,16 @@ qvt_status rollout_undo(struct draft *draft, uint64_t number, char *why)
 static qvt_status follow_plan(struct rollout_draft *edit, const struct rollout_view *view, struct proposal *out)
 {
     const struct rollout_plan *plan = &view->plan;
-    const struct rollout_evidence *evidence = view->evidence;
+    struct rollout_evidence evidence = *view->evidence;
+    /* Notes are frequent, so they renew the table only if a restarted tracker needs it to go on waiting. */
+    if (plan->next == ROLLOUT_STAYS && !rollout_requires_votes(edit->rollout)) {
+        evidence.votes.count = 0;
+    }
     edit->draft->change.who = qvt_slice_text("qvtd");
-    QVT_TRY(rollout_note_step(edit, evidence));
+    QVT_TRY(rollout_note_step(edit, &evidence));
     QVT_TRY(rollout_take_late_baselines(edit));
     if (plan->next == ROLLOUT_FREEZES || plan->next == ROLLOUT_ROLLS_BACK) {
-        return stop_by_finding(edit, plan, evidence, out);
+        return stop_by_finding(edit, view, out);
     }
     if (plan->next == ROLLOUT_STEPS) {
         edit->draft->change.why = qvt_slice_text("the step is over");

@@ -153,7 +153,7 @@ QVT_MUST_CHECK qvt_status rollout_take_baseline(struct rollout_draft *edit, roll
  * may not have heard yet what the others had counted. */
 QVT_MUST_CHECK qvt_status rollout_take_late_baselines(struct rollout_draft *edit);
 
-/* The time and the calls of the step. evidence NULL: they stay as they are. */
+/* The time and the calls of the step, and the table of endpoints. evidence NULL: they stay as they are. */
 QVT_MUST_CHECK qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence);
 
 /* Raises and clears suspicions as the verdicts of the view say, and sets the share of the control. */
@@ -163,6 +163,15 @@ QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_draft *edit, co
  * finding NULL: the rollout stops for another reason. */
 QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type,
                                                const struct comparison *finding);
+
+/* Makes the finding that the plan objects to the decision, with its votes. It is one of votes, of calls or of crashes. */
+QVT_MUST_CHECK qvt_status rollout_note_objection(struct rollout_draft *edit, const struct rollout_view *view);
+
+/* If a finding of votes has frozen the rollout, adds it to the accepted ones. */
+QVT_MUST_CHECK qvt_status rollout_accept_votes(struct rollout_draft *edit);
+
+/* Lists the endpoints and the types that the guard could not judge. Call it when a step ends, after rollout_note_step. */
+QVT_MUST_CHECK qvt_status rollout_note_unseen(struct rollout_draft *edit);
 
 /* PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED, unless the caller may start and control a rollout of all these types. */
 QVT_MUST_CHECK qvt_status rollout_check_caller(const struct draft *draft, const rollout_message *rollout);

@@ -1,9 +1,10 @@
-/* Writes what a tracker has measured into the draft of a rollout: baselines, the calls of steps, suspicions and findings.
+/* Writes what a tracker has measured into the draft of a rollout: baselines, the calls of steps, votes, suspicions and findings.
  *
  * A baseline has the recent calls of the current build. If that build has no silos and too few calls, another build of the
  * service gives the baseline. The functions fail only if memory runs out. */
 #include "base/check.h"
 #include "base/message.h"
+#include "rules/tally.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/propose/rollout_draft.h"
 
@@ -195,6 +196,21 @@ static qvt_status note_calls(struct rollout_draft *edit, rollout_type_message *t
     return set_entry(edit, &type->steps[type->n_steps - 1], edit->rollout->step, *calls);
 }
 
+static qvt_status note_endpoints(struct rollout_draft *edit, const struct rollout_votes *votes)
+{
+    rollout_message table;
+    quark__version__v1__rollout__init(&table);
+    table.endpoints = votes->endpoints;
+    table.n_endpoints = votes->count;
+    const rollout_message *copy = copy_message(edit, &table.base);
+    if (copy == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    edit->rollout->endpoints = copy->endpoints;
+    edit->rollout->n_endpoints = copy->n_endpoints;
+    return QVT_OK;
+}
+
 qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence)
 {
     if (evidence == NULL) {
@@ -212,6 +228,47 @@ qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_ev
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         QVT_TRY(note_calls(edit, edit->rollout->actor_types[i], &evidence->types[i].calls));
     }
+    edit->rollout->proxied |= evidence->is_proxied;
+    return evidence->votes.count == 0 ? QVT_OK : note_endpoints(edit, &evidence->votes);
+}
+
+/* ---- what was not seen ---- */
+
+#define BUSY_CALLS_MIN 10u
+
+static bool is_unseen(const rollout_type_message *type)
+{
+    const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
+    return comparison_count(&past.steps.target) == 0 &&
+           comparison_count(&past.baseline) + comparison_count(&past.steps.current) + past.steps.current.left_out >=
+               BUSY_CALLS_MIN;
+}
+
+qvt_status rollout_note_unseen(struct rollout_draft *edit)
+{
+    rollout_message *rollout = edit->rollout;
+    const uint32_t next = rollout_next_basis_points(rollout);
+    const bool is_first_share = rollout->step == 0 || rollout->steps[rollout->step - 1]->basis_points == 0;
+    char **names = rollout_draft_alloc(edit, (rollout->n_endpoints + rollout->n_actor_types) * sizeof *names);
+    if (names == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    if (next == ROLLOUT_BASIS_POINTS_ALL || (next == 0 && is_first_share)) {
+        rollout->unseen_endpoints = names;
+        rollout->n_unseen_endpoints = 0;
+        for (size_t i = 0; i < rollout->n_endpoints; i++) {
+            if (rollout->endpoints[i]->unseen) {
+                names[rollout->n_unseen_endpoints++] = rollout->endpoints[i]->endpoint;
+            }
+        }
+    }
+    rollout->unseen_types = names + rollout->n_endpoints;
+    rollout->n_unseen_types = 0;
+    for (size_t i = 0; next == 0 && rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        if (is_unseen(rollout->actor_types[i])) {
+            rollout->unseen_types[rollout->n_unseen_types++] = rollout->actor_types[i]->actor_type;
+        }
+    }
     return QVT_OK;
 }
 
@@ -225,6 +282,31 @@ static qvt_status set_comparison(struct rollout_draft *edit, comparison_message 
     return *out == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
+static qvt_status set_votes(struct rollout_draft *edit, comparison_message *comparison, struct tally_finding *found)
+{
+    const finding_message message = {PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__endpoint_finding__descriptor),
+                                     .endpoint = found->endpoint.text,
+                                     .kind = (Quark__Version__V1__VoteKind)found->kind,
+                                     .target_bad = found->sides[true].bad,
+                                     .target_votes = found->sides[true].all,
+                                     .current_bad = found->sides[false].bad,
+                                     .current_votes = found->sides[false].all,
+                                     .text = found->text,
+                                     .question = found->is_question};
+    comparison->votes = copy_message(edit, &message.base);
+    return comparison->votes == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+/* Names the endpoint that explains a comparison of the type's sums, if one does. tally: NULL is fine. */
+static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *sums, size_t type, struct tally *tally)
+{
+    if (tally == NULL) {
+        return QVT_OK;
+    }
+    struct tally_finding *found = (int)sums->verdict == COMPARISON_SLOWER ? &tally->most_slowed : &tally->most_failed;
+    return (int)found->verdict == (int)sums->verdict && found->type == type ? set_votes(edit, sums, found) : QVT_OK;
+}
+
 qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct rollout_view *view)
 {
     const struct rollout_evidence *evidence = view->evidence;
@@ -234,6 +316,7 @@ qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct roll
         const struct verdict *verdict = &evidence->types[i].verdict;
         if (verdict->move == VERDICT_SUSPECTS) {
             QVT_TRY(set_comparison(edit, &type->suspicion, i, &verdict->reason));
+            QVT_TRY(explain_sums(edit, type->suspicion, i, evidence->votes.tally));
             type->suspicion->revision = edit->draft->change.position.revision;
         } else if (verdict->move == VERDICT_CLEARS) {
             type->suspicion = NULL;
@@ -254,4 +337,50 @@ qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type, const s
     }
     edit->rollout->decision = NULL;
     return finding == NULL ? QVT_OK : set_comparison(edit, &edit->rollout->decision, type, finding);
+}
+
+static struct comparison votes_as_calls(const struct tally_finding *found)
+{
+    struct comparison calls = {.verdict = found->verdict,
+                               .target_calls = found->sides[true].all,
+                               .current_calls = found->sides[false].all,
+                               .slow_above_ms = found->slow_above_ms};
+    *(found->kind == VOTE_KIND_SLOW ? &calls.target_slow : &calls.target_failed) = found->sides[true].bad;
+    *(found->kind == VOTE_KIND_SLOW ? &calls.current_slow : &calls.current_failed) = found->sides[false].bad;
+    return calls;
+}
+
+qvt_status rollout_note_objection(struct rollout_draft *edit, const struct rollout_view *view)
+{
+    const struct rollout_plan *plan = &view->plan;
+    const struct verdict *verdict = &view->evidence->types[plan->type].verdict;
+    struct tally *tally = view->evidence->votes.tally;
+    if (plan->objection == ROLLOUT_OUTVOTED || plan->objection == ROLLOUT_QUESTIONED) {
+        const struct comparison votes = votes_as_calls(&tally->finding);
+        QVT_TRY(rollout_note_finding(edit, plan->type, &votes));
+        return set_votes(edit, edit->rollout->decision, &tally->finding);
+    }
+    struct comparison finding = plan->objection == ROLLOUT_WORSE ? verdict->reason : verdict->step;
+    finding.verdict = plan->objection == ROLLOUT_CRASHES ? COMPARISON_CRASHES : finding.verdict;
+    QVT_TRY(rollout_note_finding(edit, plan->type, &finding));
+    return explain_sums(edit, edit->rollout->decision, plan->type, tally);
+}
+
+/* If the list is full, its oldest finding goes. */
+qvt_status rollout_accept_votes(struct rollout_draft *edit)
+{
+    rollout_message *rollout = edit->rollout;
+    if ((int)rollout->state != ROLLOUT_STATE_FROZEN || !rollout_is_found_by_votes(rollout->decision)) {
+        return QVT_OK;
+    }
+    if (rollout->n_accepted_findings >= ROLLOUT_ACCEPTED_MAX) {
+        rollout->accepted_findings++;
+        rollout->n_accepted_findings--;
+    }
+    rollout->accepted_findings = rollout_draft_grow(edit, rollout->accepted_findings, rollout->n_accepted_findings);
+    if (rollout->accepted_findings == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    rollout->accepted_findings[rollout->n_accepted_findings++] = rollout->decision->votes;
+    return QVT_OK;
 }

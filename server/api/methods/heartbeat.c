@@ -72,10 +72,11 @@ static void encode_drain(struct encoder *encoder, const struct beat *beat, const
 static struct encoder encode(const struct beat *beat, const struct replica_heartbeat *heartbeat)
 {
     struct api *api = beat->cluster->api;
+    bool wants_votes = false;
     api->metrics.heartbeats++;
     if (heartbeat->silo != NULL) {
-        calls_note(controller_calls(beat->cluster->controller), controller_proxies(beat->cluster->controller),
-                   heartbeat->silo, beat->request);
+        wants_votes = calls_note(controller_calls(beat->cluster->controller),
+                                 controller_proxies(beat->cluster->controller), heartbeat->silo, beat->request);
         loads_note(controller_loads(beat->cluster->controller), heartbeat->silo, beat->request);
         cluster_touch(beat->cluster);
     }
@@ -83,6 +84,7 @@ static struct encoder encode(const struct beat *beat, const struct replica_heart
     struct encoder encoder = answer_begin(api, &heartbeat->position, age_ms);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_INCARNATION, heartbeat->incarnation);
     encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_LEASE_REMAINING_MS, heartbeat->lease_remaining_ms);
+    encode_uint(&encoder, HEARTBEAT_RESPONSE_FIELD_WANTS_VOTES, wants_votes);
     if (heartbeat->silo != NULL && heartbeat->silo->scheduling == SCHEDULING_DRAINING) {
         encode_drain(&encoder, beat, heartbeat->silo);
     }

@@ -1,6 +1,7 @@
 /* ReportProxy and GetProxies. Both are answered from the mirror, because the store does not keep reports. */
 #include "base/check.h"
 #include "base/minmax.h"
+#include "base/utf8.h"
 #include "base/wire.h"
 #include "rules/home.h"
 #include "server/mirror/drain.h"
@@ -147,6 +148,23 @@ static qvt_status check_count(size_t count, size_t most, const char *field, qvt_
     return count <= most ? QVT_OK : qvt_error_field(error, field, "%zu entries; at most %zu are allowed", count, most);
 }
 
+/* A newer proxy may send kinds that this tracker does not know. Such votes are only left out. */
+static qvt_status check_votes(const Quark__Version__V1__EndpointCalls *calls, size_t index, qvt_error *error)
+{
+    char field[QVT_ERROR_FIELD_MAX];
+    (void)utf8_format(field, sizeof field, "endpoints[%zu].endpoint", index);
+    QVT_TRY(rollout_check_endpoint(calls->endpoint, field, error));
+    (void)utf8_format(field, sizeof field, "endpoints[%zu].votes", index);
+    for (size_t i = 0; i < calls->n_votes; i++) {
+        if (calls->votes[i]->slot >= VOTES_SLOTS || calls->votes[i]->status > 999) {
+            return qvt_error_field(error, field,
+                                   "%s[%zu] has the slot %u and the status %u; the highest are 1023 and 999", field, i,
+                                   calls->votes[i]->slot, calls->votes[i]->status);
+        }
+    }
+    return check_count(calls->n_votes, VOTES_REPORTED_MAX, field, error);
+}
+
 static qvt_status check_report(const proxy_report *report, qvt_error *error)
 {
     QVT_TRY(validate_actor_type(qvt_slice_text(report->actor_type), "actor_type", error));
@@ -154,6 +172,10 @@ static qvt_status check_report(const proxy_report *report, qvt_error *error)
         return qvt_error_field(error, "proxy_id", "proxy_id is missing: choose a random number for each process");
     }
     QVT_TRY(check_count(report->n_silos, PROXY_SILOS_MAX, "silos", error));
+    QVT_TRY(check_count(report->n_endpoints, (size_t)2 * ENDPOINT_COUNT, "endpoints", error));
+    for (size_t i = 0; i < report->n_endpoints; i++) {
+        QVT_TRY(check_votes(report->endpoints[i], i, error));
+    }
     QVT_TRY(check_count(report->n_quiet_moves, HOME_SLOTS, "quiet_moves", error));
     for (size_t i = 0; i < report->n_quiet_moves; i++) {
         if (report->quiet_moves[i]->slot >= HOME_SLOTS) {
@@ -170,6 +192,13 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
     QVT_TRY(check_report(report, error));
     if (proxies_of(read) != NULL) {
         QVT_TRY(proxies_note(proxies_of(read), report, error));
+        struct calls *calls = controller_calls(read->cluster->controller);
+        const rollout_message *rollout = ballots_note_proxy(&calls->ballots, report);
+        calls->has_changed |= report->n_endpoints > 0;
+        for (size_t i = 0; rollout != NULL && i < rollout_tolerated_endpoints(rollout).count; i++) {
+            encode_text(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_TOLERATED_ENDPOINTS,
+                        rollout->tolerate->endpoints[i]);
+        }
     }
     for (size_t i = 0; i < report->n_silos; i++) {
         encode_silo(read, report->silos[i]->incarnation, report->actor_type, false);

@@ -63,8 +63,9 @@ static void encode_calls(struct encoder *encoder, const rollout_message *rollout
         struct comparison shown = type->verdict.step;
         struct rollout_comparison room;
         shown.verdict = finding != NULL ? (enum comparison_verdict)finding->verdict : shown.verdict;
-        encode_packed(encoder, ROLLOUT_PROGRESS_FIELD_COMPARISONS,
-                      &rollout_comparison_make(&room, rollout->actor_types[i], &shown)->base);
+        comparison_message *message = rollout_comparison_make(&room, rollout->actor_types[i], &shown);
+        message->votes = finding != NULL ? finding->votes : NULL;
+        encode_packed(encoder, ROLLOUT_PROGRESS_FIELD_COMPARISONS, &message->base);
         comparison_join_sides(&sum, &type->calls);
         has_pins |= type->verdict.has_pins;
     }
@@ -115,6 +116,9 @@ static void encode_progress(struct read *read, const rollout_message *rollout, c
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_STALLED, status->is_stalled);
     encode_testers(read, rollout);
     encode_calls(encoder, rollout, view->evidence);
+    for (size_t i = 0; i < view->evidence->votes.count; i++) {
+        encode_packed(encoder, ROLLOUT_PROGRESS_FIELD_ENDPOINTS, &view->evidence->votes.endpoints[i]->base);
+    }
     encode_end(encoder, GET_ROLLOUT_RESPONSE_FIELD_PROGRESS, offset);
 }
 

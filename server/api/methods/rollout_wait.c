@@ -6,8 +6,14 @@
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/finding.h"
+#include "rules/tally.h"
 #include "server/api/advice.h"
 #include "server/mirror/registry.h"
+
+static const char *calls_word(const rollout_message *rollout)
+{
+    return rollout->proxied ? "requests" : "calls";
+}
 
 /* Returns the first type that has the flag, or NULL. */
 static const rollout_type_message *find_flagged(const rollout_message *rollout, const struct rollout_view *view,
@@ -49,8 +55,10 @@ static void describe_frozen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
         utf8_format(why, sizeof why, ": %s", rollout->reason);
     } else if (decision != NULL && finding_kind_of((int)decision->verdict)->basis == FINDING_BY_CRASHES) {
         utf8_format(why, sizeof why, ", because silos of %s %s crash", words.noun, words.target);
+    } else if (decision != NULL && decision->votes != NULL) {
+        utf8_format(why, sizeof why, ", because %s", decision->votes->text);
     } else if (decision != NULL) {
-        utf8_format(why, sizeof why, ", because calls of \"%s\" %s at %s %s than before",
+        utf8_format(why, sizeof why, ", because %s of \"%s\" %s at %s %s than before", calls_word(rollout),
                     UTF8_SHORT_TEXT(decision->actor_type), finding_kind_of((int)decision->verdict)->calls_do,
                     words.noun, words.target);
     } else if (lacking != NULL) {
@@ -95,17 +103,43 @@ static void describe_suspicion(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_me
                                const struct rollout_view *view)
 {
     const rollout_type_message *type = rollout->actor_types[view->plan.type];
+    const char *calls = calls_word(rollout);
+    if (view->evidence->votes.flag == ROLLOUT_SUSPECTED) {
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh %s: so far, %s", calls,
+                    view->evidence->votes.tally->finding.text);
+        return;
+    }
     int verdict = type->suspicion != NULL ? (int)type->suspicion->verdict
                                           : (int)view->evidence->types[view->plan.type].verdict.reason.verdict;
-    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh calls: calls of \"%s\" seem to %s at %s %s than before",
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh %s: %s of \"%s\" seem to %s at %s %s than before", calls, calls,
                 UTF8_SHORT_TEXT(type->actor_type), finding_kind_of(verdict)->calls_do,
                 rollout_words(rollout, type).noun, rollout_words(rollout, type).target);
+    if (type->suspicion != NULL && type->suspicion->votes != NULL) {
+        (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, "; %s", type->suspicion->votes->text);
+    }
+}
+
+static void describe_unseen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
+                            const struct rollout_view *view)
+{
+    const struct rollout_votes *votes = &view->evidence->votes;
+    const char *voters = rollout->proxied ? "users" : "actors", *separator = ":";
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                "%s, for at most %" PRId64 " min. Each of these endpoints needs %d at build %s", voters,
+                (VOTES_WAIT_MAX_US + view->question.left_us + 59999999) / 60000000, VOTES_ENOUGH,
+                rollout_words(rollout, NULL).target);
+    for (size_t i = 0; i < votes->count; i++) {
+        if (votes->endpoints[i]->unseen) {
+            (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, "%s %s", separator, votes->endpoints[i]->endpoint);
+            separator = ",";
+        }
+    }
 }
 
 void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
                            const struct rollout_view *view)
 {
-    const char *actor_type = rollout->actor_types[view->plan.type]->actor_type;
+    const char *actor_type = rollout->actor_types[view->plan.type]->actor_type, *calls = calls_word(rollout);
     const struct rollout_words words = rollout_words(rollout, rollout->actor_types[view->plan.type]);
     char target[ROLLOUT_WAIT_TEXT_MAX / 2];
     utf8_format(target, sizeof target, "%s %s", words.noun, words.target);
@@ -125,10 +159,10 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
         break;
     case ROLLOUT_WAITS_FOR_ADDRESS:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
-                    "an address: silo \"%s\" has the same address as \"%s\" of another build, so its calls may not "
+                    "an address: silo \"%s\" has the same address as \"%s\" of another build, so its %s may not "
                     "reach %s. Give each silo an address of its own",
                     UTF8_SHORT(view->at_shared_address.target->id), UTF8_SHORT(view->at_shared_address.other->id),
-                    target);
+                    calls, target);
         break;
     case ROLLOUT_WAITS_FOR_HOLDER:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "a silo: \"%s\" holds the step: %s", UTF8_SHORT(view->hold.silo_id),
@@ -140,25 +174,27 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
         break;
     case ROLLOUT_WAITS_FOR_FRESH_CALLS: describe_suspicion(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_RECOVERY:
-        utf8_format(
-            out, ROLLOUT_WAIT_TEXT_MAX,
-            "recovery: calls of \"%s\" fail far more often than before the rollout, at both versions. The release "
-            "may have broken something that they share",
-            UTF8_SHORT_TEXT(actor_type));
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                    "recovery: %s of \"%s\" fail far more often than before the rollout, at both versions. The release "
+                    "may have broken something that they share",
+                    calls, UTF8_SHORT_TEXT(actor_type));
         break;
     case ROLLOUT_WAITS_FOR_ANSWERS:
-        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
-                    "answers: \"%s\" is silent at %s, although calls were to be expected. Its calls hang, or no caller "
-                    "gets this version, or its silos do not report their calls",
-                    UTF8_SHORT_TEXT(actor_type), target);
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: \"%s\" is silent at %s, although %s were to be expected. %s",
+                    UTF8_SHORT_TEXT(actor_type), target, calls,
+                    rollout->proxied
+                        ? "Its requests hang, or no user reaches this build"
+                        : "Its calls hang, or no caller gets this version, or its silos do not report their calls");
         break;
     case ROLLOUT_WAITS_FOR_CALLERS:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "callers: %s lacks \"%s\", which was called in the last 10 minutes",
                     target, UTF8_SHORT(view->evidence->lacked_type));
         break;
     case ROLLOUT_WAITS_FOR_COMPARISON:
-        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "calls: the rollout has too few of them in this step for a comparison");
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "%s: the rollout has too few of them in this step for a comparison",
+                    calls);
         break;
+    case ROLLOUT_WAITS_FOR_VOTES: describe_unseen(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_APPROVAL:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "approval: step %" PRIu32 " ends when somebody approves it",
                     rollout->step + 1);
@@ -194,7 +230,7 @@ static void append_ways_on(struct encoder *encoder, const char *cluster, const r
         advice_append_within(encoder, "; run ", &rollback, cluster, " to undo it");
         if (find_flagged(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
             advice_append_within(encoder, ", or ", find_unreadable(rollout, view) != NULL ? &one_way : &resume, cluster,
-                                 " to go on");
+                                 view->question.is_asking ? " if the change is meant" : " to go on");
         }
     }
 }
@@ -215,6 +251,7 @@ static enum proto_rollout_wait find_kind(enum rollout_wait wait)
     case ROLLOUT_WAITS_FOR_ANSWERS: return ROLLOUT_WAIT_ANSWERS;
     case ROLLOUT_WAITS_FOR_CALLERS: return ROLLOUT_WAIT_CALLERS;
     case ROLLOUT_WAITS_FOR_COMPARISON: return ROLLOUT_WAIT_COMPARISON;
+    case ROLLOUT_WAITS_FOR_VOTES: return ROLLOUT_WAIT_VOTES;
     case ROLLOUT_WAITS_FOR_APPROVAL: return ROLLOUT_WAIT_APPROVAL;
     case ROLLOUT_WAITS_FOR_RESUME: return ROLLOUT_WAIT_RESUME;
     case ROLLOUT_WAITS_FOR_OPERATOR: return ROLLOUT_WAIT_OPERATOR;
