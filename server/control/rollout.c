@@ -448,7 +448,7 @@ static bool is_note_due(const struct measure *measure)
 /* Judges the calls, and returns the evidence for a rollout_witness. NULL: the batch of a command has changed the step
  * or the crashes, and the measure does not know that yet. */
 static const struct rollout_evidence *measure_evidence(struct measure *measure, const rollout_message *rollout,
-                                                       bool is_for_command)
+                                                       bool needs_newest)
 {
     if (rollout->step != measure->step.step || count_crashed(rollout) != count_crashed(rollout_of(measure))) {
         return NULL;
@@ -464,7 +464,7 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
         judge_type(measure, i);
     }
     judge_fallback(measure);
-    judge_votes(measure, is_for_command);
+    judge_votes(measure, needs_newest);
     return &measure->evidence;
 }
 
@@ -653,10 +653,10 @@ void rollouts_note(struct rollouts *rollouts, const struct change *change)
 
 /* ---- what commands and operators ask ---- */
 
-static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout)
+static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout, bool needs_newest)
 {
     struct measure *measure = find_measure(data, rollout);
-    return measure == NULL ? NULL : measure_evidence(measure, rollout, true);
+    return measure == NULL ? NULL : measure_evidence(measure, rollout, needs_newest);
 }
 
 static struct rollout_baseline tell_baseline(void *data, const rollout_message *rollout,

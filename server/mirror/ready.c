@@ -34,7 +34,7 @@ static const char *find_hold(const rollout_message *rollout, const struct rollou
                                                             : "is frozen; `qvtctl rollout status` names the ways out";
     }
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        if (rollout->actor_types[i]->suspicion != NULL) {
+        if (rollout->actor_types[i]->suspicion != NULL || (view->evidence != NULL && view->evidence->votes.flag != 0)) {
             return "waits for fresh calls to confirm or clear a suspicion";
         }
     }
@@ -82,7 +82,7 @@ static qvt_status ask_for_place(struct check *check, const rollout_message *roll
     }
     check->asked = rollout;
     qvt_status status = rollout_view_init(&view, check->registry, rollout,
-                                          witness == NULL ? NULL : witness->evidence(witness->data, rollout));
+                                          witness == NULL ? NULL : witness->evidence(witness->data, rollout, false));
     if (status == QVT_OK) {
         const char *hold = find_hold(rollout, &view);
         check->hold = take_place(check, &view, hold != NULL) ? NULL

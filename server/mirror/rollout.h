@@ -183,8 +183,9 @@ struct rollout_evidence {
 /* Gives a command what the tracker has measured. The command asks when it is proposed, so that it gets the newest
  * numbers. */
 struct rollout_witness {
-    /* Borrowed until the next call. NULL: the tracker has not measured this step of the rollout. */
-    const struct rollout_evidence *(*evidence)(void *data, const rollout_message *rollout);
+    /* Borrowed until the next call. NULL: the tracker has not measured this step of the rollout.
+     * Without needs_newest, the evidence may lack the votes of the last moments. */
+    const struct rollout_evidence *(*evidence)(void *data, const rollout_message *rollout, bool needs_newest);
     /* The calls of the type in the last 10 minutes, at the build or version that the rollout comes from. */
     struct rollout_baseline (*baseline)(void *data, const rollout_message *rollout, const rollout_type_message *type);
     /* FAILED_PRECONDITION, reason CALLERS_CUT_OFF, if the target could not serve callers of the type. May be NULL. */

@@ -115,7 +115,7 @@ qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image)
 const struct rollout_evidence *rollout_draft_evidence(const struct rollout_draft *edit)
 {
     const struct rollout_witness *witness = edit->draft->witness;
-    return witness == NULL ? NULL : witness->evidence(witness->data, edit->rollout);
+    return witness == NULL ? NULL : witness->evidence(witness->data, edit->rollout, true);
 }
 
 /* The highest number is always in some record, because purge_closed keeps that rollout. */

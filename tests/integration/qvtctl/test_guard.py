@@ -74,7 +74,7 @@ class Guard(PipelineCase):
         self.silo("old", "1.0.0")
         self.report("old", "1.0.0", 100000)
         self.silo("new", "2.0.0")
-        self.assertEqual({"failures": "0.5%", "latency": "0.050s"}, self.status()["rollout"]["tolerate"])
+        self.assertEqual({"failures": "0.5%", "latency": "0.050s", "endpoints": []}, self.status()["rollout"]["tolerate"])
 
         def serve(failed):
             self.report("old", "1.0.0", 100000)

@@ -8,8 +8,9 @@
 #include "tests/support/suite.h"
 #include "tests/unit/server/propose/rollout_scene.h"
 
-static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout)
+static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout, bool needs_newest)
 {
+    (void)needs_newest;
     (void)rollout;
     return data;
 }

@@ -85,8 +85,9 @@ qvt_status scene_control(struct scene *scene, const char *actor_type, int action
     return scene_run(scene, &command);
 }
 
-static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout)
+static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout, bool needs_newest)
 {
+    (void)needs_newest;
     struct rollout_evidence *evidence = data;
     evidence->time_us = rollout_step_us(rollout);
     return evidence;

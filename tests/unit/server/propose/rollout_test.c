@@ -206,6 +206,38 @@ static void worse_target_freezes_the_rollout_with_its_numbers(void)
     scene_deinit(&scene);
 }
 
+static bool lacks_votes(const struct scene *scene, const rollout_message *rollout, int64_t overtime_s)
+{
+    endpoint_message unseen = {.unseen = true}, *table[] = {&unseen};
+    struct rollout_type_evidence type = {.verdict.move = VERDICT_STAYS};
+    const struct rollout_evidence evidence = {.time_us = rollout_step_us(rollout) + overtime_s * 1000000,
+                                              .votes = {.endpoints = table, .count = 1},
+                                              .types = &type};
+    struct rollout_view view;
+    CU_ASSERT_EQUAL(rollout_view_init(&view, scene->registry, rollout, &evidence), QVT_OK);
+    rollout_view_deinit(&view);
+    return view.question.lacks_votes;
+}
+
+static void only_the_last_step_below_100_percent_waits_for_votes_and_for_30_minutes(void)
+{
+    struct scene scene;
+    struct start start;
+    scene_begin_rollouts(&scene, &start, 1);
+    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    rollout_message rollout = *(const rollout_message *)image_message(scene.last.image);
+    for (rollout.step = 0; rollout.step < rollout.n_steps; rollout.step++) {
+        rollout.require_comparison = rollout.skipped = false;
+        CU_ASSERT_FALSE(lacks_votes(&scene, &rollout, 0));
+        rollout.require_comparison = true;
+        CU_ASSERT_EQUAL(lacks_votes(&scene, &rollout, 1799), rollout.step + 2 == rollout.n_steps);
+        CU_ASSERT_FALSE(lacks_votes(&scene, &rollout, 1800));
+        rollout.skipped = true;
+        CU_ASSERT_FALSE(lacks_votes(&scene, &rollout, 0));
+    }
+    scene_deinit(&scene);
+}
+
 SUITE_MAIN("server/propose/rollout", SUITE_CASE(current_version_is_that_of_most_silos_unless_it_is_named),
            SUITE_CASE(bad_requests_name_the_field_and_change_nothing),
            SUITE_CASE(one_refused_type_refuses_the_whole_rollout), SUITE_CASE(repeated_request_gets_the_same_rollout),
@@ -213,4 +245,5 @@ SUITE_MAIN("server/propose/rollout", SUITE_CASE(current_version_is_that_of_most_
            SUITE_CASE(silos_are_counted_again_when_a_tracker_asks_for_the_next_step),
            SUITE_CASE(operators_pause_resume_advance_and_roll_back),
            SUITE_CASE(completed_rollout_can_be_rolled_back_until_the_next_one),
+           SUITE_CASE(only_the_last_step_below_100_percent_waits_for_votes_and_for_30_minutes),
            SUITE_CASE(worse_target_freezes_the_rollout_with_its_numbers))
