@@ -8,7 +8,7 @@
 /* While a silo has this label, no step of its rollouts ends. The value says why. */
 #define SILO_NOTE_HOLD "qvt.hold"
 
-/* The status of the silo's open rollouts shows the value of this label. */
+/* The status of the silo's rollouts shows the value of this label. */
 #define SILO_NOTE_WARNING "qvt.warning"
 
 /* Borrowed until the next apply. */

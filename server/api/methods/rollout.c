@@ -217,8 +217,8 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
         encode_note(&read->encoder, add_progress(read, image_message(image)));
         rollout_warn_of_interfaces(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry,
                                    image_message(image));
-        rollout_warn_of_note(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry, image_message(image));
     }
+    rollout_warn_of_note(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry, image_message(image));
     if (request->timeline) {
         audit_encode_timeline(read, GET_ROLLOUT_RESPONSE_FIELD_TIMELINE, image);
     }
