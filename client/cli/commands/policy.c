@@ -13,6 +13,7 @@
 #include "client/cli/output/show.h"
 #include "client/cli/steps.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rules/endpoint.h"
 #include "rules/placement_rules.h"
 
 static void add_policy(struct table *table, const policy_message *policy)
@@ -43,7 +44,7 @@ static void add_rollout(struct table *table, const policy_message *policy, const
     const Quark__Version__V1__RolloutPolicy *rollout = policy->rollout;
     struct arena memory;
     uint32_t failures;
-    char room[12], numbers[128] = "";
+    char room[12], limits[128 + ENDPOINT_PLACES * (sizeof ",tolerate-endpoint=" + ENDPOINT_NAME_MAX)] = "";
     if (rollout == NULL) {
         table_add(table, "");
         table_add(table, "");
@@ -57,19 +58,22 @@ static void add_rollout(struct table *table, const policy_message *policy, const
         action = show_enum(&quark__version__v1__bad_version_action__descriptor, (int)rollout->on_bad_version, room);
     }
     if (rollout->max_load > 0) {
-        (void)utf8_append(numbers, sizeof numbers, ",max-load=%g", rollout->max_load);
+        (void)utf8_append(limits, sizeof limits, ",max-load=%g", rollout->max_load);
     }
     if (rollout->tolerate != NULL && amount_read_share(rollout->tolerate->failures, &failures)) {
-        (void)utf8_append(numbers, sizeof numbers, ",tolerate-failures=%s", AMOUNT_PERCENT(failures));
+        (void)utf8_append(limits, sizeof limits, ",tolerate-failures=%s", AMOUNT_PERCENT(failures));
     }
     if (rollout->tolerate != NULL && rollout->tolerate->latency != NULL) {
-        (void)utf8_append(numbers, sizeof numbers, ",tolerate-latency=%.7gms",
+        (void)utf8_append(limits, sizeof limits, ",tolerate-latency=%.7gms",
                           (double)rollout->tolerate->latency->seconds * 1e3 + rollout->tolerate->latency->nanos / 1e6);
+    }
+    for (size_t i = 0; rollout->tolerate != NULL && i < rollout->tolerate->n_endpoints; i++) {
+        (void)utf8_append(limits, sizeof limits, ",tolerate-endpoint=%s", rollout->tolerate->endpoints[i]);
     }
     arena_init(&memory, SIZE_MAX);
     table_add(table, steps_show(&memory, rollout->steps, rollout->n_steps));
     table_add_format(table, "%s%s%s%s", action, rollout->require_comparison ? ",require-comparison" : "",
-                     rollout->keep_current ? ",keep-current" : "", numbers);
+                     rollout->keep_current ? ",keep-current" : "", limits);
     arena_deinit(&memory);
 }
 
@@ -281,6 +285,8 @@ static const struct flag set_flags[] = {
      .field = "policy.rollout.tolerate.failures"},
     {"--tolerate-latency", "DURATION", "a call that takes less is never slow, such as 50ms",
      .field = "policy.rollout.tolerate.latency", .takes_no_time = true},
+    {"--tolerate-endpoint", "ENDPOINT", "the guard does not judge it, such as 'GET /old/*'; may be repeated",
+     .field = "policy.rollout.tolerate.endpoints"},
     AUDIT_FLAGS,
     {.name = NULL},
 };

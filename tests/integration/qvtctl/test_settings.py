@@ -8,7 +8,7 @@ from test_apply import ApplyCase
 from test_qvtctl import REFUSED, USAGE, harness
 
 DEFAULT = ("--steps 25%:1h:approval,100% --on-bad-version freeze --require-comparison --keep-current --max-load 3 "
-           "--tolerate-failures 2% --tolerate-latency 50ms").split()
+           "--tolerate-failures 2% --tolerate-latency 50ms --tolerate-endpoint /old/* --tolerate-endpoint Cart.Pay").split()
 STEPS = [{"basisPoints": 5000}, {"basisPoints": 10000}]
 PATH = "actor-types/shop/policy"
 
@@ -52,7 +52,8 @@ class Settings(ApplyCase):
         text = "policies: [{service: shop, rollout: {steps: '50%,100%'}}]"
         for out in (self.apply(text, "--dry-run"), self.run_ok("policy", "set", "shop", "--steps", "50%,100%")):
             self.assertEqual(keys[1:], re.findall(r"rollout\.(\S+): \S+ \(inherited", out))
-        self.assertIn(",tolerate-failures=2%,tolerate-latency=50ms\n", self.run_ok("policy", "get", "shop"))
+        self.assertIn(",tolerate-failures=2%,tolerate-latency=50ms,tolerate-endpoint=/old/*,tolerate-endpoint=Cart.Pay\n",
+                      self.run_ok("policy", "get", "shop"))
         rollout = self.release()
         self.assertEqual((5000, True, "BAD_VERSION_ACTION_FREEZE"),
                          (rollout["steps"][0]["basisPoints"], rollout["requireComparison"], rollout["onBadVersion"]))
