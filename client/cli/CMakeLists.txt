@@ -30,6 +30,7 @@ qvt_library(qvtctl_commands
         commands/policy_file.c
         commands/policy_sources.c
         commands/rollout.c
+        commands/rollout_endpoints.c
         commands/rollout_follow.c
         commands/rollout_show.c
         commands/route.c

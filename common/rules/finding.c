@@ -33,3 +33,29 @@ uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uin
 {
     return kind->basis == FINDING_BY_FAILED_CALLS ? failed : kind->basis == FINDING_BY_SLOW_CALLS ? slow : 0;
 }
+
+const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version__V1__Rollout *rollout)
+{
+    const bool is_stopped =
+        (int)rollout->state == ROLLOUT_STATE_FROZEN || (int)rollout->state == ROLLOUT_STATE_ROLLED_BACK;
+    return is_stopped && rollout->reason[0] == '\0' && rollout->decision != NULL ? rollout->decision->votes : NULL;
+}
+
+bool finding_asks(const Quark__Version__V1__Rollout *rollout)
+{
+    const Quark__Version__V1__EndpointFinding *votes = finding_of_stop(rollout);
+    return (int)rollout->state == ROLLOUT_STATE_FROZEN && votes != NULL && votes->question;
+}
+
+bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison)
+{
+    return comparison->votes != NULL && comparison->target != NULL && comparison->current != NULL &&
+           comparison->target->calls == comparison->votes->target_votes &&
+           comparison->current->calls == comparison->votes->current_votes;
+}
+
+struct finding_words finding_words(const Quark__Version__V1__Rollout *rollout)
+{
+    return rollout != NULL && rollout->proxied ? (struct finding_words){"user", "users", "requests"}
+                                               : (struct finding_words){"actor", "actors", "calls"};
+}

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "quark/version/v1/upgrade.pb-c.h"
+
 /* Which numbers show a finding. */
 enum finding_basis {
     FINDING_NONE, /* the verdict is no finding of the guard */
@@ -29,5 +31,22 @@ bool finding_counts_calls(const struct finding_kind *kind);
 
 /* Chooses the number of a version's calls that are bad for this kind. 0: the kind counts no calls. */
 uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uint64_t slow);
+
+/* The votes that say why the rollout is frozen or rolled back. NULL: it is neither, or no votes say why. */
+const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version__V1__Rollout *rollout);
+
+/* Whether the rollout is frozen because of a change that may be meant. */
+bool finding_asks(const Quark__Version__V1__Rollout *rollout);
+
+/* Whether the comparison's numbers only repeat those of its votes. Otherwise they count calls. */
+bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison);
+
+/* Behind a proxy, texts say "user", "users" and "requests" for these. */
+struct finding_words {
+    const char *actor, *actors, *calls;
+};
+
+/* rollout: NULL is fine. */
+struct finding_words finding_words(const Quark__Version__V1__Rollout *rollout);
 
 #endif

@@ -66,21 +66,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} silos of {{ $labels.cluster }} miss heartbeats"
+      # In this alert and the next, the part behind `or` is for a stop that no endpoint explains.
       - alert: QvtRolloutFrozen
-        expr: max by (cluster, service, build, actor_type, version) (qvt_rollout_state{state="FROZEN"}) > 0
+        expr: >-
+          max by (cluster, service, build, actor_type, version, finding, question) (
+          qvt_rollout_finding_info and ignoring (state, finding, question) qvt_rollout_state{state="FROZEN"}
+          or on (cluster, service, build, actor_type, version) qvt_rollout_state{state="FROZEN"}) > 0
         labels: {severity: warning}
         annotations:
           summary: "the rollout of {{ or $labels.service $labels.actor_type }} {{ or $labels.build $labels.version }} in {{ $labels.cluster }} is frozen"
-          description: qvtctl rollout status says why. Roll it back, or resume it.
+          description: >-
+            {{ or $labels.finding "qvtctl rollout status says why" }}.
+            {{ if $labels.question }}This change may be meant. qvtctl rollout resume accepts it for this release,
+            and qvtctl rollout rollback rejects the build.{{ else }}Roll it back, or resume it.{{ end }}
       # Ends after an hour, or when the next rollout of the type starts.
       - alert: QvtRolloutRolledBack
         expr: >-
-          max by (cluster, service, build, actor_type, version) (qvt_rollout_state{state="ROLLED_BACK"}
-          and ignoring (state) (time() - qvt_rollout_changed_seconds < 3600))
+          max by (cluster, service, build, actor_type, version, finding) (
+          (qvt_rollout_finding_info and ignoring (state, finding) qvt_rollout_state{state="ROLLED_BACK"}
+          or on (cluster, service, build, actor_type, version) qvt_rollout_state{state="ROLLED_BACK"})
+          and ignoring (state, finding) (time() - qvt_rollout_changed_seconds < 3600))
         labels: {severity: warning}
         annotations:
           summary: "{{ or $labels.service $labels.actor_type }} {{ or $labels.build $labels.version }} in {{ $labels.cluster }} was rolled back"
-          description: qvtctl rollout status says why. Replace the silos that still run this version.
+          description: '{{ or $labels.finding "qvtctl rollout status says why" }}. Replace the silos that still run this version.'
       - alert: QvtRolloutStalled
         expr: max by (cluster, service, build, actor_type, version) (qvt_rollout_stalled) > 0
         labels: {severity: warning}

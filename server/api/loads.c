@@ -6,6 +6,7 @@
 
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/finding.h"
 #include "server/mirror/homes.h"
 #include "server/mirror/type_state.h"
 
@@ -105,11 +106,13 @@ struct scene {
     struct transition transition;
     const struct image *record;
     struct lineup lineup;
+    struct finding_words words;
 };
 
 /* False: the owner has no record. */
 static bool read_scene(struct scene *scene, const struct cluster *cluster, const rollout_message *rollout, size_t index)
 {
+    scene->words = finding_words(rollout);
     scene->transition = rollout_transition(rollout, index);
     scene->record = registry_owner_record(replica_registry(cluster->replica), scene->transition.owner);
     if (scene->record != NULL) {
@@ -163,8 +166,9 @@ static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene,
             continue;
         }
         if (named++ == 0) {
-            (void)utf8_append(out, LOADS_EFFECT_MAX, "%g%% of the actors of \"%s\" %s to ", build->basis_points / 100.0,
-                              UTF8_SHORT(scene->transition.owner.name), is_preview ? "would belong" : "belong");
+            (void)utf8_append(out, LOADS_EFFECT_MAX, "%g%% of the %s of \"%s\" %s to ", build->basis_points / 100.0,
+                              scene->words.actors, UTF8_SHORT(scene->transition.owner.name),
+                              is_preview ? "would belong" : "belong");
         } else {
             (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to ", build->basis_points / 100.0);
         }
@@ -220,8 +224,8 @@ static void describe_scene(char out[LOADS_EFFECT_MAX], const struct scene *scene
         append_cause(out, scene);
         append_overload(out, scene, is_preview);
     } else {
-        (void)utf8_format(out, LOADS_EFFECT_MAX, "no silo %s take the actors of \"%s\"", is_preview ? "could" : "can",
-                          UTF8_SHORT(scene->transition.owner.name));
+        (void)utf8_format(out, LOADS_EFFECT_MAX, "no silo %s take the %s of \"%s\"", is_preview ? "could" : "can",
+                          scene->words.actors, UTF8_SHORT(scene->transition.owner.name));
     }
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "rules/finding.h"
 #include "server/mirror/drain.h"
 #include "server/mirror/lineup.h"
 #include "server/mirror/rollout.h"
@@ -249,6 +250,7 @@ static struct rollout_type_metrics make_type(const struct cluster *cluster, cons
     const rollout_message *rollout = image_message(image);
     const rollout_type_message *type = rollout->actor_types[index];
     const struct rollout_past past = rollout_read_past(type, rollout->step);
+    const Quark__Version__V1__EndpointFinding *finding = finding_of_stop(rollout);
     struct comparison_sides calls = past.past.steps;
     comparison_join_sides(&calls, status == NULL ? &past.step : &status->view.evidence->types[index].calls);
     return (struct rollout_type_metrics){
@@ -260,6 +262,8 @@ static struct rollout_type_metrics make_type(const struct cluster *cluster, cons
         .changed_us = timestamp_us(rollout->changed_at),
         .basis_points = read_share(replica_registry(cluster->replica), rollout, type->actor_type),
         .findings = rollout_findings(rollout, type->actor_type),
+        .finding = finding != NULL ? finding->text : NULL,
+        .is_question = finding_asks(rollout),
         .is_suspected = type->suspicion != NULL,
         .is_stalled = status != NULL && status->is_stalled,
         .waits_for_approval = status != NULL && status->view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL,

@@ -83,6 +83,8 @@ struct rollout_type_metrics {
     int64_t changed_us;    /* wall clock */
     uint32_t basis_points; /* of the actors that belong to the target */
     unsigned findings;     /* 1 << verdict for each finding that has stopped the rollout in this step */
+    const char *finding;   /* the sentence of finding_of_stop, or NULL */
+    bool is_question;
     bool is_suspected;
     bool is_stalled;
     bool waits_for_approval;

@@ -307,7 +307,7 @@ const struct command command_rollout_resume = {
     .summary = "Let a paused or frozen rollout go on",
     .details = "This accepts the finding that froze the rollout, for its actor type and this step. Any other finding "
                "stops it\n"
-               "again.\n",
+               "again. A finding about an endpoint is accepted for the whole rollout.\n",
     CONTROLS(RESUME, control_flags),
 };
 

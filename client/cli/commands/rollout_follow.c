@@ -22,6 +22,7 @@
 #include "client/cli/request.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/build_key.h"
+#include "rules/finding.h"
 #include "rules/semver.h"
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
@@ -257,6 +258,7 @@ const struct command command_rollout_status = {
     .details = "With TYPE or SERVICE, shows its last rollout. With NUMBER, shows that rollout and its timeline: steps, "
                "findings, and\nwho did what. Without an argument, shows every open rollout.\n"
                "A whole build has one row, and only types that need attention get more; `--output wide` shows all.\n"
+               "A service also has its five worst endpoints, with each build's votes and median time.\n"
                "On a terminal, the view is live until the rollout has ended; Ctrl-C ends it without a change to the "
                "rollout.\n"
                "With --follow, the exit code is 21 if the rollout is rolled back or replaced meanwhile. In a pipeline, "
@@ -522,6 +524,15 @@ static const char *say_failure(const struct sighting *sighting)
                                                 : "was rolled back";
 }
 
+static const char *say_why(const struct sighting *sighting)
+{
+    if (sighting->answer == NULL) {
+        return sighting->is_rejected ? "" : sighting->why_not;
+    }
+    const Quark__Version__V1__EndpointFinding *finding = finding_of_stop(sighting->answer->rollout);
+    return finding != NULL ? finding->text : "";
+}
+
 static enum exit_code show_result(const struct waiting *waiting, const struct sighting *sighting)
 {
     rollout_answer none;
@@ -544,9 +555,9 @@ static enum exit_code show_result(const struct waiting *waiting, const struct si
         return EXIT_DONE;
     }
     (void)fflush(stdout);
-    bool says_why = sighting->answer == NULL && !sighting->is_rejected;
+    const char *why = say_why(sighting);
     return report(result, "the rollout of %s to %s %s%s%s", UTF8_SHORT_TEXT(request->actor_type), request->version,
-                  say_failure(sighting), says_why ? ": " : "", says_why ? sighting->why_not : "");
+                  say_failure(sighting), why[0] != '\0' ? ": " : "", why);
 }
 
 /* If no tracker has answered at all, the endpoint is probably wrong. The command then gives up after a minute. */

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "client/cli/commands/rollout_endpoints.h"
 #include "client/cli/output/show.h"
 #include "rules/finding.h"
 
@@ -223,9 +224,13 @@ enum exit_code rollout_show_written(rollout_message *rollout, const char *actor_
 
 enum exit_code rollout_show_controlled(const control_answer *answer, const char *actor_type)
 {
-    return answer->rollout == NULL
-               ? EXIT_DONE
-               : show_written(answer->rollout, actor_type, rollout_kept_share(answer->loads, answer->n_loads));
+    struct table unseen = TABLE_INIT(2);
+    if (answer->rollout == NULL) {
+        return EXIT_DONE;
+    }
+    rollout_add_unseen(&unseen, answer->rollout);
+    table_print(&unseen, stderr);
+    return show_written(answer->rollout, actor_type, rollout_kept_share(answer->loads, answer->n_loads));
 }
 
 /* The versions of several types have the column TYPE at the end. */
@@ -266,30 +271,35 @@ static const char *show_verdict(const comparison_message *comparison, char *room
     return show_enum(&quark__version__v1__verdict__descriptor, (int)comparison->verdict, room);
 }
 
-static void add_side(struct table *table, const char *name, const char *version, const calls_message *side,
-                     uint64_t slow_above_ms)
+static void add_side(struct table *table, const rollout_message *rollout, const char *name, const char *version,
+                     const calls_message *side, uint64_t slow_above_ms)
 {
-    if (side != NULL) {
-        table_add_format(table, "%s %s", name, version);
-        if (slow_above_ms == 0) {
-            table_add_format(table, "%" PRIu64 " calls, %" PRIu64 " failed", side->calls, side->failed);
-            return;
-        }
-        table_add_format(table, "%" PRIu64 " calls, %" PRIu64 " failed, %" PRIu64 " took more than %" PRIu64 " ms",
-                         side->calls, side->failed, side->slow, slow_above_ms);
+    char slow[80] = "";
+    if (side == NULL) {
+        return;
     }
+    if (slow_above_ms != 0) {
+        (void)utf8_format(slow, sizeof slow, ", %" PRIu64 " took more than %" PRIu64 " ms", side->slow, slow_above_ms);
+    }
+    table_add_format(table, "%s %s", name, version);
+    table_add_format(table, "%" PRIu64 " %s, %" PRIu64 " failed%s", side->calls, finding_words(rollout).calls,
+                     side->failed, slow);
 }
 
 static void add_comparison(struct table *table, const rollout_message *rollout, const comparison_message *comparison)
 {
-    const rollout_type_message *type = find_type(rollout, comparison->actor_type);
+    const struct rollout_names names = rollout_names(rollout, find_type(rollout, comparison->actor_type));
     char room[12];
     table_add(table, comparison->actor_type);
-    table_add(table, comparison->verdict != VERDICT(UNSPECIFIED)
-                         ? show_verdict(comparison, room)
-                         : "not compared: each version needs 200 calls in this step");
-    add_side(table, "  new", rollout_names(rollout, type).target, comparison->target, comparison->slow_above_ms);
-    add_side(table, "  old", rollout_names(rollout, type).from, comparison->current, comparison->slow_above_ms);
+    if (comparison->verdict != VERDICT(UNSPECIFIED)) {
+        table_add(table, show_verdict(comparison, room));
+    } else {
+        table_add_format(table, "not compared: each version needs 200 %s in this step", finding_words(rollout).calls);
+    }
+    if (!finding_counts_votes(comparison)) {
+        add_side(table, rollout, "  new", names.target, comparison->target, comparison->slow_above_ms);
+        add_side(table, rollout, "  old", names.from, comparison->current, comparison->slow_above_ms);
+    }
 }
 
 static void sum_calls(calls_message *sum, const calls_message *side)
@@ -317,10 +327,10 @@ static void add_comparisons_in_short(struct table *table, const rollout_answer *
         }
     }
     table_add(table, "all types");
-    table_add_format(table, "need attention: %zu, not worse: %zu, too few calls: %zu (-o wide shows each type)", bad,
-                     good, progress->n_comparisons - good - bad);
-    add_side(table, "  new", "build", &target, 0);
-    add_side(table, "  old", "build", &current, 0);
+    table_add_format(table, "need attention: %zu, not worse: %zu, too few %s: %zu (-o wide shows each type)", bad, good,
+                     finding_words(answer->rollout).calls, progress->n_comparisons - good - bad);
+    add_side(table, answer->rollout, "  new", "build", &target, 0);
+    add_side(table, answer->rollout, "  old", "build", &current, 0);
 }
 
 /* ---- the timeline ---- */
@@ -337,10 +347,13 @@ static void add_why(struct table *table, const Quark__Version__V1__AuditEntry *e
     }
     const struct finding_kind *kind = finding_kind_of((int)finding->verdict);
     const calls_message *target = finding->target, *current = finding->current;
-    if (finding_counts_calls(kind)) {
-        table_add_format(table, "%s %s: %" PRIu64 " of %" PRIu64 " new calls, %" PRIu64 " of %" PRIu64 " old ones",
+    if (finding_counts_votes(finding)) {
+        table_add(table, finding->votes->text);
+    } else if (finding_counts_calls(kind)) {
+        table_add_format(table, "%s %s: %" PRIu64 " of %" PRIu64 " new %s, %" PRIu64 " of %" PRIu64 " old ones",
                          finding->actor_type, kind->name, finding_bad_calls(kind, target->failed, target->slow),
-                         target->calls, finding_bad_calls(kind, current->failed, current->slow), current->calls);
+                         target->calls, finding_words(after).calls,
+                         finding_bad_calls(kind, current->failed, current->slow), current->calls);
     } else {
         table_add_format(table, "%s: %s", kind->name, entry->why);
     }
@@ -381,6 +394,7 @@ static void add_progress(struct table *table, const rollout_answer *answer)
 {
     const Quark__Version__V1__RolloutProgress *progress = answer->progress;
     const Quark__Version__V1__StepState *step = step_state_of(answer->rollout);
+    const struct finding_words words = finding_words(answer->rollout);
     char room[24];
     if (progress->stalled) {
         table_add(table, "stalled");
@@ -399,8 +413,8 @@ static void add_progress(struct table *table, const rollout_answer *answer)
     }
     if (step != NULL && step->control_basis_points > 0) {
         table_add(table, "control");
-        table_add_format(table, "the old silos have %g%% of the actors back, so that both sides can be compared",
-                         step->control_basis_points / 100.0);
+        table_add_format(table, "the old silos have %g%% of the %s back, so that both sides can be compared",
+                         step->control_basis_points / 100.0, words.actors);
     }
     table_add_pair(table, "approved", step != NULL && step->approved ? "yes" : "");
     table_add(table, "new silos");
@@ -418,7 +432,7 @@ static void add_progress(struct table *table, const rollout_answer *answer)
         table_add_pair(table, "share of newcomers", "none came in this step");
     }
     if (progress->_called_basis_points_case != QUARK__VERSION__V1__ROLLOUT_PROGRESS___CALLED_BASIS_POINTS__NOT_SET) {
-        table_add(table, "share of calls");
+        table_add_format(table, "share of %s", words.calls);
         add_share(table, progress->called_basis_points);
     }
     if (answer->rollout->step == 0 && answer->rollout->n_steps > 0 && answer->rollout->steps[0]->basis_points == 0 &&
@@ -430,11 +444,29 @@ static void add_progress(struct table *table, const rollout_answer *answer)
         return;
     }
     if (!answer->rollout->require_comparison && has_few_calls(progress)) {
-        table_add_pair(table, "few calls",
-                       "the step does not wait for a comparison; a few failed calls can still stop it");
+        table_add_format(table, "few %s", words.calls);
+        table_add_format(table, "the step does not wait for a comparison; a few failed %s can still stop it",
+                         words.calls);
     }
     for (size_t i = 0; i < progress->n_comparisons; i++) {
         add_comparison(table, answer->rollout, progress->comparisons[i]);
+    }
+}
+
+/* The line "waits for" has the whole commands that answer a question. */
+static void add_findings(struct table *table, const rollout_message *rollout)
+{
+    if (finding_of_stop(rollout) != NULL) {
+        table_add(table, "finding");
+        table_add_styled(table, STYLE_BAD, "%s", finding_of_stop(rollout)->text);
+    }
+    if (finding_asks(rollout)) {
+        table_add_pair(table, "question",
+                       "this change may be meant: `rollout resume` accepts it for this release, and `rollout rollback` "
+                       "rejects the build");
+    }
+    for (size_t i = 0; i < rollout->n_accepted_findings; i++) {
+        table_add_pair(table, "accepted", rollout->accepted_findings[i]->text);
     }
 }
 
@@ -462,13 +494,19 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
     struct table table = TABLE_INIT(2);
     const unsigned kept = rollout_kept_share(answer->loads, answer->n_loads);
     enum exit_code code = show_rows(&answer->rollout, 1, actor_type, true, (struct extras){.kept = &kept});
-    table_add_pair(&table, "actors", answer->effect);
+    const struct finding_words words = finding_words(rollout);
+    table_add_pair(&table, words.actors, answer->effect);
     if (answer->progress != NULL) {
         add_progress(&table, answer);
     } else if (rollout->decision != NULL && finding_kind_of((int)rollout->decision->verdict)->basis != FINDING_NONE) {
         add_comparison(&table, rollout, rollout->decision);
-        table_add_pair(&table, "  counted", "only the calls that the verdict rests on, not all calls of the rollout");
+        if (!finding_counts_votes(rollout->decision)) {
+            table_add(&table, "  counted");
+            table_add_format(&table, "only the %s that the verdict rests on, not all %s of the rollout", words.calls,
+                             words.calls);
+        }
     }
+    add_findings(&table, rollout);
     table_add_pair(&table, "undone",
                    rollout->undone ? "nothing was found against the target, so it may be deployed again" : "");
     table_add_pair(&table, "reason", rollout->reason);
@@ -479,9 +517,12 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
     add_crashes(&table, "new", rollout->crashes);
     add_crashes(&table, "old", rollout->current_crashes);
     if (rollout->nothing_compared) {
-        table_add_pair(&table, "calls", "nothing was compared: one of the versions had fewer than 200 calls");
+        table_add(&table, words.calls);
+        table_add_format(&table, "nothing was compared: one of the versions had fewer than 200 %s", words.calls);
     }
+    rollout_add_unseen(&table, rollout);
     add_warnings(&table, answer);
     code = table.cell_count > 0 ? table_show(&table) : code;
+    rollout_print_endpoints(answer);
     return answer->n_timeline > 0 ? show_timeline(answer) : code;
 }

@@ -112,13 +112,14 @@ static void find_unproven(const struct subject *subject)
     if (share > worst->basis_points) {
         (void)utf8_format(others, sizeof others, "%ss that are not proven, such as ", noun);
     }
+    const struct finding_words words = problems_words(subject->problems, (struct owner){subject->kind, subject->name});
     problems_add(subject->problems, &problem,
-                 "%g%% of the actors of \"%s\" stay on %sthe %s %s %s%s, because proven %ss have too few silos: "
-                 "start %" PRIu32 " more of %s %s, and the tracker gives it these actors by itself",
-                 (share > worst->basis_points ? share : worst->basis_points) / 100.0, UTF8_SHORT(subject->name), others,
-                 worst->standing == STANDING_REJECTED ? "rejected" : "untried", noun,
+                 "%g%% of the %s of \"%s\" stay on %sthe %s %s %s%s, because proven %ss have too few silos: "
+                 "start %" PRIu32 " more of %s %s, and the tracker gives it these %s by itself",
+                 (share > worst->basis_points ? share : worst->basis_points) / 100.0, words.actors,
+                 UTF8_SHORT(subject->name), others, worst->standing == STANDING_REJECTED ? "rejected" : "untried", noun,
                  UTF8_SHORT(subject->kind->build_name(worst)), describe_actors(actors, sizeof actors, &census), noun,
-                 missing > 0 ? missing : 1, noun, UTF8_SHORT(subject->kind->build_name(lineup->builds)));
+                 missing > 0 ? missing : 1, noun, UTF8_SHORT(subject->kind->build_name(lineup->builds)), words.actors);
 }
 
 /* While a rejected build has a share, the actors need its silos, so nobody should drain them. */
@@ -137,11 +138,12 @@ static void find_rejected_silos(const struct subject *subject, const struct buil
                                            census.actors > 0 ? SEVERITY_WARNING : SEVERITY_NOTICE);
     problem.silos = census.silos;
     problem.command = problem_silos_advice(&census.silos, "silo drain");
+    const struct finding_words words = problems_words(subject->problems, (struct owner){subject->kind, subject->name});
     problems_add(subject->problems, &problem,
-                 "the rejected %s %s of \"%s\" has no share of the actors, but still runs%s; actors may stay there "
+                 "the rejected %s %s of \"%s\" has no share of the %s, but still runs%s; %s may stay there "
                  "until you drain or replace these silos",
                  subject->kind->build_noun, UTF8_SHORT(subject->kind->build_name(build)), UTF8_SHORT(subject->name),
-                 describe_actors(actors, sizeof actors, &census));
+                 words.actors, describe_actors(actors, sizeof actors, &census), words.actors);
 }
 
 /* Whether silos of the build are held, and nothing will let them in. Other untried versions of a type may be another deployment. */

@@ -39,10 +39,10 @@ static void judge_calls(struct problems *problems, struct owner owner, qvt_slice
                                         .subject = owner.name,
                                         .details = {owner.kind->list_command, .arguments = {owner.name}}};
         problems_add(problems, &problem,
-                     "the current %s %s of \"%s\" fails %.0f%% of its calls: read the logs of its silos, and then "
+                     "the current %s %s of \"%s\" fails %.0f%% of its %s: read the logs of its silos, and then "
                      "repair what it depends on, release a fix, or go back to an earlier one",
                      owner.kind->build_noun, UTF8_SHORT(build), UTF8_SHORT(owner.name),
-                     100 * comparison_share_failed(calls));
+                     100 * comparison_share_failed(calls), problems_words(problems, owner).calls);
     }
 }
 

@@ -64,6 +64,12 @@ bool problems_is_recent(const struct problems *problems, int64_t wall_us)
     return wall_us != 0 && problems->wall_us - wall_us < RECENT_US;
 }
 
+struct finding_words problems_words(const struct problems *problems, struct owner owner)
+{
+    const struct image *last = registry_last_rollout(problems->registry, owner);
+    return finding_words(last != NULL ? image_message(last) : NULL);
+}
+
 static void encode_advice(struct encoder *encoder, uint32_t field, const struct advice *advice, const char *cluster)
 {
     if (advice->words != NULL) {

@@ -6,7 +6,9 @@
 #define QVT_SERVER_API_PROBLEMS_PROBLEMS_H
 
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/finding.h"
 #include "server/mirror/lineup.h"
+#include "server/mirror/owner.h"
 #include "server/api/advice.h"
 #include "server/api/api_impl.h"
 
@@ -48,11 +50,14 @@ struct problems {
 /* Begins a search that only appends warnings to an answer. */
 struct problems problems_as_warnings(const struct cluster *cluster, struct encoder *encoder, uint32_t field);
 
-/* The text is formatted as by printf. It says what is wrong and what to do, and has no command in it. */
+/* The text is formatted as by printf. It says what is wrong and what to do, without the problem's commands. */
 void problems_add(struct problems *problems, const struct problem *problem, const char *format, ...) QVT_PRINTF(3, 4);
 
 /* Whether that time of the wall clock was in the last hour. Problems that are over are shown for so long. */
 bool problems_is_recent(const struct problems *problems, int64_t wall_us);
+
+/* The words of the owner's last rollout. */
+struct finding_words problems_words(const struct problems *problems, struct owner owner);
 
 /* Appends all problems, their counts and their warnings as fields of GetClusterStatusResponse. */
 void problems_encode_status(struct encoder *encoder, const struct cluster *cluster);

@@ -2,13 +2,12 @@
 #include <inttypes.h>
 
 #include "base/utf8.h"
-#include "rules/finding.h"
 #include "server/mirror/drain.h"
 #include "server/api/loads.h"
 #include "server/api/methods/rollout_wait.h"
 #include "server/api/problems/problems.h"
 
-#define PART_MAX 640u
+#define PART_MAX 1024u
 
 /* A rollout, and what its problems call it. */
 struct subject {
@@ -45,11 +44,20 @@ static double percent_of(const Quark__Version__V1__ComparedCalls *calls, const s
                : 100.0 * (double)finding_bad_calls(kind, calls->failed, calls->slow) / (double)calls->calls;
 }
 
-static void describe_calls(char out[PART_MAX], const char *actor_type, const comparison_message *finding)
+static void describe_calls(char out[PART_MAX], const rollout_message *rollout, const char *actor_type,
+                           const comparison_message *finding)
 {
     const struct finding_kind *kind = finding_kind_of((int)finding->verdict);
+    const char *calls = finding_words(rollout).calls;
+    if (finding_counts_votes(finding)) {
+        (void)utf8_append(out, PART_MAX, "%s", finding->votes->text);
+        return;
+    }
+    if (finding->votes != NULL) {
+        (void)utf8_append(out, PART_MAX, "%s; ", finding->votes->text);
+    }
     if (!finding_counts_calls(kind)) {
-        (void)utf8_append(out, PART_MAX, "its calls of \"%s\" %s than before", UTF8_SHORT_TEXT(actor_type),
+        (void)utf8_append(out, PART_MAX, "its %s of \"%s\" %s than before", calls, UTF8_SHORT_TEXT(actor_type),
                           kind->calls_do);
         return;
     }
@@ -57,8 +65,8 @@ static void describe_calls(char out[PART_MAX], const char *actor_type, const com
     if (kind->basis == FINDING_BY_SLOW_CALLS) {
         (void)utf8_format(what, sizeof what, "took over %" PRIu64 " ms", finding->slow_above_ms);
     }
-    (void)utf8_append(out, PART_MAX, "%.3g%% of its calls of \"%s\" %s, against %.3g%% of the others",
-                      percent_of(finding->target, kind), UTF8_SHORT_TEXT(actor_type), what,
+    (void)utf8_append(out, PART_MAX, "%.3g%% of its %s of \"%s\" %s, against %.3g%% of the others",
+                      percent_of(finding->target, kind), calls, UTF8_SHORT_TEXT(actor_type), what,
                       percent_of(finding->current, kind));
 }
 
@@ -74,7 +82,7 @@ static const char *describe_decision(char out[PART_MAX], const rollout_message *
         (void)utf8_format(out, PART_MAX, " (its silos crash, last \"%s\")", UTF8_SHORT_TEXT(rollout->crashes->silo_id));
     } else if (basis != FINDING_NONE) {
         (void)utf8_format(out, PART_MAX, " (");
-        describe_calls(out, decision->actor_type, decision);
+        describe_calls(out, rollout, decision->actor_type, decision);
         (void)utf8_append(out, PART_MAX, ")");
     }
     return out;
@@ -92,6 +100,24 @@ static void add_rolled_back(const struct subject *subject)
                  describe_decision(why, rollout), effect);
 }
 
+/* A question has two answers, but a problem has one command. So the text has the other one. */
+static void add_question(const struct subject *subject, const struct problem *problem, const char *why,
+                         const char *effect)
+{
+    const struct advice resume = advise_control(subject, "rollout resume");
+    struct buf command = BUF_INIT;
+    struct encoder encoder = {.out = &command};
+    advice_append(&encoder, &resume, subject->problems->cluster->name);
+    encode_note(subject->problems->encoder, encoder.status);
+    if (encoder.status == QVT_OK) {
+        problems_add(subject->problems, problem,
+                     "%s is frozen%s; %s. This change may be meant: `%.*s` accepts it for this release. Otherwise %s",
+                     subject->title, why, effect, (int)command.len, (const char *)command.data,
+                     subject->rollout->one_way ? "release a fix" : "roll it back");
+    }
+    buf_deinit(&command);
+}
+
 /* Nobody is advised to roll a one-way rollout back. */
 static void add_frozen(const struct subject *subject)
 {
@@ -100,6 +126,10 @@ static void add_frozen(const struct subject *subject)
     const bool is_one_way = subject->rollout->one_way;
     problem.command = advise_control(subject, is_one_way ? NULL : "rollout rollback");
     loads_describe(effect, subject->problems->cluster, subject->rollout);
+    if (finding_asks(subject->rollout)) {
+        add_question(subject, &problem, describe_decision(why, subject->rollout), effect);
+        return;
+    }
     problems_add(subject->problems, &problem, "%s is frozen%s; %s. %s, unless the %s is not the cause", subject->title,
                  describe_decision(why, subject->rollout), effect,
                  is_one_way ? "It is one-way, so a rollback may strand actors: release a fix" : "Roll it back",
@@ -113,10 +143,10 @@ static void find_suspicion(const struct subject *subject)
         if (type->suspicion != NULL) {
             const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_SUSPECTED, SEVERITY_NOTICE);
             char calls[PART_MAX] = "";
-            describe_calls(calls, type->actor_type, type->suspicion);
+            describe_calls(calls, subject->rollout, type->actor_type, type->suspicion);
             problems_add(subject->problems, &problem,
-                         "%s is under suspicion (%s), and waits until fresh calls confirm this or clear it",
-                         subject->title, calls);
+                         "%s is under suspicion (%s), and waits until fresh %s confirm this or clear it",
+                         subject->title, calls, finding_words(subject->rollout).calls);
             return;
         }
     }

@@ -1,4 +1,5 @@
 /* The metrics of the last rollout and of the current version of each actor type, and of the builds of each service. */
+#include "base/utf8.h"
 #include "rules/finding.h"
 #include "server/gateway/metrics/metrics.h"
 #include "server/api/metrics.h"
@@ -66,6 +67,18 @@ static void write_findings(struct prometheus *prometheus, const void *row)
     }
 }
 
+static void write_sentence(struct prometheus *prometheus, const void *row)
+{
+    const struct rollout_type_metrics *type = row;
+    char text[400];
+    if (type->finding != NULL) {
+        (void)utf8_format(text, sizeof text, "%s", type->finding);
+        const char *question = type->is_question ? "true" : NULL;
+        prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"finding", text}, {"question", question}),
+                        1);
+    }
+}
+
 static void write_sides(struct prometheus *prometheus, const struct rollout_type_metrics *type, uint64_t target,
                         uint64_t current)
 {
@@ -106,6 +119,8 @@ static const struct metrics_family FAMILIES[] = {
      "1 while calls speak against the target, and the step waits for fresh calls.", write_suspected},
     {"qvt_rollout_findings", PROMETHEUS_GAUGE, "1 for each kind of finding that has stopped the rollout in this step.",
      write_findings},
+    {"qvt_rollout_finding_info", PROMETHEUS_GAUGE, "1; the label says which endpoint has stopped the rollout, and how.",
+     write_sentence},
     {"qvt_rollout_calls", PROMETHEUS_GAUGE, "Calls that silos reported in all steps of the rollout.", write_calls},
     {"qvt_rollout_failed_calls", PROMETHEUS_GAUGE, "How many of those calls failed.", write_failed},
     {"qvt_rollout_crashes", PROMETHEUS_GAUGE, "Crashes of silos while the rollout was open.", write_crashes},
@@ -120,6 +135,7 @@ static void copy_rollouts(struct metrics_page *page, const struct rollout_metric
         row->cluster = metrics_page_copy(page, row->cluster);
         row->service = metrics_page_copy(page, row->service);
         row->actor_type = metrics_page_copy(page, row->actor_type);
+        row->finding = metrics_page_copy(page, row->finding);
         for (struct rollout_side_metrics *side = row->sides; side < row->sides + ROLLOUT_SIDES; side++) {
             side->build = metrics_page_copy(page, side->build);
             side->version = metrics_page_copy(page, side->version);

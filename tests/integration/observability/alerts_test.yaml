@@ -202,6 +202,44 @@ tests:
               summary: the rollout of Order 2.0.0 in default is frozen
               description: qvtctl rollout status says why. Roll it back, or resume it.
 
+  - name: one alert has the sentence of a finding, although tracker b does not know it
+    interval: 1m
+    input_series:
+      - series: qvt_rollout_state{instance="a", cluster="default", service="shop", build="b2", actor_type="shop", version="0", state="FROZEN"}
+        values: 1x4 stale
+      - series: qvt_rollout_state{instance="b", cluster="default", service="shop", build="b2", actor_type="shop", version="0", state="FROZEN"}
+        values: 1x4 stale
+      - series: qvt_rollout_finding_info{instance="a", cluster="default", service="shop", build="b2", actor_type="shop", version="0", finding="GET /\"\\%s<script>{{.}} answered 404", question="true"}
+        values: 1x4 stale
+      - series: qvt_rollout_state{instance="a", cluster="default", service="shop", build="b2", actor_type="shop", version="0", state="ROLLED_BACK"}
+        values: _x5 1x70
+      - series: qvt_rollout_finding_info{instance="a", cluster="default", service="shop", build="b2", actor_type="shop", version="0", finding="GET /\"\\%s<script>{{.}} answered 404"}
+        values: _x5 1x70
+      - series: qvt_rollout_changed_seconds{instance="a", cluster="default", service="shop", build="b2", actor_type="shop", version="0"}
+        values: 0x4 300x70
+    alert_rule_test:
+      - alertname: QvtRolloutFrozen
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {cluster: default, service: shop, build: b2, actor_type: shop, version: '0', severity: warning,
+                         finding: 'GET /"\%s<script>{{.}} answered 404', question: 'true'}
+            exp_annotations:
+              summary: the rollout of shop b2 in default is frozen
+              description: >-
+                GET /"\%s<script>{{.}} answered 404. This change may be meant. qvtctl rollout resume accepts it for this release,
+                and qvtctl rollout rollback rejects the build.
+      - alertname: QvtRolloutRolledBack
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {cluster: default, service: shop, build: b2, actor_type: shop, version: '0', severity: warning,
+                         finding: 'GET /"\%s<script>{{.}} answered 404'}
+            exp_annotations:
+              summary: shop b2 in default was rolled back
+              description: GET /"\%s<script>{{.}} answered 404. Replace the silos that still run this version.
+      - {alertname: QvtRolloutRolledBack, eval_time: 2m, exp_alerts: []}
+      - {alertname: QvtRolloutFrozen, eval_time: 7m, exp_alerts: []}
+      - {alertname: QvtRolloutRolledBack, eval_time: 67m, exp_alerts: []}
+
   - name: a version that was rolled back gets another rollout, which stalls
     interval: 1m
     input_series:

@@ -34,6 +34,9 @@ qvt_script_test(integration_qvtctl_services
 qvt_script_test(integration_qvtctl_problems
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_problems.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_findings
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_findings.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_apply
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_apply.py"
     LABELS integration)

@@ -1,0 +1,89 @@
+#!/usr/bin/python3
+"""How qvtctl, the problems and the metrics tell of endpoints. The test sends the reports of a proxy."""
+
+import json
+import re
+import subprocess
+
+from test_apply import ApplyCase
+from test_qvtctl import harness
+
+ODD = 'GET /a"\'\\%s%n<script>{{.}}'
+FROZEN, ROLLED_BACK = 20, 21
+
+
+def votes(endpoint, count, kind="GOOD", status=0, target=False):
+    ballots = [{"slot": 512 * target + slot, "kind": f"VOTE_KIND_{kind}", "status": status} for slot in range(count)]
+    return {"endpoint": endpoint, "calls": count, "target": target, "votes": ballots}
+
+
+class Findings(ApplyCase):
+    def setUp(self):
+        super().setUp()
+        self.reports = 0
+        self.run_ok("policy", "set", "shop", "--steps", "50%:1h,100%:1h", "--tolerate-endpoint", "/gone")
+        for build in "old", "new":
+            self.run_ok("silo", "register", build, "--address", f"{build}:1", "--service", "shop", "--build", build)
+        self.report_until("GET /home", votes("GET /home", 100), votes("GET /home", 100, target=True))
+
+    def status(self, *flags):
+        return self.run_ok("rollout", "status", "shop", *flags)
+
+    def report_until(self, text, *endpoints):
+        def is_shown():
+            self.reports += 1
+            silos = [{"incarnation": silo["incarnation"]} for silo in self.server.curl("GET", "/v1/silos").json["silos"]]
+            body = {"proxyId": 1, "report": self.reports, "silos": silos, "votedRollout": 1, "endpoints": endpoints}
+            answer = self.server.curl("POST", "/v1/actor-types/shop/proxies", body)
+            self.assertEqual(200, answer.status, answer.body)
+            return text in self.status()
+        harness.until(is_shown, what=text)
+
+    def labels(self):
+        page = self.server.curl("GET", "/metrics").body
+        subprocess.run(["promtool", "check", "metrics"], input=page, text=True, check=True)
+        return {name: json.loads(value) for name, value in re.findall(r',(finding|question)=("(?:\\.|[^"\\])*")', page)}
+
+    def assert_told(self, code, sentence):
+        self.assertIn(sentence, self.fails(code, "rollout", "wait", "shop", "new"))
+        self.assertRegex(self.status(), f"\nfinding +{re.escape(sentence)}\n")
+        self.assertRegex(self.run_ok("rollout", "status", "1"), f"ROLLOUT_.* {re.escape(sentence)}\n")
+        self.assertIn(f"({sentence})", self.run_ok("status"))
+        self.assertEqual(sentence, self.labels()["finding"])
+
+    def test_each_output_has_the_sentence_of_a_rollback(self):
+        self.report_until("ROLLED_BACK", votes(ODD, 60), votes(ODD, 7, "FAILED", 500, target=True))
+        self.assert_told(ROLLED_BACK, f"{ODD} answered 500 for 7 of 7 users, against 0 of 60")
+        self.assertRegex(self.status(), f"ENDPOINT +OLD +NEW +NOTE\n{re.escape(ODD)} +60 users +7 users, 7 failed")
+        self.assertNotRegex(self.status() + self.run_ok("status"), "actors|calls|7 requests|may be meant")
+        self.assertNotIn("question", self.labels())
+
+    def test_a_question_has_both_answers_until_it_is_accepted(self):
+        self.report_until("FROZEN", votes(ODD, 60), votes(ODD, 7, "REFUSED", 404, target=True))
+        sentence = f"{ODD} answered 404 for 7 of 7 users, against 0 of 60"
+        self.assert_told(FROZEN, sentence)
+        self.assertEqual("true", self.labels()["question"])
+        for text in self.status(), self.run_ok("status"):
+            for part in "may be meant", "qvtctl rollout resume shop", "qvtctl rollout rollback shop":
+                self.assertIn(part, text)
+            self.assertNotRegex(text, "actors|calls")
+        self.run_ok(*re.search("`qvtctl (rollout resume.*?)`", self.run_ok("status"))[1].split())
+        self.assertRegex(self.status(), f"\naccepted +{re.escape(sentence)}\n")
+        self.assertNotRegex(self.status(), "\nfinding|may be meant")
+        self.assertEqual({}, self.labels())
+
+    def test_the_table_is_short_and_the_result_names_what_was_not_seen(self):
+        names = ["GET /gone", "GET /rare", "GET /a", "GET /b", "GET /c", ODD]
+        self.report_until("and 2 more", *(votes(name, 60) for name in names), votes("GET /rare", 1, target=True))
+        self.assertRegex(self.status("-o", "wide"), "GET /gone +60 users +- +tolerated\n")
+        self.assertRegex(self.status("-o", "wide"), "GET /rare +60 users +1 user +few votes\n")
+        for _ in range(2):
+            self.server.curl("POST", "/v1/actor-types/shop/rollout", {"action": "ROLLOUT_ACTION_ADVANCE"})
+        result = self.run_ok("rollout", "wait", "shop", "new")
+        self.assertIn(f"{ODD} was busy on the old build, but had no requests on the new one", result)
+        self.assertIn("GET /rare was busy on the old build, but had too few requests on the new one", result)
+        self.assertNotIn("GET /home was", result)
+
+
+if __name__ == "__main__":
+    harness.main()
