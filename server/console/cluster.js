@@ -184,6 +184,8 @@ export const ownerOf = rollout => rollout.service ?? rollout.actorTypes[0].actor
 const hasType = (rollout, type) => rollout.actorTypes.some(one => one.actorType === type);
 /** @param {string} type */
 export const lastRollout = type => rollouts().find(rollout => hasType(rollout, type));
+/** @param {string} service */
+export const lastRolloutOfService = service => rollouts().find(rollout => rollout.service === service);
 /** Whether no later rollout of its service or type has begun. @param {Rollout} rollout */
 export const isLast = rollout => rollout.number === rollouts()
   .find(other => other.service === rollout.service && (other.service || hasType(other, ownerOf(rollout))))?.number;

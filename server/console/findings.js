@@ -1,7 +1,7 @@
 // What speaks against the target of a rollout, in words.
 import { nounOf, targetOf } from './cluster.js';
 import { findingKindOf } from './finding_kinds.js';
-import { count, firstFew, number, percent } from './format.js';
+import { count, firstFew, number, percent, worded } from './format.js';
 
 /** @param {Message<'ComparedCalls'> | undefined} calls @param {'failed' | 'slow'} kind */
 export const shareOf = (calls, kind) => percent(10000 * Number(calls?.[kind] ?? 0) / Number(calls?.calls ?? 1));
@@ -10,7 +10,7 @@ export const shareOf = (calls, kind) => percent(10000 * Number(calls?.[kind] ?? 
 function describeCalls(rollout, { actorType, verdict, target, current, slowAboveMs }) {
   const { fault, badCalls } = findingKindOf(verdict) ?? {};
   if (!badCalls) return `${actorType} ${fault} at ${targetOf(rollout, actorType)}.`;
-  return `${actorType}: ${shareOf(target, badCalls)} of the calls to ${targetOf(rollout, actorType)} ${
+  return `${actorType}: ${shareOf(target, badCalls)} of the ${worded(rollout, 'calls')} to ${targetOf(rollout, actorType)} ${
     badCalls === 'slow' ? `took over ${slowAboveMs} ms` : 'failed'}, against ${shareOf(current, badCalls)} with the old ${nounOf(rollout)}.`;
 }
 
@@ -22,14 +22,24 @@ export function crashesOf(rollout) {
     + `The silo ${crashes.siloId} crashed last.`;
 }
 
+/** Whether its numbers only repeat those of its votes. Otherwise they count calls. @param {Partial<Message<'Comparison'>>} comparison */
+export const countsVotes = ({ votes, target, current } = {}) => votes !== undefined
+  && Number(target?.calls) === votes.targetVotes && Number(current?.calls) === votes.currentVotes;
+
+/** Nothing, unless the rollout is frozen because of a change that may be meant. @param {Rollout} rollout */
+export const questionOf = ({ state, reason, decision }) => state === 'ROLLOUT_STATE_FROZEN' && !reason && decision?.votes?.question
+  && ' This change may be meant. Resume to accept it for this release, or roll back.';
+
 /** Why a rollout was stopped. @param {Rollout} rollout */
 export function decisionOf(rollout) {
   if (rollout.reason) return `The reason is "${rollout.reason}".`;
   const kind = findingKindOf(rollout.decision?.verdict);
   if (!rollout.decision || !kind) return '';
-  return kind.byCrashes ? crashesOf(rollout) : describeCalls(rollout, rollout.decision);
+  if (kind.byCrashes) return crashesOf(rollout);
+  const { decision } = rollout;
+  return [decision.votes && `${decision.votes.text}.`, !countsVotes(decision) && describeCalls(rollout, decision)].filter(Boolean).join(' ');
 }
 
 /** @param {Rollout} rollout */
 export const suspicionsOf = rollout => firstFew(rollout.actorTypes.flatMap(({ actorType, suspicion }) => suspicion
-  ? `${describeCalls(rollout, { ...suspicion, actorType })} The step waits until fresh calls confirm this or clear it.` : []));
+  ? `${describeCalls(rollout, { ...suspicion, actorType })} The step waits until fresh ${worded(rollout, 'calls')} confirm this or clear it.` : []));

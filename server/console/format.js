@@ -8,6 +8,12 @@ const ENUM =
 /** `SILO_STATUS_SHUTTING_DOWN` becomes `shutting down`. @param {string | number} name a number if the tracker has no name for it */
 export const words = (name = '') => String(name).replace(ENUM, '').replaceAll('_', ' ').toLowerCase();
 
+/** @type {Record<string, string>} */
+const WEB_WORDS = { 'actor type': 'type', 'Actor type': 'Type', actor: 'user', Actor: 'User', call: 'request', Call: 'Request' };
+
+/** Behind a proxy, texts say users and requests. @param {Rollout | undefined} rollout @param {string} text without names, which must not change */
+export const worded = (rollout, text) => rollout?.proxied ? text.replace(/\b([Aa]ctor( type)?|[Cc]all)(?=s?\b)/g, word => WEB_WORDS[word]) : text;
+
 /** Makes a sentence of the tracker's words. @param {string} text */
 export const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
 

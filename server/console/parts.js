@@ -17,7 +17,7 @@ const TONES = {
   announced: 'busy', unreachable: 'busy', emptying: 'busy', moving: 'busy', overdue: 'bad', 'target of a rollout': 'busy',
   cordoned: 'held', unhealthy: 'warn', paused: 'warn', degraded: 'warn', 'rolled back': 'warn', forced: 'warn', 'other build': 'bad',
   suspect: 'bad', frozen: 'bad', blocked: 'bad', 'timed out': 'bad', lost: 'bad',
-  'gets no silo': 'bad', stalled: 'warn', 'under suspicion': 'warn', 'waits for approval': 'warn',
+  'gets no silo': 'bad', stalled: 'warn', 'under suspicion': 'warn', 'waits for approval': 'warn', 'few votes': 'warn',
   crashed: 'bad', 'fell silent': 'bad', 'saves fail': 'warn', 'rollout running': 'busy', 'rollout paused': 'warn', 'rollout frozen': 'bad',
   "the type's policy": 'busy', "the service's policy": 'busy', target: 'busy', rejected: 'bad', dead: 'bad',
   ...Object.fromEntries(Object.entries(FINDING_KINDS).filter(([, kind]) => kind).map(([verdict]) => [words(verdict), 'bad'])),

@@ -3,7 +3,7 @@ import {
   basisPointsOf, blamedType, isOpen, lacksApproval, moreTypes, progressOf, realShareOf, serviceNamed, standingIn, stepStateOf, targetOf, waitsForApproval,
 } from './cluster.js';
 import { h } from './dom.js';
-import { duration, percent, stepLength, words } from './format.js';
+import { duration, percent, stepLength, worded, words } from './format.js';
 import { badge, chip, colourOf, row, standingColour, toneOf } from './parts.js';
 import { to } from './route.js';
 
@@ -49,7 +49,7 @@ export function steps(rollout) {
     const length = (index < rollout.steps.length - 1 || step.approval) && ` ${stepLength(step)}`;
     return h(index < now ? 'li.good' : 'li', { 'aria-current': index === now && 'step', '--done': done },
       h('strong', {}, runs ? shareNow(rollout) : percent(step.basisPoints)),
-      runs ? ` of actors now${ofSet}, ${rest}` : index === now && !isOpen(rollout) ? ', ended here' : length);
+      runs ? worded(rollout, ` of actors now${ofSet}, ${rest}`) : index === now && !isOpen(rollout) ? ', ended here' : length);
   }));
 }
 

@@ -3,11 +3,15 @@ import { ask } from './answers.js';
 import { inCluster, send } from './api.js';
 import { isLast, isOpen, lacksApproval, loadsOf, nameOf, nounOf, ownerOf, shareLeftOf, targetOf, waitsForApproval } from './cluster.js';
 import { h } from './dom.js';
-import { firstFew, percent, sentence, words } from './format.js';
+import { endpointsTable } from './endpoints.js';
+import { decisionOf, questionOf } from './findings.js';
+import { firstFew, percent, sentence, worded, words } from './format.js';
 import { checkbox, whenAnswered } from './parts.js';
 import { isHeavy, sharesTables } from './shares.js';
 
 /** @typedef {Message<'ControlRolloutResponse'>} Controlled */
+
+const ENDPOINTS_AT_FIRST = 5;
 
 /** @param {Rollout} rollout */
 const pathOf = rollout => ['actor-types', ownerOf(rollout), 'rollout'];
@@ -42,7 +46,7 @@ function preview(rollout, request) {
   return answer && whenAnswered(answer, ({ effect, loads, warnings }) => {
     const staysRejected = loads.some(load => load.standing === 'STANDING_REJECTED' && load.basisPoints);
     const tone = staysRejected ? 'bad' : loads.some(isHeavy) ? 'warn' : 'busy';
-    return [effect && h(`p.notice.${tone}`, {}, sentence(effect)), sharesTables(loads, nounOf(rollout), true),
+    return [effect && h(`p.notice.${tone}`, {}, sentence(effect)), sharesTables(loads, rollout, true),
       firstFew(warnings.map(sentence)).map(text => h('p.notice.warn', {}, text))];
   });
 }
@@ -50,11 +54,11 @@ function preview(rollout, request) {
 /** @param {Rollout} rollout @returns {Action} */
 const rollBack = rollout => ({
   ...control(rollout, 'Roll back', 'ROLLOUT_ACTION_ROLL_BACK', `The tracker rejects the ${nounOf(rollout)} ${targetOf(rollout)}. `
-    + `Calls then go to the other silos. If a silo cannot move its running actors, drain it afterwards.${
-      rollout.oneWay ? ` This rollout is one-way: the old ${nounOf(rollout)} may be unable to read the saved states.` : ''}`),
+    + worded(rollout, `Calls then go to the other silos. If a silo cannot move its running actors, drain it afterwards.${
+      rollout.oneWay ? ` This rollout is one-way: the old ${nounOf(rollout)} may be unable to read the saved states.` : ''}`)),
   dangerous: true,
   fields: form => [preview(rollout, { action: 'ROLLOUT_ACTION_PREVIEW_ROLLBACK', gradually: form.has('gradually') }),
-    checkbox('gradually', 'Gradually: move only as many actors as the other silos can carry')],
+    checkbox('gradually', worded(rollout, 'Gradually: move only as many actors as the other silos can carry'))],
 });
 
 /** @param {Rollout} rollout @returns {Action} */
@@ -78,7 +82,7 @@ const advance = rollout => ({
 const approve = rollout => ({
   ...control(rollout, 'Approve', 'ROLLOUT_ACTION_APPROVE', `The rollout ${
     nextStep(rollout) ? `goes on to ${percent(nextStep(rollout).basisPoints)}` : 'completes'} when this step has its evidence. A finding still stops it.`),
-  awaited: waitsForApproval(rollout), outcome: () => 'The step is approved.',
+  awaited: waitsForApproval(rollout), outcome: () => 'The step is approved.', fields: () => endpointsTable(rollout, ENDPOINTS_AT_FIRST),
 });
 
 /** A finding moves only the actors that the proven silos can carry. A rollback by hand moves the rest. @param {Rollout} rollout an ended one */
@@ -93,6 +97,7 @@ export function rolloutActions(rollout) {
   /** @param {string} effect */
   const resume = effect => control(rollout, 'Resume', 'ROLLOUT_ACTION_RESUME', effect);
   if (!isOpen(rollout)) return actionsAfterEnd(rollout);
+  if (questionOf(rollout)) return [{ ...rollBack(rollout), awaited: true }, resume(`${decisionOf(rollout)} You accept this change for this release.`)];
   if (rollout.state === 'ROLLOUT_STATE_FROZEN') return [{ ...rollBack(rollout), awaited: true }, resume('The rollout goes on in spite of what stopped it.')];
   const isPaused = rollout.state === 'ROLLOUT_STATE_PAUSED';
   return [

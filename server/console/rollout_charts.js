@@ -4,7 +4,7 @@ import { inCluster, read } from './api.js';
 import { chart } from './chart.js';
 import { basisPointsOf, blamedType, crashList, isOpen, isStopped, nounOf } from './cluster.js';
 import { h } from './dom.js';
-import { byName, count, percent, time, words } from './format.js';
+import { byName, count, percent, time, worded, words } from './format.js';
 import { note, options, whenAnswered } from './parts.js';
 import { coloursOf } from './release.js';
 import { parameter, setParameters } from './route.js';
@@ -67,8 +67,10 @@ function charts(rollout, timeline, traffic, period) {
   const axis = axisOf(traffic, marksOf(rollout, timeline));
   const [target, current] = traffic.series.map(series => series.version);
   return [
-    trafficCharts(traffic, [{ name: target, colour: NEW }, { name: current ?? 'old', colour: OLD }], axis, shareChart(rollout, timeline, traffic, axis)),
-    period === 'whole' && axis.from > Date.parse(rollout.startedAt ?? '') && note(`This tracker has counted calls since ${time(traffic.start)}.`),
+    trafficCharts(traffic, [{ name: target, colour: NEW }, { name: current ?? 'old', colour: OLD }], axis,
+      shareChart(rollout, timeline, traffic, axis), rollout),
+    period === 'whole' && axis.from > Date.parse(rollout.startedAt ?? '')
+      && note(worded(rollout, `This tracker has counted calls since ${time(traffic.start)}.`)),
   ];
 }
 

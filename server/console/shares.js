@@ -1,6 +1,7 @@
 // How the tracker shares the actors among the builds of a rollout: now, or after an action.
+import { nounOf } from './cluster.js';
 import { h } from './dom.js';
-import { count, groupBy, number, percent, words } from './format.js';
+import { count, groupBy, number, percent, worded, words } from './format.js';
 import { badge, chip, meter, note, row, standingColour, table } from './parts.js';
 
 /** @typedef {Message<'BuildLoad'>} Load */
@@ -23,22 +24,23 @@ export const isHeavy = ({ load = 0 }) => load > HEAVY_LOAD;
 /** What each silo gets, as a multiple of the even share. @param {Load} build */
 const loadText = build => Boolean(build.load) && h(isHeavy(build) ? 'strong.danger' : 'span', {}, `${build.load?.toFixed(1)} ×`);
 
-/** @param {Load[]} loads of one service or actor type @param {string} noun @param {boolean} isPreview */
-const loadsTable = (loads, noun, isPreview) => h('div.shares', {}, table(`Shares of the ${noun}s`,
-  [noun === 'build' ? 'Build' : 'Version', ...isPreview ? ['Actors now', 'Afterwards'] : ['Actors'], 'Silos', 'Load'],
+/** @param {Load[]} loads of one service or actor type @param {Rollout} rollout @param {boolean} isPreview */
+const loadsTable = (loads, rollout, isPreview) => h('div.shares', {}, table(`Shares of the ${nounOf(rollout)}s`,
+  [rollout.service ? 'Build' : 'Version', ...isPreview ? [worded(rollout, 'Actors now'), 'Afterwards'] : [worded(rollout, 'Actors')], 'Silos', 'Load'],
   loads.map((load, index) => [
     row(chip(standingColour(standingOf(load, index)), load.name), badge(standingOf(load, index))),
     ...isPreview ? [percent(load.basisPointsBefore)] : [], shareMeter(load.basisPoints), number(load.silos), loadText(load)])));
 
-/** Actor types with the same numbers share a table. @param {Load[]} loads @param {string} noun @param {boolean} isPreview */
-export function sharesTables(loads, noun, isPreview = false) {
+/** Actor types with the same numbers share a table. @param {Load[]} loads @param {Rollout} rollout @param {boolean} isPreview */
+export function sharesTables(loads, rollout, isPreview = false) {
   const byType = [...groupBy(loads, load => load.actorType).values()];
   const alike = [...groupBy(byType, rows => rows.map(load => [load.basisPointsBefore, load.basisPoints, load.silos]).join()).values()];
   return loads.length > 0 && [
     alike.slice(0, TYPES_SHOWN).map(([rows, ...others]) => [
       byType.length > 1 && h('h3', {}, rows[0].actorType, others.length > 0 && ` and ${count(others.length, 'more type')}`),
-      loadsTable(rows, noun, isPreview)]),
+      loadsTable(rows, rollout, isPreview)]),
     alike.length > TYPES_SHOWN && note(`The shares of ${count(alike.slice(TYPES_SHOWN).flat().length, 'more type')} are not shown.`),
-    note('A load of 1 × is what a silo carries outside a release: a tenth of the actors, if there are usually ten silos. Only silos that take actors count.'),
+    note(worded(rollout, 'A load of 1 × is what a silo carries outside a release: a tenth of the actors, if there are usually ten silos. '
+      + 'Only silos that take actors count.')),
   ];
 }

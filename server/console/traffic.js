@@ -1,6 +1,7 @@
 // The charts of an answer of GetTraffic: calls, failures and latency, with one line for each version.
 import { chart } from './chart.js';
 import { h } from './dom.js';
+import { worded } from './format.js';
 import { note } from './parts.js';
 
 /** @typedef {Message<'GetTrafficResponse'>} Traffic */
@@ -27,21 +28,21 @@ export function axisOf({ start = '', end = '', interval = '', series }, marks = 
 
 /**
  * @param {Traffic} traffic @param {{ name: string, colour: string }[]} looks one for each series
- * @param {Axis} axis @param {Content} [more] further charts
+ * @param {Axis} axis @param {Content} [more] further charts @param {Rollout} [rollout] the one that they are about
  */
-export function trafficCharts(traffic, looks, axis = axisOf(traffic), more) {
+export function trafficCharts(traffic, looks, axis = axisOf(traffic), more, rollout) {
   if (!traffic.series.some(({ points }) => points.some(point => point.callsPerSecond))) {
-    return note('No calls were reported in this time. Calls show here some seconds after a silo has reported them.');
+    return note(worded(rollout, 'No calls were reported in this time. Calls show here some seconds after a silo has reported them.'));
   }
   /** @param {(point: Message<'TrafficPoint'>) => number | undefined} valueOf */
   const lines = valueOf => traffic.series.map(({ points }, index) => (
     { ...looks[index], points: points.map((point, place) => ({ at: axis.times[place], value: valueOf(point) })) })).reverse();
   return [
     h('div.charts', {},
-      chart('Calls per second', axis, lines(point => point.callsPerSecond ?? 0), SHORT.format, 1),
-      chart('Failed calls', axis, lines(point => point.callsPerSecond && (point.failedPercent ?? 0)), percentText, 1),
+      chart(worded(rollout, 'Calls per second'), axis, lines(point => point.callsPerSecond ?? 0), SHORT.format, 1),
+      chart(worded(rollout, 'Failed calls'), axis, lines(point => point.callsPerSecond && (point.failedPercent ?? 0)), percentText, 1),
       chart('Latency, 99th percentile', axis, lines(point => point.p99Ms), latencyText, 2),
       more ?? chart('Latency, median', axis, lines(point => point.medianMs), latencyText, 2)),
-    traffic.incomplete && note('The tracker had no room for all versions, so some calls are missing.'),
+    traffic.incomplete && note(worded(rollout, 'The tracker had no room for all versions, so some calls are missing.')),
   ];
 }

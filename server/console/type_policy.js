@@ -41,6 +41,7 @@ const ROLLOUT_KEYS = [
   { key: 'maxLoad', label: 'Max load', text: ({ maxLoad }) => maxLoad?.toString(), builtIn: '2' },
   { key: 'tolerate.failures', label: 'Tolerate failures', text: ({ tolerate }) => tolerate?.failures, builtIn: 'none' },
   { key: 'tolerate.latency', label: 'Tolerate latency', text: ({ tolerate }) => tolerate?.latency, builtIn: 'none' },
+  { key: 'tolerate.endpoints', label: 'Tolerate endpoints', text: ({ tolerate }) => tolerate?.endpoints.join(', '), builtIn: 'none' },
 ];
 
 /** @param {string} name @param {(policy: Policy | undefined) => unknown} isSetIn @param {boolean} [inherits] */

@@ -7,9 +7,10 @@ import {
 } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
+import { endpointsOf, endpointsTable, unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
-import { decisionOf } from './findings.js';
-import { byName, count, number, percent, sentence, time, words } from './format.js';
+import { countsVotes, decisionOf, questionOf } from './findings.js';
+import { byName, count, number, percent, sentence, time, worded, words } from './format.js';
 import { badge, card, command, commandBox, heading, note, row, serviceLink, table, typeLink, whenAnswered } from './parts.js';
 import { badges, fromTo, mainType, shareNow, steps } from './release.js';
 import { rolloutActions } from './rollout_actions.js';
@@ -20,13 +21,15 @@ import { sharesTables } from './shares.js';
 import { inWords } from './view_audit.js';
 import { endNotes, ifWorse, notices, silosText, waitText } from './view_rollouts.js';
 
+const ENDPOINTS_AT_FIRST = 10;
+
 /** @param {Rollout} rollout one that is stopped */
 function causeOf(rollout) {
-  const { verdict, actorType } = rollout.decision ?? {};
+  const { verdict, actorType, votes } = rollout.decision ?? {};
   const kind = findingKindOf(verdict);
   if (rollout.reason || !kind) return '';
   if (kind.byCrashes) return `, because silos of ${rollout.targetVersion} crash`;
-  return `, because ${actorType} ${kind.fault} at ${targetOf(rollout, actorType)}`;
+  return `, because ${votes?.endpoint ?? actorType} ${kind.fault} at ${targetOf(rollout, actorType)}`;
 }
 
 /** What somebody who opens the page wants to know first. @param {Rollout} rollout */
@@ -34,14 +37,15 @@ function headline(rollout) {
   if (isStopped(rollout)) {
     const what = isOpen(rollout) ? `Frozen at ${shareNow(rollout)}` : rollout.undone ? 'Undone' : 'Rolled back';
     return h('div.notice.bad.headline', {}, h('h2', {}, what, causeOf(rollout)), h('p', {}, decisionOf(rollout),
-      findingKindOf(rollout.decision?.verdict)?.badCalls && !rollout.reason && ' These are only the last calls before the stop.',
-      isOpen(rollout) && ` Roll back, or resume if the ${nounOf(rollout)} is not the cause.`));
+      findingKindOf(rollout.decision?.verdict)?.badCalls && !rollout.reason && !countsVotes(rollout.decision)
+        && worded(rollout, ' These are only the last calls before the stop.'),
+      isOpen(rollout) && (questionOf(rollout) || ` Roll back, or resume if the ${nounOf(rollout)} is not the cause.`)));
   }
   if (isOpen(rollout)) {
     return h('div.notice.busy.headline', {}, h('h2', {}, `Step ${(rollout.step ?? 0) + 1} of ${rollout.steps.length}`),
       h('p', {}, `It waits for ${waitText(rollout) ?? '…'}`));
   }
-  return h(`div.notice.${rollout.replacedBy ? 'plain' : 'good'}.headline`, {},
+  return h(`div.notice.${rollout.replacedBy ? 'plain' : unseenOf(rollout).length > 0 ? 'warn' : 'good'}.headline`, {},
     h('h2', {}, rollout.replacedBy ? 'Replaced by a later release' : `Completed: ${rollout.targetVersion} became the current ${nounOf(rollout)}`),
     h('p', {}, endNotes(rollout)));
 }
@@ -51,13 +55,13 @@ function actorsLeft(rollout) {
   const share = rollout.state === 'ROLLOUT_STATE_ROLLED_BACK' ? realShareOf(rollout) : undefined;
   if (!share) return undefined;
   const problem = unprovenProblemOf(rollout);
-  return h('div.notice.bad.headline', {}, h('h2', {}, `${percent(share)} of the actors are still on ${rollout.targetVersion}`),
+  return h('div.notice.bad.headline', {}, h('h2', {}, `${percent(share)} of the ${worded(rollout, 'actors')} are still on ${rollout.targetVersion}`),
     problem?.text && h('p', {}, sentence(problem.text)));
 }
 
 /** @param {Rollout} rollout */
 const sharesCard = rollout => isLast(rollout) && loadsOf(rollout).length > 0
-  && card('Where the actors go now', sharesTables(loadsOf(rollout), nounOf(rollout)));
+  && card(worded(rollout, 'Where the actors go now'), sharesTables(loadsOf(rollout), rollout));
 
 /** @param {Rollout} rollout */
 function testersCard(rollout) {
@@ -71,9 +75,10 @@ function testersCard(rollout) {
 function figures(rollout) {
   const progress = isOpen(rollout) ? progressOf(rollout) : undefined;
   const all = {
-    'Share that is set': isOpen(rollout) && `${percent(basisPointsOf(rollout))} of the ${progress?.pins ? 'newcomers' : 'actors'}`,
+    'Share that is set': isOpen(rollout) && `${percent(basisPointsOf(rollout))} of the ${progress?.pins ? 'newcomers' : worded(rollout, 'actors')}`,
     Control: isOpen(rollout) && controlOf(rollout) > 0 && `the old ${nounOf(rollout)} has ${percent(controlOf(rollout))} back, for a comparison`,
-    'Real share in this step': progress && (progress.calledBasisPoints === undefined ? 'no calls yet' : `${percent(progress.calledBasisPoints)} of the calls`),
+    'Real share in this step': progress
+      && worded(rollout, progress.calledBasisPoints === undefined ? 'no calls yet' : `${percent(progress.calledBasisPoints)} of the calls`),
     'Real share of newcomers': progress?.pins && (progress.newcomerBasisPoints === undefined ? 'none came yet' : percent(progress.newcomerBasisPoints)),
     'New silos': progress && silosText(rollout),
     'If it does worse': isOpen(rollout) && ifWorse(rollout),
@@ -100,8 +105,9 @@ function timelineTable(rollout, entries) {
 const total = sums => ({ calls: sums.reduce((all, sum) => all + Number(sum?.ok ?? 0) + Number(sum?.failed ?? 0), 0),
   failed: sums.reduce((all, sum) => all + Number(sum?.failed ?? 0), 0) });
 
-/** @param {ReturnType<typeof total>} sum */
-const callsText = ({ calls, failed }) => calls > 0 ? `${count(calls, 'call')}, ${percent(10000 * failed / calls)} failed` : 'no calls';
+/** @param {Rollout} rollout @param {ReturnType<typeof total>} sum */
+const callsText = (rollout, { calls, failed }) => worded(rollout,
+  calls > 0 ? `${count(calls, 'call')}, ${percent(10000 * failed / calls)} failed` : 'no calls');
 
 /** @param {Message<'StepCalls'>[]} all */
 const bothVersions = all => [total(all.map(step => step.current)), total(all.map(step => step.target))];
@@ -115,10 +121,11 @@ function stepsCard(rollout) {
   const rows = rollout.steps.slice(0, (rollout.step ?? 0) + 1).map(({ basisPoints }, index) => {
     const [before, after] = bothVersions(all.filter(({ step = 0 }) => step === index));
     const calls = before.calls + after.calls;
-    return [number(index + 1), percent(basisPoints), calls > 0 && percent(10000 * after.calls / calls), callsText(before), callsText(after)];
+    return [number(index + 1), percent(basisPoints), calls > 0 && percent(10000 * after.calls / calls),
+      callsText(rollout, before), callsText(rollout, after)];
   });
-  return card('Calls by step', table('Calls by step', ['Step', 'Set share', 'Real share', ...sideNames(rollout)], rows),
-    note('Each row has the calls of all actor types in one step.',
+  return card(worded(rollout, 'Calls by step'), table(worded(rollout, 'Calls by step'), ['Step', 'Set share', 'Real share', ...sideNames(rollout)], rows),
+    note(worded(rollout, 'Each row has the calls of all actor types in one step.'),
       isOpen(rollout) && ' The tracker writes down those of the running step only now and then.'));
 }
 
@@ -130,12 +137,12 @@ function typesCard(rollout) {
   const isWorse = type => findingKindOf(verdicts.get(type.actorType))?.fault ? 1 : 0;
   const rows = rollout.actorTypes.toSorted((a, b) => isWorse(b) - isWorse(a) || byName(a.actorType, b.actorType)).map(type => [
     row(h('a', { href: to('rollout', { number: rollout.number, type: type.actorType }) }, type.actorType),
-      verdicts.has(type.actorType) && badge(words(verdicts.get(type.actorType)) || 'too few calls')),
-    ...rollout.service ? [] : [fromTo(rollout, type, sideColours(rollout, type))], ...bothVersions(type.steps).map(callsText)]);
-  return card('Actor types', rollout.wholeBuild && !rollout.service
+      verdicts.has(type.actorType) && badge(words(verdicts.get(type.actorType)) || worded(rollout, 'too few calls'))),
+    ...rollout.service ? [] : [fromTo(rollout, type, sideColours(rollout, type))], ...bothVersions(type.steps).map(sum => callsText(rollout, sum))]);
+  return card(worded(rollout, 'Actor types'), rollout.wholeBuild && !rollout.service
     && note('This is a whole build: each type that the new silos offer in a new version joins.'),
-    table('Actor types', ['Actor type', ...rollout.service ? [] : ['Versions'], ...sideNames(rollout)], rows),
-    note('Each row has the calls of one actor type in all steps together.'));
+    table(worded(rollout, 'Actor types'), [worded(rollout, 'Actor type'), ...rollout.service ? [] : ['Versions'], ...sideNames(rollout)], rows),
+    note(worded(rollout, 'Each row has the calls of one actor type in all steps together.')));
 }
 
 /** The tracker leaves the steps and types out of each entry, so they are put back. @param {Rollout} rollout */
@@ -156,6 +163,8 @@ export function rolloutView() {
     h('div.row.heading', {}, row(h('h1', {}, rollout.service ? serviceLink(rollout.service) : typeLink(first.actorType), ', ',
       fromTo(rollout, first, sideColours(rollout, first)), moreTypes(rollout)), note(`Rollout ${wanted}`), badges(rollout)), buttons(rolloutActions(rollout))),
     h('section.card', {}, headline(rollout), actorsLeft(rollout), isOpen(rollout) && notices(rollout), steps(rollout), figures(rollout)),
+    endpointsOf(rollout).length > 0 && card('Endpoints', endpointsTable(rollout, ENDPOINTS_AT_FIRST),
+      rollout.acceptedFindings.map(({ text }) => note(`Accepted for this release: ${text}.`))),
     testersCard(rollout),
     sharesCard(rollout),
     trafficCard(rollout, answer.value ?? []),

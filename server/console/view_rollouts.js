@@ -4,9 +4,10 @@ import { askList } from './answers.js';
 import { drainOf, isOpen, livingSilos, nounOf, progressOf, rollouts, shareLeftOf, stepStateOf, warningsOf } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
+import { unseenOf } from './endpoints.js';
 import { findingKindOf } from './finding_kinds.js';
-import { crashesOf, decisionOf, shareOf, suspicionsOf } from './findings.js';
-import { count, duration, firstFew, number, percent, sentence, stepsText, time, words } from './format.js';
+import { countsVotes, crashesOf, decisionOf, questionOf, shareOf, suspicionsOf } from './findings.js';
+import { count, duration, firstFew, number, percent, sentence, stepsText, time, worded, words } from './format.js';
 import { badge, card, command, facts, heading, note, row, siloLink, table } from './parts.js';
 import { badges, release, steps } from './release.js';
 import { rolloutActions } from './rollout_actions.js';
@@ -44,33 +45,38 @@ export function openRollout(rollout) {
   const all = isFrozen && rollout.decision && !rollout.reason ? [rollout.decision] : progress?.comparisons ?? [];
   const comparisons = all.length <= TYPES_COMPARED ? all
     : all.filter(one => one.verdict && one.verdict !== 'VERDICT_NOT_WORSE').slice(0, TYPES_COMPARED);
+  const title = worded(rollout, 'Calls in this step');
   return h('section.card', { key: rollout.number },
     h('div.row.heading', {}, row(h('h2', {}, release(rollout)), badges(rollout)), buttons(rolloutActions(rollout))),
-    steps(rollout), isFrozen && h('p.notice.bad', {}, decisionOf(rollout)),
+    steps(rollout), isFrozen && h('p.notice.bad', {}, decisionOf(rollout), questionOf(rollout)),
     notices(rollout),
     facts({
       'Waits for': waitText(rollout),
       'New silos': progress && silosText(rollout),
       'Share of newcomers': progress?.newcomerBasisPoints !== undefined && percent(progress.newcomerBasisPoints),
-      'Share of calls': progress?.calledBasisPoints !== undefined
-        && `the new ${nounOf(rollout)} got ${percent(progress.calledBasisPoints)} of the calls in this step`,
+      [worded(rollout, 'Share of calls')]: progress?.calledBasisPoints !== undefined
+        && worded(rollout, `the new ${nounOf(rollout)} got ${percent(progress.calledBasisPoints)} of the calls in this step`),
       Crashes: !(isFrozen && findingKindOf(rollout.decision?.verdict)?.byCrashes) && crashesOf(rollout),
-      Compared: comparisons !== all && `${number(all.filter(one => one.verdict).length)} of ${count(all.length, 'type')} had enough calls`,
+      Compared: comparisons !== all && worded(rollout, `${number(all.filter(one => one.verdict).length)} of ${count(all.length, 'type')} had enough calls`),
       'If it does worse': ifWorse(rollout),
       Started: time(rollout.startedAt),
     }),
-    table('Calls in this step', ['Calls in this step', `New ${nounOf(rollout)}`, `Old ${nounOf(rollout)}`, 'Verdict'], comparisons.map(one => [
-      one.actorType, callsText(one.target), callsText(one.current), badge(words(one.verdict) || 'too few calls')])),
+    table(title, [title, `New ${nounOf(rollout)}`, `Old ${nounOf(rollout)}`, 'Verdict'], comparisons.filter(one => !countsVotes(one)).map(one => [
+      one.actorType, worded(rollout, callsText(one.target)), worded(rollout, callsText(one.current)),
+      badge(words(one.verdict) || worded(rollout, 'too few calls'))])),
     h('a', { href: to('rollout', { number: rollout.number }) }, 'Charts, silos and timeline'));
 }
 
 /** @param {Rollout} rollout one that has ended */
-export const endNotes = rollout => [decisionOf(rollout), rollout.nothingCompared && 'Nothing was compared, because there were too few calls.', ' ',
+export const endNotes = rollout => [decisionOf(rollout), ' ',
+  rollout.nothingCompared && worded(rollout, 'Nothing was compared, because there were too few calls.'), ' ', unseenOf(rollout).join(' '), ' ',
   rollout.replacedBy && h('a', { href: to('rollout', { number: rollout.replacedBy }) }, `Rollout ${rollout.replacedBy} took its place.`)];
 
 /** @param {Rollout} rollout one that has ended */
 const result = rollout => row(badges(rollout), h('p', {},
-  shareLeftOf(rollout) && h('strong.danger', {}, `${percent(shareLeftOf(rollout))} of the actors are still on ${rollout.targetVersion}. `), endNotes(rollout)),
+  shareLeftOf(rollout) && h('strong.danger', {},
+    `${percent(shareLeftOf(rollout))} of the ${worded(rollout, 'actors')} are still on ${rollout.targetVersion}. `),
+  endNotes(rollout)),
 buttons(rolloutActions(rollout)));
 
 function policySteps() {

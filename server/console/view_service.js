@@ -1,10 +1,10 @@
 // The page of a service: its problems, its builds with their standing and shares, its silos, and its releases.
 import { rejectBuild, skipSteps, withdrawSkip } from './build_actions.js';
 import { services } from './builds.js';
-import { isOpen, rollouts } from './cluster.js';
+import { isOpen, lastRolloutOfService, rollouts } from './cluster.js';
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
-import { age, count, time } from './format.js';
+import { age, count, time, worded } from './format.js';
 import { badge, card, chip, command, heading, note, row, table } from './parts.js';
 import { isAboutActors, problems, problemsCard } from './problems.js';
 import { tryBuild } from './rollout_actions.js';
@@ -36,7 +36,8 @@ function buildsCard(service, hasOpenRollout) {
     h('a', { href: to('silos', { service: name, q: build.query }) }, count(build.silos.length, 'silo')),
     row(loadText(build.silos), build.silos.length > 0 && h('span.muted', { title: time(runsSince(build)) }, `up ${age(runsSince(build))}`),
       record && buttons(buildActions(service, build, hasOpenRollout)))]);
-  return card('Builds', h('div.shares', {}, table('Builds', ['Build', ...record ? ['Share of the actors'] : [], 'Alive', 'Activity'], rows,
+  return card('Builds', h('div.shares', {}, table('Builds',
+    ['Build', ...record ? [worded(lastRolloutOfService(name), 'Share of the actors')] : [], 'Alive', 'Activity'], rows,
     'No silo runs.', FEW)), record && buttons([hasSkip ? withdrawSkip(service) : skipSteps(service)]));
 }
 

@@ -1,8 +1,8 @@
 // The list of services, each with a bar of its builds. The overview shows it too.
 import { services } from './builds.js';
-import { statesOf } from './cluster.js';
+import { lastRolloutOfService, statesOf } from './cluster.js';
 import { h } from './dom.js';
-import { age, count, groupBy, number, percent } from './format.js';
+import { age, count, groupBy, number, percent, worded } from './format.js';
 import { askLoads } from './loads.js';
 import { bar, command, heading, legend, note, row, search, serviceLink, toneOf, typeLink } from './parts.js';
 import { searchTest, to } from './route.js';
@@ -37,7 +37,8 @@ function buildPart(service, build) {
   const { name, silos, colour, standing, basisPoints, query } = build;
   return { colour, size: basisPoints ?? silos.length, href: to('silos', { service, q: query }),
     text: [`${name} on ${count(silos.length, 'silo')}${standing === 'rejected' ? ', rejected' : ''}`,
-      basisPoints !== undefined && `${percent(basisPoints)} of the actors`, `up ${age(runsSince(build))}`].filter(Boolean).join(' · ') };
+      basisPoints !== undefined && worded(lastRolloutOfService(service), `${percent(basisPoints)} of the actors`),
+      `up ${age(runsSince(build))}`].filter(Boolean).join(' · ') };
 }
 
 /** @param {Service} service */

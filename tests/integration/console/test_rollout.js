@@ -1,14 +1,52 @@
 // The page of a rollout.
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { act, card, follow, inspect, PHONE, press, scenes, see } from './browser.js';
+import { act, card, follow, inspect, inspectOnPhone, PHONE, press, scenes, see } from './browser.js';
 import { calls, temporaryFolder, until } from './tracker.js';
 
 const TEXT = '<img src=x onerror=alert(1)>\'"/?#&%41';
 
 const crashLoop = (tracker, id, versions) => () => tracker.register(id, versions, { instanceId: randomBytes(16).toString('base64') });
 
+const ODD = 'GET /a"\'\\%s<script>{{.}}/calls';
+
+const votes = (endpoint, target, length, kind = 'GOOD', status = 0) => ({ endpoint, target, calls: length,
+  votes: Array.from({ length }, (_, slot) => ({ slot: 512 * target + slot, kind: `VOTE_KIND_${kind}`, status, timeMs: 20 })) });
+
 scenes({
+  async 'the page compares endpoints, asks about a change, and says what was not seen'({ start, open }) {
+    const tracker = await start();
+    tracker.run('qvtctl policy set shop --steps 50%:1h:approval,100%:1h --tolerate-endpoint "GET /old/*"');
+    const silos = [];
+    for (const id of ['a1', 'b2']) silos.push({ incarnation: (await tracker.register(id, { shop: '0' }, { service: 'shop', buildId: id })).incarnation });
+    const long = `POST /${'orders/*/'.repeat(12)}pay`;
+    const endpoints = [...['GET /', 'GET /rare', 'GET /old/*', long, ODD].map(name => votes(name, false, 60)),
+      votes('GET /', true, 120), votes('GET /rare', true, 1), votes(ODD, true, 16, 'REFUSED', 404)];
+    const page = await open(tracker, '#rollout?number=1');
+    let report = 0;
+    await until(() => tracker.call('POST', 'actor-types/shop/proxies', { proxyId: 1, report: ++report, silos, votedRollout: 1, endpoints })
+      .then(() => page.getByText(`Frozen at 50%, because ${ODD} gives other answers`).isVisible()));
+    const finding = `${ODD} answered 404 for 16 of 16 users, against 0 of 60.`;
+    await see(page, `${finding} This change may be meant.`);
+    await see(card(page, 'Endpoints').getByRole('row').nth(1), '16 users, 16 refused');
+    await see(page.getByRole('row', { name: 'GET /old/*' }), 'tolerated');
+    await inspect(page, 'rollout-endpoints');
+    await inspectOnPhone(page, 'rollout-endpoints');
+    assert.equal(await page.locator('main script').count(), 0);
+    assert.doesNotMatch((await page.locator('main').innerText()).replaceAll(ODD, ''), /actor|call/i);
+
+    await act(page, 'Resume shop b2', dialog => see(dialog, finding));
+    await see(page, `Accepted for this release: ${finding}`);
+    await act(page, 'Approve shop b2', dialog => see(dialog.getByRole('row', { name: 'GET /rare' }), 'few votes'));
+    tracker.run('qvtctl rollout advance shop && qvtctl rollout advance shop');
+    await see(page, `${long} was busy on the old build, but had no requests on the new one.`);
+    await see(page, 'GET /rare was busy on the old build, but had too few requests on the new one.');
+    await inspectOnPhone(page, 'rollout-unseen');
+    await see(card(page, 'Endpoints'), '16 refused');
+    await follow(page, 'shop');
+    await see(page.getByRole('row', { name: 'Tolerate endpoints' }), 'GET /old/*');
+  },
+
   async 'the page follows a release live, says why it was stopped, and outlasts the tracker'({ start, open, allow }) {
     const store = `sqlite:${temporaryFolder()}/qvt.db`;
     const tracker = await start({ store });
