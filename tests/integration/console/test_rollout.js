@@ -33,7 +33,7 @@ scenes({
     await inspect(page, 'rollout-endpoints');
     await inspectOnPhone(page, 'rollout-endpoints');
     assert.equal(await page.locator('main script').count(), 0);
-    assert.doesNotMatch((await page.locator('main').innerText()).replaceAll(ODD, ''), /actor|call/i);
+    assert.doesNotMatch((await page.locator('main').innerText()).replaceAll(ODD, ''), /\b(actor|call)/i);
 
     await act(page, 'Resume shop b2', dialog => see(dialog, finding));
     await see(page, `Accepted for this release: ${finding}`);

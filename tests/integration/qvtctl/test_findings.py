@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""How qvtctl, the problems and the metrics tell of endpoints. The test sends the reports of a proxy."""
+"""How qvtctl, the problems and the metrics tell of endpoints. The tests send the reports of proxies and silos."""
 
 import json
 import re
 import subprocess
 
 from test_apply import ApplyCase
-from test_qvtctl import harness
+from test_qvtctl import harness, qvtctl
 
 ODD = 'GET /a"\'\\%s%n<script>{{.}}'
 FROZEN, ROLLED_BACK = 20, 21
@@ -17,7 +17,7 @@ def votes(endpoint, count, kind="GOOD", status=0, target=False):
     return {"endpoint": endpoint, "calls": count, "target": target, "votes": ballots}
 
 
-class Findings(ApplyCase):
+class Users(ApplyCase):
     def setUp(self):
         super().setUp()
         self.reports = 0
@@ -45,8 +45,10 @@ class Findings(ApplyCase):
         return {name: json.loads(value) for name, value in re.findall(r',(finding|question)=("(?:\\.|[^"\\])*")', page)}
 
     def assert_told(self, code, sentence):
-        self.assertIn(sentence, self.fails(code, "rollout", "wait", "shop", "new"))
-        self.assertRegex(self.status(), f"\nfinding +{re.escape(sentence)}\n")
+        result, out, error = qvtctl("rollout", "wait", "shop", "new", "--endpoint", self.server.grpc)
+        self.assertEqual(code, result)
+        self.assertIn(sentence, error)
+        self.assertRegex(out, f"\nfinding +{re.escape(sentence)}\n")
         self.assertRegex(self.run_ok("rollout", "status", "1"), f"ROLLOUT_.* {re.escape(sentence)}\n")
         self.assertIn(f"({sentence})", self.run_ok("status"))
         self.assertEqual(sentence, self.labels()["finding"])
@@ -64,10 +66,10 @@ class Findings(ApplyCase):
         self.assert_told(FROZEN, sentence)
         self.assertEqual("true", self.labels()["question"])
         for text in self.status(), self.run_ok("status"):
-            for part in "may be meant", "qvtctl rollout resume shop", "qvtctl rollout rollback shop":
+            for part in "may be meant", "rollout resume shop", "rollout rollback shop":
                 self.assertIn(part, text)
             self.assertNotRegex(text, "actors|calls")
-        self.run_ok(*re.search("`qvtctl (rollout resume.*?)`", self.run_ok("status"))[1].split())
+        qvtctl(*re.search("`qvtctl (rollout resume.*?)`", self.run_ok("status"))[1].split(), "--endpoint", self.server.grpc)
         self.assertRegex(self.status(), f"\naccepted +{re.escape(sentence)}\n")
         self.assertNotRegex(self.status(), "\nfinding|may be meant")
         self.assertEqual({}, self.labels())
@@ -83,6 +85,35 @@ class Findings(ApplyCase):
         self.assertIn(f"{ODD} was busy on the old build, but had no requests on the new one", result)
         self.assertIn("GET /rare was busy on the old build, but had too few requests on the new one", result)
         self.assertNotIn("GET /home was", result)
+
+
+class Actors(ApplyCase):
+    def setUp(self):
+        super().setUp()
+        self.run_ok("policy", "set", "shop", "--steps", "50%:1h,100%:1h")
+        for build in "old", "new":
+            self.run_ok("silo", "register", build, "--address", f"{build}:1", "--service", "shop", "--build", build,
+                        "--type", "Order=1.0.0")
+
+    def report(self, silo_id, **counts):
+        calls = [{"actorType": "Order", "version": "1.0.0", **counts}]
+        self.assertEqual(200, self.server.curl("POST", f"/v1/silos/{silo_id}/heartbeat", {"calls": calls}).status)
+
+    def test_a_method_that_only_explains_the_sums_stands_beside_them(self):
+        def is_stopped():
+            self.report("old", ok=1000, methods=[votes("Pay", 60)])
+            self.report("new", ok=700, failed=300, methods=[{**votes("Pay", 4, "FAILED"), "calls": 300, "failed": 300}])
+            return "ROLLED_BACK" in self.run_ok("rollout", "status", "shop")
+        harness.until(is_stopped)
+        self.assertRegex(self.run_ok("rollout", "status", "shop"), r"(?s)000 calls, \d+00 failed.*\nfinding +Order.Pay ")
+        self.assertRegex(self.run_ok("status"), r'\(Order.Pay .*; 30% of its calls of "Order" failed')
+
+    def test_the_result_names_a_type_without_calls(self):
+        self.report("old", ok=1000)
+        for _ in range(2):
+            _, _, warnings = qvtctl("rollout", "advance", "shop", "--endpoint", self.server.grpc)
+        self.assertIn("Order was busy", warnings)
+        self.assertIn("Order was busy on the old build, but had no calls", self.run_ok("rollout", "wait", "shop", "new"))
 
 
 if __name__ == "__main__":

@@ -78,7 +78,7 @@ class Settings(ApplyCase):
         self.assertEqual(["false", "false", "2", '"0"'], list(self.shown("own policy").values()))
         rollout = self.release()
         self.assertNotIn("requireComparison", rollout)
-        self.assertEqual({"failures": "0", "latency": "0.050s"}, rollout["tolerate"])
+        self.assertEqual({"failures": "0", "latency": "0.050s", "endpoints": ["/old/*", "Cart.Pay"]}, rollout["tolerate"])
 
     def test_a_policy_that_is_read_and_written_back_owns_only_the_changed_keys(self):
         for change, own in (({}, {}), ({"keepCurrent": False}, {"keepCurrent": "false"}),
