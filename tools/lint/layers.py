@@ -20,10 +20,13 @@ THIN_CLIENT = BELOW_CLIENT + ["client/codec", "client/cache", "client/core"]
 BELOW_CLI = BELOW_CLIENT + ["common/json", "common/credentials"]
 MAY_INCLUDE = {
     "common/base": [],
-    "common/rules": ["common/base"],
+    "common/rules": ["common/base", "common/rules/finding.h", "common/rules/tally.h"],
     # The tracker and qvtctl both resolve these settings from the messages of policies.
     "common/rules/rollout_settings.h": ["generated/protobuf-c"],
     "common/rules/rollout_settings.c": CORE,
+    # These read findings from the messages of rollouts.
+    "common/rules/finding.h": ["generated/protobuf-c"],
+    "common/rules/tally.h": CORE + ["generated/protobuf-c"],
     "common/rpc/include": ["common/base/include"],
     "common/rpc/wire": ["common/base", "common/rpc/include"],
     "common/rpc/codec": ["common/base", "common/rpc/include", "common/rpc/wire"],
