@@ -10,11 +10,6 @@
 #include "server/api/advice.h"
 #include "server/mirror/registry.h"
 
-static const char *calls_word(const rollout_message *rollout)
-{
-    return rollout->proxied ? "requests" : "calls";
-}
-
 /* Returns the first type that has the flag, or NULL. */
 static const rollout_type_message *find_flagged(const rollout_message *rollout, const struct rollout_view *view,
                                                 enum rollout_flag flag)
@@ -58,7 +53,7 @@ static void describe_frozen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
     } else if (decision != NULL && decision->votes != NULL) {
         utf8_format(why, sizeof why, ", because %s", decision->votes->text);
     } else if (decision != NULL) {
-        utf8_format(why, sizeof why, ", because %s of \"%s\" %s at %s %s than before", calls_word(rollout),
+        utf8_format(why, sizeof why, ", because %s of \"%s\" %s at %s %s than before", finding_words(rollout).calls,
                     UTF8_SHORT_TEXT(decision->actor_type), finding_kind_of((int)decision->verdict)->calls_do,
                     words.noun, words.target);
     } else if (lacking != NULL) {
@@ -103,7 +98,7 @@ static void describe_suspicion(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_me
                                const struct rollout_view *view)
 {
     const rollout_type_message *type = rollout->actor_types[view->plan.type];
-    const char *calls = calls_word(rollout);
+    const char *calls = finding_words(rollout).calls;
     if (view->evidence->votes.flag == ROLLOUT_SUSPECTED) {
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh %s: so far, %s", calls,
                     view->evidence->votes.tally->finding.text);
@@ -123,7 +118,7 @@ static void describe_unseen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
                             const struct rollout_view *view)
 {
     const struct rollout_votes *votes = &view->evidence->votes;
-    const char *voters = rollout->proxied ? "users" : "actors", *separator = ":";
+    const char *voters = finding_words(rollout).actors, *separator = ":";
     utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
                 "%s, for at most %" PRId64 " min. Each of these endpoints needs %d at build %s", voters,
                 (VOTES_WAIT_MAX_US + view->question.left_us + 59999999) / 60000000, VOTES_ENOUGH,
@@ -139,7 +134,7 @@ static void describe_unseen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
 void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
                            const struct rollout_view *view)
 {
-    const char *actor_type = rollout->actor_types[view->plan.type]->actor_type, *calls = calls_word(rollout);
+    const char *actor_type = rollout->actor_types[view->plan.type]->actor_type, *calls = finding_words(rollout).calls;
     const struct rollout_words words = rollout_words(rollout, rollout->actor_types[view->plan.type]);
     char target[ROLLOUT_WAIT_TEXT_MAX / 2];
     utf8_format(target, sizeof target, "%s %s", words.noun, words.target);

@@ -87,7 +87,7 @@ class Reports(GuardCase):
         self.assertRegex(self.server.curl("GET", "/metrics").body, r'(?m)^qvt_actor_calls_total.*"old".* 103000$')
         self.server = other
         until(lambda: self.progress("calledBasisPoints") == 2500)
-        self.assertRegex(self.ctl("rollout", "status", "Order"), r"share of newcomers +100%\nshare of calls +25%")
+        self.assertRegex(self.ctl("rollout", "status", "Order"), r"share of newcomers +100%\nshare of requests +25%")
         self.until_waits_for("approv")
 
     def test_failures_of_earlier_users_do_not_excuse_a_bad_target(self):
