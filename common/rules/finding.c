@@ -49,8 +49,8 @@ bool finding_asks(const Quark__Version__V1__Rollout *rollout)
 
 bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison)
 {
-    return comparison->votes != NULL && comparison->target != NULL && comparison->current != NULL &&
-           comparison->target->calls == comparison->votes->target_votes &&
+    return comparison != NULL && comparison->votes != NULL && comparison->target != NULL &&
+           comparison->current != NULL && comparison->target->calls == comparison->votes->target_votes &&
            comparison->current->calls == comparison->votes->current_votes;
 }
 

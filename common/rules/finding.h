@@ -38,7 +38,8 @@ const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version_
 /* Whether the rollout is frozen because of a change that may be meant. */
 bool finding_asks(const Quark__Version__V1__Rollout *rollout);
 
-/* Whether the comparison's numbers only repeat those of its votes. Otherwise they count calls. */
+/* Whether the votes are the finding, and do not only explain the sums of calls. Such a comparison repeats its votes as
+ * calls, for programs that know no votes. NULL is fine. */
 bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison);
 
 /* Behind a proxy, texts say "user", "users" and "requests" for these. */

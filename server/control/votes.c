@@ -11,6 +11,7 @@
 
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
+#include "rules/finding.h"
 #include "rules/tally.h"
 
 #define TALLY_EVERY_US INT64_C(250000)
@@ -323,7 +324,7 @@ static finding_message *find_accepted(const comparison_message *resumed)
     static finding_message failed = {.endpoint = all, .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_FAILED};
     static finding_message slow = {.endpoint = all, .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW};
     const enum comparison_verdict verdict = rollout_read_comparison(resumed).verdict;
-    if (rollout_is_found_by_votes(resumed)) {
+    if (finding_counts_votes(resumed)) {
         return resumed->votes;
     }
     return verdict == COMPARISON_FAILS_MORE ? &failed : verdict == COMPARISON_SLOWER ? &slow : NULL;

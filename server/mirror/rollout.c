@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/error_field.h"
+#include "rules/finding.h"
 #include "rules/tally.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/mirror/state.h"
@@ -176,14 +177,6 @@ unsigned rollout_findings(const rollout_message *rollout, const char *actor_type
 bool rollout_has_accepted_crashes(const rollout_message *rollout)
 {
     return (rollout_findings(rollout, NULL) & 1u << COMPARISON_CRASHES) != 0;
-}
-
-/* Such a finding repeats its votes as calls, for programs that know no votes. */
-bool rollout_is_found_by_votes(const comparison_message *finding)
-{
-    const struct comparison calls = rollout_read_comparison(finding);
-    return finding != NULL && finding->votes != NULL && finding->votes->target_votes == calls.target_calls &&
-           finding->votes->current_votes == calls.current_calls;
 }
 
 bool rollout_requires_votes(const rollout_message *rollout)
@@ -393,8 +386,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
         .lacks_reports = evidence == NULL || evidence->lacks_reports,
         .lacks_approval = rollout_lacks_approval(rollout),
         .lacks_type = evidence != NULL && evidence->lacked_type.len > 0,
-        .is_asking = (int)rollout->state == ROLLOUT_STATE_FROZEN && rollout_is_found_by_votes(rollout->decision) &&
-                     rollout->decision->votes->question,
+        .is_asking = finding_asks(rollout),
         .one_way = rollout->one_way != 0,
         .require_comparison = rollout->require_comparison != 0,
         .rolls_back = rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK,

@@ -96,9 +96,6 @@ unsigned rollout_findings(const rollout_message *rollout, const char *actor_type
 /* Whether crashes have stopped the rollout in this step already. */
 bool rollout_has_accepted_crashes(const rollout_message *rollout);
 
-/* Whether the votes are the finding, and do not only explain one of the sums. NULL is fine. */
-bool rollout_is_found_by_votes(const comparison_message *finding);
-
 /* Whether this step waits for the votes of busy endpoints. */
 bool rollout_requires_votes(const rollout_message *rollout);
 

@@ -4,6 +4,7 @@
  * service gives the baseline. The functions fail only if memory runs out. */
 #include "base/check.h"
 #include "base/message.h"
+#include "rules/finding.h"
 #include "rules/tally.h"
 #include "server/mirror/rollout_silos.h"
 #include "server/propose/rollout_draft.h"
@@ -370,7 +371,7 @@ qvt_status rollout_note_objection(struct rollout_draft *edit, const struct rollo
 qvt_status rollout_accept_votes(struct rollout_draft *edit)
 {
     rollout_message *rollout = edit->rollout;
-    if ((int)rollout->state != ROLLOUT_STATE_FROZEN || !rollout_is_found_by_votes(rollout->decision)) {
+    if ((int)rollout->state != ROLLOUT_STATE_FROZEN || !finding_counts_votes(rollout->decision)) {
         return QVT_OK;
     }
     if (rollout->n_accepted_findings >= ROLLOUT_ACCEPTED_MAX) {
