@@ -59,7 +59,6 @@ static enum pin_rule rule_of(const struct plan *plan, const struct known *known,
 void pins_plan(struct plan *plan, const struct known *known, const struct choice_server *servers)
 {
     bool has_passing = false;
-    plan->rollout = known->rollout.is_for_testers ? 0 : known->rollout.number;
     if (known->rollout.tester_token[0] != '\0' && !known->has_homes) {
         memcpy(plan->tester_token, known->rollout.tester_token, sizeof plan->tester_token - 1);
         add_testers_servers(plan, known, servers);

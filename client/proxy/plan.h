@@ -22,13 +22,17 @@ enum pin_rule {
     PINS_HOLD
 };
 
+/* The build for which a server's answers vote. Without a rollout, all silos have SIDE_CURRENT. */
+enum side { SIDE_NONE, SIDE_CURRENT, SIDE_TARGET };
+
 struct plan {
     qvt_answer answer;    /* names the snapshot that the routes came from */
     bool is_from_tracker; /* false: there is no snapshot to acknowledge */
     uint32_t unserved_slots;
     uint32_t serving_count; /* the silos with has_slots */
     bool has_homes, has_pins;
-    uint64_t rollout; /* the number of the service's open rollout, if its step is above 0 %; or 0 */
+    uint64_t rollout;      /* the number of the service's open rollout, if its step is above 0 %; or 0 */
+    uint32_t target_slots; /* how many slots that rollout gives to its target */
     char tester_token[2 * TESTER_TOKEN_BYTES + 1]; /* empty: there are no testers */
     bool is_translated; /* the slots are unchanged since they were last written in the proxy's format */
     struct plan_slot {
@@ -49,6 +53,7 @@ struct plan {
         bool has_slots;       /* it is the first server of some slot */
         uint64_t build;       /* as known_silo.build */
         uint64_t tag;         /* 48 bits that stand for the silo in pins; 0 without pins */
+        enum side side;
         enum pin_rule pins;
         bool takes_pins; /* neither that rule nor a drain has ended its pins */
     } servers[PLAN_SERVERS_MAX];

@@ -97,6 +97,22 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
     planning->servers[plan->server_count++] = (struct choice_server){silo, is_failing};
 }
 
+static void plan_votes(struct plan *plan, const struct known *known, const struct choice_server *servers)
+{
+    plan->rollout = known->rollout.is_for_testers ? 0 : known->rollout.number;
+    for (uint16_t i = 0; i < plan->server_count && servers[i].silo != NULL; i++) {
+        if (plan->rollout != 0 && servers[i].silo->build == known->rollout.target_key) {
+            plan->servers[i].side = SIDE_TARGET;
+        } else if (plan->rollout == 0 || servers[i].silo->grade == GRADE_CURRENT) {
+            plan->servers[i].side = SIDE_CURRENT;
+        }
+    }
+    for (size_t slot = 0; plan->rollout != 0 && slot < QVT_ROUTES_SLOTS; slot++) {
+        const uint32_t owner = known->slots[slot].owner;
+        plan->target_slots += owner != KNOWN_NONE && known->silos[owner].build == known->rollout.target_key;
+    }
+}
+
 static bool is_owner(const struct known *known, uint32_t index)
 {
     size_t slot = 0;
@@ -214,6 +230,7 @@ struct plan *planner_plan(struct planner *planner, qvt_client *client, struct pl
     planner->has_planned = true;
     choice_make(plan->slots, planner->known, planning.servers, plan->server_count);
     count_slots(plan, planning.servers);
+    plan_votes(plan, planner->known, planning.servers);
     pins_plan(plan, planner->known, planning.servers);
     return plan;
 }

@@ -1,9 +1,11 @@
 #include "client/proxy/reporter.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/minmax.h"
 #include "client/cli/output/report.h"
 #include "client/cli/request.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
@@ -12,6 +14,7 @@ typedef Quark__Version__V1__ReportProxyRequest report_request;
 typedef Quark__Version__V1__ProxiedCalls proxied_calls;
 typedef Quark__Version__V1__ProxiedSilo proxied_silo;
 typedef Quark__Version__V1__QuietMove quiet_move;
+typedef Quark__Version__V1__EndpointCalls endpoint_calls;
 
 enum { REPORT_EVERY_MS = 900, DENIED_PAUSE_MS = 10000 };
 
@@ -51,6 +54,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct roster_en
     calls->totals = describe_calls(memory, &entry->totals);
     calls->earlier_users = describe_calls(memory, &entry->earlier_users);
     calls->uncompared = describe_calls(memory, &entry->uncompared);
+    calls->excused = describe_calls(memory, &entry->excused);
     calls->placed = entry->placed;
     calls->takes_pins = entry->takes_pins;
     calls->connected = entry->takes_pins && entry->is_connected;
@@ -76,8 +80,44 @@ static void add_quiet_moves(report_request *request, struct arena *memory, const
     }
 }
 
+static endpoint_calls *describe_batch(struct arena *memory, const struct voter *voter, size_t index, bool is_target)
+{
+    const struct voter_batch *batch = &voter->batches[index][is_target];
+    const char *name = endpoint_table_name(&voter->table, index);
+    endpoint_calls *calls = command_alloc(memory, sizeof *calls);
+    quark__version__v1__endpoint_calls__init(calls);
+    calls->endpoint = memcpy(command_alloc(memory, strlen(name) + 1), name, strlen(name) + 1);
+    calls->target = is_target;
+    calls->calls = batch->calls;
+    calls->votes = command_alloc(memory, (batch->count + 1) * sizeof(Quark__Version__V1__Vote *));
+    for (const struct vote *vote = batch->votes; vote < batch->votes + batch->count; vote++) {
+        Quark__Version__V1__Vote *told = calls->votes[calls->n_votes++] = command_alloc(memory, sizeof *told);
+        quark__version__v1__vote__init(told);
+        told->slot = vote->slot;
+        told->kind = (Quark__Version__V1__VoteKind)vote->kind;
+        told->status = vote->status;
+        told->time_ms = vote->time_ms;
+    }
+    return calls;
+}
+
+/* If the report is lost, the slots vote with their next answers. */
+static void add_votes(report_request *request, struct arena *memory, struct voter *voter)
+{
+    request->voted_rollout = voter->rollout;
+    request->endpoints = command_alloc(memory, sizeof(endpoint_calls *) * 2 * ENDPOINT_COUNT);
+    for (size_t index = 0; index < ENDPOINT_COUNT; index++) {
+        for (int is_target = 0; is_target <= 1; is_target++) {
+            if (voter->batches[index][is_target].calls > 0) {
+                request->endpoints[request->n_endpoints++] = describe_batch(memory, voter, index, is_target);
+            }
+        }
+    }
+    voter_clear_batches(voter);
+}
+
 /* Without a plan, the report says that this proxy leaves. */
-static void send_report(struct reporter *reporter, const struct roster *roster, const struct plan *plan, int64_t now_ms)
+static void send_report(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms)
 {
     struct arena *memory = &reporter->call.memory;
     report_request *request = command_alloc(memory, sizeof *request);
@@ -97,6 +137,9 @@ static void send_report(struct reporter *reporter, const struct roster *roster, 
     }
     if (plan != NULL) {
         add_quiet_moves(request, memory, roster, plan);
+    }
+    if (roster->voter.rollout != 0) {
+        add_votes(request, memory, &roster->voter);
     }
     async_call_send(&reporter->call, METHOD(REPORT_PROXY), &request->base,
                     &quark__version__v1__report_proxy_response__descriptor);
@@ -235,6 +278,16 @@ static bool take_silos(struct reporter *reporter, struct roster *roster, proxied
     return is_changed;
 }
 
+static struct endpoint_list keep_tolerated(struct reporter *reporter, char *const *names, size_t count)
+{
+    count = min_size(count, ENDPOINT_PLACES);
+    for (size_t i = 0; i < count; i++) {
+        snprintf(reporter->tolerated[i].text, sizeof reporter->tolerated[i].text, "%s", names[i]);
+        reporter->tolerated_names[i] = reporter->tolerated[i].text;
+    }
+    return (struct endpoint_list){reporter->tolerated_names, count};
+}
+
 bool reporter_hear(struct reporter *reporter, struct roster *roster)
 {
     struct async_call *call = &reporter->call;
@@ -257,5 +310,6 @@ bool reporter_hear(struct reporter *reporter, struct roster *roster)
     const Quark__Version__V1__ReportProxyResponse *answer = (const void *)call->answer;
     reporter->denied_ms = 0;
     reporter->warned = QVT_OK;
+    roster->voter.tolerated = keep_tolerated(reporter, answer->tolerated_endpoints, answer->n_tolerated_endpoints);
     return take_silos(reporter, roster, answer->silos, answer->n_silos);
 }

@@ -19,6 +19,8 @@ struct reporter {
     uint64_t heard_revision; /* the same for the last call that has ended */
     int64_t revised_ms;      /* when sent_revision last changed */
     qvt_status warned;       /* the failure that the log has last told of */
+    struct endpoint_name tolerated[ENDPOINT_PLACES];
+    char *tolerated_names[ENDPOINT_PLACES]; /* the roster's voter borrows these */
 };
 
 /* Call this before the invocation opens a session. The reporter must not move. The actor type is borrowed. */

@@ -5,12 +5,15 @@
 
 #include "client/cli/command.h"
 #include "rules/home.h"
+#include "rules/rollout.h"
 
 enum {
     KEPT_MS = 3000, /* an entry that is not needed stays so long, so that its last calls are reported */
     NEW_MS = 1000,  /* within this time, all trackers know of a report, and the routes show the moves from before it */
     CUT_OFF_MS = 3000, /* much less than the time for which a tracker remembers a silent proxy */
-    BUSY_S = 60
+    BUSY_S = 60,
+    DROPS_MIN = 5,
+    DROPS_FACTOR = 6
 };
 
 void roster_deinit(struct roster *roster)
@@ -60,6 +63,7 @@ static struct roster_entry *enter_server(struct roster *roster, const struct pla
     entry->pinned_ms = entry->tag == server->tag ? entry->pinned_ms : 0;
     entry->tag = server->tag;
     entry->build = server->build;
+    entry->side = server->side;
     if (entry->incarnation == server->incarnation) {
         return entry;
     }
@@ -167,6 +171,9 @@ void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int6
         }
     }
     follow_pins(entries, plan);
+    roster->now_s = roster_seconds(now_ms);
+    voter_follow(&roster->voter, plan->rollout, plan->target_slots * ROLLOUT_BASIS_POINTS_ALL / QVT_ROUTES_SLOTS,
+                 roster->now_s);
 }
 
 void roster_forget_usage(struct roster *roster)
@@ -177,11 +184,24 @@ void roster_forget_usage(struct roster *roster)
     }
 }
 
-uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms)
+static uint32_t count_recent_slots(const uint32_t times_s[QVT_ROUTES_SLOTS], int64_t now_ms)
 {
     uint32_t count = 0;
-    for (size_t slot = 0; slot < QVT_ROUTES_SLOTS && entry->totals.ok + entry->totals.failed > 0; slot++) {
-        count += entry->called_s[slot] != 0 && roster_seconds(now_ms) - entry->called_s[slot] < BUSY_S;
+    for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
+        count += times_s[slot] != 0 && roster_seconds(now_ms) - times_s[slot] < BUSY_S;
     }
     return count;
+}
+
+uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms)
+{
+    return entry->totals.ok + entry->totals.failed > 0 ? count_recent_slots(entry->called_s, now_ms) : 0;
+}
+
+bool roster_target_drops_streams(const struct roster *roster, const struct plan *plan, int64_t now_ms)
+{
+    const uint32_t target = count_recent_slots(roster->dropped_s[true], now_ms);
+    const uint32_t current = count_recent_slots(roster->dropped_s[false], now_ms);
+    return target >= DROPS_MIN &&
+           target * (QVT_ROUTES_SLOTS - plan->target_slots) > DROPS_FACTOR * (current + 1) * plan->target_slots;
 }

@@ -3,20 +3,21 @@
 #define QVT_CLIENT_PROXY_ROSTER_H
 
 #include "client/proxy/plan.h"
-#include "rules/comparison.h"
+#include "rules/voter.h"
 
 struct roster_entry {
     uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
+    enum side side;
     enum health health;
     bool has_probe, fails_probe; /* the proxy probes it by HTTP, because requests have hung */
     int64_t answered_ms;         /* when it last answered a request, or had no open one */
     int64_t hung_ms;             /* when a request last hung at it, or 0 */
     uint64_t build, tag;         /* as in plan_server */
     int64_t pinned_ms;           /* when it last had a pinned user, or 0 */
-    struct comparison_calls totals, earlier_users, uncompared; /* as in the message ProxiedCalls */
-    uint64_t placed;                                           /* the calls of `totals` that had no pin */
-    uint32_t called_s[QVT_ROUTES_SLOTS];                       /* when each slot last had a call; 0: never */
-    bool is_draining, is_rolled_back;                          /* what the tracker says of the silo */
+    struct comparison_calls totals, earlier_users, uncompared, excused; /* as in the message ProxiedCalls */
+    uint64_t placed;                                                    /* the calls of `totals` that had no pin */
+    uint32_t called_s[QVT_ROUTES_SLOTS];                                /* when each slot last had a call; 0: never */
+    bool is_draining, is_rolled_back;                                   /* what the tracker says of the silo */
     bool keeps_pins;      /* the tracker says that its drain waits for pinned users */
     bool takes_pins;      /* as in plan_server */
     bool is_connected;    /* it has an open request or stream; known only with pins */
@@ -49,6 +50,9 @@ struct roster {
     bool is_new;         /* the trackers may not know the proxy yet, so it holds slots that do not move too */
     bool has_issued_ids; /* without pins: a silo has answered with a new id */
     bool is_cut_off;     /* no tracker has answered for some seconds */
+    struct voter voter;
+    uint32_t now_s;                          /* the time of the last roster_follow */
+    uint32_t dropped_s[2][QVT_ROUTES_SLOTS]; /* by is_target: when each slot last had a dropped stream; 0: never */
 };
 
 void roster_deinit(struct roster *roster);
@@ -66,6 +70,9 @@ void roster_forget_usage(struct roster *roster);
 
 /* How many slots had calls on the silo in the last minute. */
 uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms);
+
+/* Whether the target has dropped the streams of far more of its slots than the current build, in the last minute. */
+bool roster_target_drops_streams(const struct roster *roster, const struct plan *plan, int64_t now_ms);
 
 static inline uint32_t roster_seconds(int64_t now_ms)
 {

@@ -222,8 +222,8 @@ void affinity_print_answer_rules(FILE *out, const struct haproxy_config *config,
     if (config->cookie != NULL) {
         fprintf(out,
                 "    # A visitor without an id gets a cookie, unless the silo sets it.\n"
-                "    acl gets_id var(txn.qvt_new) -m found\n"
-                "    http-response unset-var(txn.qvt_new) if gets_id { res.cook(%s) -m found }\n"
+                "    acl gets_id var(txn.qvt_new) -m len gt 0\n"
+                "    http-response set-var(txn.qvt_new) str() if gets_id { res.cook(%s) -m found }\n"
                 "    http-response set-var(txn.qvt_private) bool(1) if gets_id\n"
                 "    http-response add-header set-cookie \"%s=%%[var(txn.qvt_new)]",
                 config->cookie, config->cookie);

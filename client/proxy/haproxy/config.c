@@ -31,6 +31,13 @@ static void print_timeout(FILE *out, const char *name, const Google__Protobuf__D
     fprintf(out, "    timeout %s %u%s\n", name, ms % 1000 == 0 ? ms / 1000 : ms, ms % 1000 == 0 ? "s" : "ms");
 }
 
+/* The fields USER|ID|NEW-ID of names.h. */
+static const char *user_fields(const struct haproxy_config *config)
+{
+    return config->cookie != NULL ? "%[var(txn.qvt_user)]|%[var(txn.qvt_id),length]|%[var(txn.qvt_new),length]"
+                                  : "%[var(txn.qvt_user)]|%[var(txn.qvt_id),length]|-";
+}
+
 /* ---- global ---- */
 
 /* Without noreuseport, HAProxy would share its port with another HAProxy, and nobody would notice. Without fd-hard-limit, it
@@ -90,10 +97,11 @@ static void print_frontend_end(const struct printing *printing)
             "    log ring@%s len 4096 local0\n"
             "    log-format '%%ci:%%cp [%%tr] %%ft %%b/%%s %%TR/%%Tw/%%Tc/%%Tr/%%Ta %%ST %%B - - %%tsc "
             "%%ac/%%fc/%%bc/%%sc/%%rc %%sq/%%bq {%%[var(txn.qvt_slot)]|%%[var(txn.qvt_server)]|"
-            "%%[var(txn.qvt_stream),length]|%s|%%[var(txn.qvt_user)]} \"%%HM %%HPO %%HV\"'\n"
+            "%%[var(txn.qvt_stream),length]|%s|%s|%%U|%%[var(txn.qvt_start)]} \"%%HM %%HPO %%HV\"'\n"
             "    no option dontlog-normal\n"
             "    default_backend %s\n",
-            printing->names.ring, config->is_grpc ? "%[var(txn.qvt_grpc,0)]" : "-", config->backend);
+            printing->names.ring, config->is_grpc ? "%[var(txn.qvt_grpc,0)]" : "-", user_fields(config),
+            config->backend);
 }
 
 /* With idle-close-on-response, a reload closes no connection on which a client may just be sending a request. */
@@ -179,6 +187,23 @@ static void print_server_rules(const struct printing *printing)
           printing->out);
 }
 
+/* HAProxy does not log when an upload ends. `wait-for-body` would refuse a slow upload, and in HAProxy 3, WAIT_END would delay
+ * a complete one too. A client that expects the status 100 sends no body before it. */
+static void print_body_rules(FILE *out)
+{
+    fprintf(out,
+            "\n    # A request waits a moment for its body, so that the upload does not count as the silo's time.\n"
+            "    # The last condition is never true. HAProxy knows that when the body is complete or fills a buffer.\n"
+            "    tcp-request inspect-delay %dms\n"
+            "    tcp-request content accept if METH_GET || { req.hdr(expect) -m found } { req.hdr(content-length) -m "
+            "found } || "
+            "{ req.body -m len 2000000000 }\n"
+            "    # These sizes show whether an answer is empty. They must be taken before a rule changes its headers.\n"
+            "    http-response set-var-fmt(txn.qvt_start) %%[res.len]|%%[res.body_size] "
+            "unless { res.hdr_val(content-length) gt 0 }\n",
+            HAPROXY_UPLOAD_WAIT_MS);
+}
+
 static void print_tracking_rules(const struct printing *printing)
 {
     const struct haproxy_config *config = printing->config;
@@ -187,15 +212,17 @@ static void print_tracking_rules(const struct printing *printing)
             "\n    # qvtctl reads which slots of a type with homes have requests in flight, and which requests are "
             "streams.\n"
             "    stick-table type integer size 2k expire 1h store conn_cur\n"
-            "    http-request track-sc1 var(txn.qvt_slot) if { 'str(" HAPROXY_HOMES_KEY "),%s)' -m found }\n"
-            "    http-response set-var-fmt(txn.qvt_stream) %%[var(txn.qvt_slot)]/%%s/%%[fc_src]:%%[fc_src_port]/%%rt "
-            "if { status 101 } || { res.hdr(content-type) -i -m beg text/event-stream } { method GET }\n",
+            "    http-request track-sc1 var(txn.qvt_slot) if { 'str(" HAPROXY_HOMES_KEY "),%s)' -m found }\n",
             printing->map);
     if (haproxy_config_has_rooms(config)) {
-        fputs("    http-response set-var(txn.qvt_stream) var(txn.qvt_stream),concat(/room,txn.qvt_user) if room\n",
-              out);
+        fputs("    http-response set-var(txn.qvt_in_room) str(/room),concat(,txn.qvt_user) if room\n", out);
     }
-    fprintf(out, "    http-response track-sc2 var(txn.qvt_stream) table %s" HAPROXY_STREAMS "\n", config->backend);
+    fprintf(out,
+            "    http-response set-var-fmt(txn.qvt_stream) %%[var(txn.qvt_slot)]/%%s/%%[fc_src]:%%[fc_src_port]/%%rt"
+            "%%[var(txn.qvt_in_room)]|%s|%%HPO "
+            "if { status 101 } || { res.hdr(content-type) -i -m beg text/event-stream } { method GET }\n"
+            "    http-response track-sc2 var(txn.qvt_stream) table %s" HAPROXY_STREAMS "\n",
+            user_fields(config), config->backend);
     if (config->is_grpc) {
         fputs("    http-response set-var(txn.qvt_grpc) res.hdr_val(grpc-status)\n", out);
     }
@@ -288,6 +315,9 @@ static void print_backend(const struct printing *printing)
             "    option abortonclose\n"
             "    acl again fe_name -m str %s" HAPROXY_AGAIN "\n",
             printing->again_ip[0] == '\0' ? "" : " except ", printing->again_ip, config->backend);
+    if (!config->is_grpc) {
+        print_body_rules(out);
+    }
     affinity_print_slot_rules(out, config);
     print_server_rules(printing);
     affinity_print_answer_rules(out, config, printing->map);

@@ -9,6 +9,9 @@
 
 enum { HAPROXY_NAME_MAX = 256, HAPROXY_OPTIONS_MAX = 1000 };
 
+/* HAProxy waits at most so long for a request's body, before it passes the request on. */
+enum { HAPROXY_UPLOAD_WAIT_MS = 100 };
+
 /* The flags of `route haproxy` that shape the configuration. Everything is borrowed. */
 struct haproxy_config {
     const char *actor_type;

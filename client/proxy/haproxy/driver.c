@@ -13,6 +13,7 @@ enum {
     START_PAUSE_MS = 20,
     CHECKS_PAUSE_MS = 100, /* between two readings of the checks; each server adds 1 ms */
     ROOMS_PAUSE_MAX_MS = 10000,
+    VOTES_REST_FACTOR = 20,
     SURVEY_REST_FACTOR = 4 /* HAProxy spends at most a fifth of its time on surveys */
 };
 
@@ -133,6 +134,22 @@ static qvt_status survey_if_due(struct driver *driver, const struct plan *plan, 
     return QVT_OK;
 }
 
+/* If the current build's users never connect again, only their older streams show that it keeps them open. These streams must not
+ * always vote, because they would hide that both builds drop new streams. */
+static qvt_status vote_if_due(struct driver *driver, const struct plan *plan, struct roster *roster, qvt_error *error)
+{
+    const int64_t began_ms = session_now_ms();
+    if (plan->rollout == 0 || began_ms < driver->votes_due_ms) {
+        return QVT_OK;
+    }
+    const bool is_for_all = roster_target_drops_streams(roster, plan, began_ms);
+    for (struct worker *worker = driver->newest; worker != NULL; worker = worker->older) {
+        QVT_TRY(worker->printed_by == PRINTED_BY_0_4 ? usage_vote(worker, roster, is_for_all, error) : QVT_OK);
+    }
+    driver->votes_due_ms = session_now_ms() + REQUESTS_DROP_MS + (session_now_ms() - began_ms) * VOTES_REST_FACTOR;
+    return QVT_OK;
+}
+
 static qvt_status follow_plan(struct driver *driver, struct plan *plan, struct roster *roster, struct driver_news *out,
                               qvt_error *error)
 {
@@ -154,6 +171,7 @@ static qvt_status follow_plan(struct driver *driver, struct plan *plan, struct r
         QVT_TRY(newest->is_stopping ? QVT_OK : checks_follow(newest, plan, roster, &out->needs_plan, error));
         QVT_TRY(plan->has_pins ? checks_note_connections(newest, roster, error) : QVT_OK);
     }
+    QVT_TRY(vote_if_due(driver, plan, roster, error));
     return survey_if_due(driver, plan, roster, out->is_changed, error);
 }
 

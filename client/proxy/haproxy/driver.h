@@ -12,7 +12,7 @@ struct driver {
     struct worker *newest; /* NULL while HAProxy is away */
     bool is_ending;        /* the router sets this when it waits for the last requests */
     int64_t busy_ms;       /* when a survey last saw an open request */
-    int64_t survey_due_ms, checks_due_ms;
+    int64_t survey_due_ms, checks_due_ms, votes_due_ms;
     int64_t changed_ms, rooms_due_ms; /* when the map last changed, and when the streams of rooms are looked at next */
 
     /* These tell of the newest process that there was. */

@@ -44,7 +44,9 @@
 #define HAPROXY_IN ":in"
 #define HAPROXY_AGAIN ":again"
 #define HAPROXY_PROBES ":probes"
-#define HAPROXY_STREAMS ":streams" /* its table has the keys SLOT/SERVER/CLIENT:PORT/REQUEST-NUMBER[/room[USER]] */
+#define HAPROXY_STREAMS ":streams"
+/* The table of that section has the keys SLOT/SERVER/CLIENT:PORT/REQUEST-NUMBER[/room[USER]]|USER|ID|NEW-ID|PATH.
+ * As in the log, ID and NEW-ID are only lengths: of the request's id, and of an id that the proxy has made for it. */
 
 /* Short names for the things that belong to one backend. */
 struct haproxy_names {

@@ -9,6 +9,8 @@
 #include "client/proxy/haproxy/socket.h"
 #include "client/proxy/roster.h"
 
+enum { REQUESTS_DROP_MS = 1500 }; /* a stream that ends sooner was dropped */
+
 /* Starts zeroed. */
 struct requests {
     struct haproxy_socket socket;
@@ -26,5 +28,8 @@ void requests_close(struct requests *requests);
 
 /* Counts the lines that have come, and never waits. False: there were none. Closes the connection if it has ended. */
 bool requests_count(struct requests *requests, const struct plan *plan, struct roster *roster, int64_t now_ms);
+
+/* Casts a good vote for a stream that has stayed open. `details` is its key from USER on (see names.h), and gets changed. */
+void requests_vote_for_stream(struct roster *roster, const char *server, uint16_t slot, char *details);
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "client/cli/command.h"
 
 enum { LONG_REQUEST_S = 2 };
@@ -33,6 +34,7 @@ struct survey {
     size_t count;
     struct buf doomed; /* the request numbers of the streams to close, as uint32_t */
     bool is_busy;
+    int64_t vote_from, vote_below, seen_below; /* request numbers, for usage_vote */
 };
 
 static void append(struct buf *list, const void *item, size_t size)
@@ -185,18 +187,37 @@ static bool must_close(const struct survey *survey, const struct plan_slot *slot
            (strstr(room, HAPROXY_USER_TESTER) == NULL || survey->plan->tester_token[0] == '\0');
 }
 
-static void take_stream(struct survey *survey, char *key, long requests)
+/* The parts of a key of the streams' table. A missing part is NULL. */
+struct stream_key {
+    uint16_t slot;
+    char *server, *client, *request, *room, *details;
+};
+
+static struct stream_key read_stream_key(char *text)
 {
     char *rest;
-    const char *number = strtok_r(key, "/", &rest), *server = strtok_r(NULL, "/", &rest);
-    const char *client = strtok_r(NULL, "/", &rest), *request = strtok_r(NULL, "/", &rest);
-    if (client == NULL || survey->count == 0) {
+    struct stream_key key = {.details = strchr(text, '|')};
+    if (key.details != NULL) {
+        *key.details++ = '\0';
+    }
+    key.slot = (uint16_t)(strtoul(text, &text, 10) % QVT_ROUTES_SLOTS);
+    key.server = strtok_r(text, "/", &rest);
+    key.client = strtok_r(NULL, "/", &rest);
+    key.request = strtok_r(NULL, "/", &rest);
+    key.room = strtok_r(NULL, "/", &rest);
+    return key;
+}
+
+static void take_stream(struct survey *survey, char *text, long requests)
+{
+    const struct stream_key key = read_stream_key(text);
+    if (key.client == NULL || survey->count == 0) {
         return;
     }
-    struct roster_entry *entry = roster_find(survey->roster, server);
-    const struct plan_slot *slot = &survey->plan->slots[strtoul(number, NULL, 10) % QVT_ROUTES_SLOTS];
-    if (must_close(survey, slot, server, strtok_r(NULL, "/", &rest))) {
-        doom_sessions(survey, client_of(client), server, request);
+    struct roster_entry *entry = roster_find(survey->roster, key.server);
+    const struct plan_slot *slot = &survey->plan->slots[key.slot];
+    if (must_close(survey, slot, key.server, key.room)) {
+        doom_sessions(survey, client_of(key.client), key.server, key.request);
     } else if (entry != NULL && !slot->is_held) {
         entry->open -= requests;
     }
@@ -284,6 +305,33 @@ qvt_status usage_survey(struct worker *newest, const struct plan *plan, struct r
         roster->entries[i]->is_idle = roster->entries[i]->open <= 0;
         roster->entries[i]->is_cleared = roster->entries[i]->is_idle && roster->entries[i]->is_rolled_back;
     }
+    return QVT_OK;
+}
+
+static void vote_for_stream(struct survey *survey, char *text, long requests)
+{
+    (void)requests;
+    const struct stream_key key = read_stream_key(text);
+    const int64_t number = key.request == NULL ? -1 : (int64_t)(uint32_t)strtoul(key.request, NULL, 10);
+    survey->seen_below = later_of(survey->seen_below, number + 1);
+    if (number >= survey->vote_from && number < survey->vote_below) {
+        requests_vote_for_stream(survey->roster, key.server, key.slot, key.details);
+    }
+}
+
+qvt_status usage_vote(struct worker *worker, struct roster *roster, bool is_for_all, qvt_error *error)
+{
+    const bool is_first = worker->voted_rollout != roster->voter.rollout;
+    struct survey survey = {.socket = &worker->socket,
+                            .backend = worker->config->backend,
+                            .roster = roster,
+                            .error = error,
+                            .vote_from = is_for_all ? 0 : worker->voted_below,
+                            .vote_below = is_first ? 0 : worker->seen_below};
+    QVT_TRY(read_table(&survey, HAPROXY_STREAMS, vote_for_stream));
+    worker->voted_rollout = roster->voter.rollout;
+    worker->voted_below = is_first ? survey.seen_below : worker->seen_below;
+    worker->seen_below = survey.seen_below;
     return QVT_OK;
 }
 

@@ -14,4 +14,8 @@ bool usage_is_wanted(const struct worker *newest, const struct plan *plan, const
 QVT_MUST_CHECK qvt_status usage_survey(struct worker *newest, const struct plan *plan, struct roster *roster,
                                        bool *is_busy, qvt_error *error);
 
+/* HAProxy logs a stream only at its end. This casts a good vote for each stream that was new at the last call, and is still open.
+ * So calls must be REQUESTS_DROP_MS apart. With is_for_all, the older streams vote too. */
+QVT_MUST_CHECK qvt_status usage_vote(struct worker *worker, struct roster *roster, bool is_for_all, qvt_error *error);
+
 #endif

@@ -35,6 +35,10 @@ struct worker {
     struct buf others; /* the names of the servers that the plan lacks, each with a NUL */
     bool was_empty;    /* the process had no routes */
     bool is_changed;   /* it had other routes */
+
+    /* usage_vote sets these. HAProxy numbers its requests in rising order. */
+    uint64_t voted_rollout;
+    int64_t seen_below, voted_below; /* the streams with lower numbers were seen, or have had their turn to vote */
 };
 
 /* The errors of these functions are those of socket.h. */
