@@ -25,6 +25,9 @@ qvt_script_test(integration_qvtctl_pipelines
 qvt_script_test(integration_qvtctl_guard
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_guard.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_endpoints
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_endpoints.py"
+    LABELS integration slow)
 qvt_script_test(integration_qvtctl_pin_guard
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_pin_guard.py"
     LABELS integration)

@@ -33,6 +33,6 @@ fi
 
 export PATH=$prefix/path:$PATH QVT_BIN_DIR=$build/bin
 haproxy -v
-for file in "$tests"/test_{route,proxy*,pin*,testers,choice,holds,idle_connections}.py; do
+for file in "$tests"/test_{route,proxy*,pin*,testers,endpoints,choice,holds,idle_connections}.py; do
     /usr/bin/python3 -B "$file"
 done

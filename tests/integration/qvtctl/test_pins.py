@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """How the proxy keeps users with their silos: pins, rooms, and the places of an id."""
 
+import re
 import signal
 import urllib.parse
 from pathlib import Path
@@ -148,7 +149,7 @@ class Pins(ProxyCase):
         for path, query, word in (("/echo", "session=own", "-"), ("/header", "session=new", "issued"),
                                   ("/cookie", "set-cookie=sid=new", "issued")):
             Browser(self.port).get(f"{path}?{query}", session="own")
-            until(lambda: f'|{word}}} "GET {path}' in self.haproxy.log())
+            until(lambda: re.search(rf'{{([^|]*\|){{4}}{word}\|.* "GET {path}', self.haproxy.log()))
         router.until_says("add --pin")
 
     def test_a_type_with_homes_refuses_pins(self):

@@ -1,0 +1,210 @@
+#!/usr/bin/python3
+"""The votes for endpoints, from requests through HAProxy to the tracker's table and findings."""
+
+import itertools
+import json
+import socket
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from test_pin_guard import GuardCase
+from test_proxy import slot_of
+from test_qvtctl import harness
+
+from haproxy import Browser, Caller, Handler, Haproxy, WebSocket
+from harness import PATIENCE_S, until
+
+USERS = list({slot_of(f"user-{number}"): f"user-{number}" for number in range(60)}.values())
+OK = b"HTTP/1.1 200 OK\r\n"
+CHUNKED, LAST_CHUNK = b"transfer-encoding: chunked\r\n\r\n", b"0\r\n\r\n"
+EVENTS = OK + b"content-type: text/event-stream\r\n" + CHUNKED
+LARGE = b"x" * 300000
+
+
+def bodiless(status):
+    return [b"HTTP/1.1 %d X\r\ncontent-length: 0\r\n\r\n" % status]
+
+
+class Scripted(Handler):
+    """The server's `answers` have the parts of the answer for some paths. A number is a pause, and None closes."""
+
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("content-length", 0)))
+        if self.path not in self.server.answers:
+            return super().do_GET()
+        for part in self.server.answers[self.path]:
+            if part is None:
+                self.close_connection = True
+            elif isinstance(part, bytes):
+                self.wfile.write(part)
+            else:
+                time.sleep(part)
+
+    do_POST = do_HEAD = do_GET
+
+
+class Endpoints(GuardCase):
+    def start(self, *flags, step="50%:1h", **tolerate):
+        self.begin(flags=flags)
+        file = Path(self.folder, "policy.json")
+        rollout = {"steps": [step, "100%"], "requireComparison": True, "tolerate": {"latency": "30s", **tolerate}}
+        file.write_text(json.dumps({"policies": [{"service": "Order", "rollout": rollout}]}))
+        self.ctl("apply", "-f", str(file))
+        self.router = self.route()
+        self.old = self.add_build("old", "silos 1,")
+
+    def add_build(self, build, words):
+        service = self.service(build)
+        service.RequestHandlerClass, service.answers = Scripted, {}
+        self.deploy(build, address="127.0.0.1", port=service.port)
+        self.router.until_says(words)
+        return service.answers
+
+    def release(self):
+        self.new = self.add_build("new", "silos 2,")
+        self.users = {build: [user for user in USERS if self.found(user) == [build]] for build in ("old", "new")}
+
+    def send(self, user, request, headers="connection: close", body=b""):
+        """The body comes late."""
+        with socket.create_connection(("127.0.0.1", self.port), PATIENCE_S) as connection:
+            connection.sendall(f"{request} HTTP/1.1\r\nhost: a\r\nqvt-actor: {user}\r\n{headers}\r\n\r\n".encode())
+            if body:
+                until(lambda: " srv=old_" in self.haproxy.ask("show sess"))
+                connection.sendall(body)
+            while connection.recv(65536):
+                pass
+
+    def beat(self):
+        for silo_id in ("old", "new"):
+            self.heartbeat(self.server, silo_id)
+
+    def table(self, side="current"):
+        self.beat()
+        return {row["endpoint"]: row.get(side, {}) for row in self.progress("endpoints") or []}
+
+    def votes(self, endpoint, side="current"):
+        return self.table(side).get(endpoint, {}).get("votes", 0)
+
+    def until_stopped(self, state, visit):
+        until(lambda: visit() and self.beat() or self.status()["rollout"]["state"].endswith(state))
+        return json.dumps(self.status()["rollout"])
+
+    def test_each_answer_has_its_kind_and_its_time(self):
+        self.start(step="50%:1s")  # so caches are soon warm; the step goes on, because the target gets no requests
+        self.release()
+        users = self.users["old"][:3]
+        until(lambda: self.places(users) and self.table().get("GET /", {}).get("medianMs"))
+        answers = {
+            "GET /error": ("failed", bodiless(500)),
+            "GET /cut": ("failed", [OK + CHUNKED, 0.05, None]),
+            "GET /missing": ("refused", bodiless(404)),
+            "GET /moved": ("redirected", bodiless(302)),
+            "GET /blank": ("empty", bodiless(200)),
+            "HEAD /blank": (None, bodiless(200)),
+            "GET /no-chunk": ("empty", [OK + CHUNKED, 0.05, LAST_CHUNK]),
+            "GET /chunk": (None, [OK + CHUNKED + b"1\r\nx\r\n" + LAST_CHUNK]),
+            "GET /late-chunk": (None, [OK + CHUNKED, 2, b"1\r\nx\r\n" + LAST_CHUNK]),
+            "GET /events": ("dropped", [EVENTS + LAST_CHUNK]),
+            "POST /short": (None, [EVENTS + b"1\r\nx\r\n" + LAST_CHUNK]),
+            "POST /long": (None, [EVENTS, 2, b"%x\r\n%s\r\n" % (len(LARGE), LARGE) + LAST_CHUNK]),
+            "GET /download": (None, [OK + b"content-length: %d\r\n\r\n" % len(LARGE), 2, LARGE])}
+        self.old.update({request.split()[1]: parts for request, (_, parts) in answers.items()})
+        for user in users:
+            self.send(user, "POST /upload", "connection: close\r\ncontent-length: 1", b"x")
+        with ThreadPoolExecutor(3 * len(answers)) as pool:
+            list(pool.map(self.send, users * len(answers), [request for request in answers for _ in users]))
+        table = until(lambda: set(found := self.table()) >= set(answers) and found)
+        for request, (kind, _) in answers.items():
+            self.assertEqual({kind} - {None}, set(table[request]) - {"votes", "timed", "slow", "medianMs"}, request)
+        self.assertEqual({"GET /late-chunk", "POST /long"}, {it for it in answers if table[it].get("medianMs", 0) > 1500})
+        self.assertEqual([False, False, True, True],
+                         ["medianMs" in table[it] for it in ("POST /upload", "GET /error", "POST /short", "GET /download")])
+
+    def test_two_proxies_count_a_user_once_and_report_only_shared_paths(self):
+        self.start()
+        self.release()
+        first_port, folder = self.port, Path(self.folder, "second")
+        folder.mkdir()
+        self.haproxy = Haproxy(folder)
+        self.addCleanup(self.haproxy.kill)
+        self.port = self.haproxy.configure("Order")
+        self.haproxy.start()
+        self.route().until_says("silos 2,")
+        users = self.users["old"]
+        for user in users[:3]:
+            self.get(user, "/long/" + "x" * 5000)
+            self.get(user, '/odd/"/{a|b}')
+            subprocess.run(["curl", "-sfo", "/dev/null", "--http2-prior-knowledge", "-H", f"qvt-actor: {user}",
+                            f"127.0.0.1:{self.port}/modern?secret"], check=True)
+        with Caller(self.port) as scanner:
+            for letters in itertools.product("abcdefghij", repeat=3):
+                scanner.get("/" + "".join(letters), qvt_actor=users[0])
+                scanner.get("/nobody")
+        for port, some in ((first_port, users[:10]), (self.port, users[5:17])):
+            for user in some * 2:
+                self.get(user, f"/orders/{user}/pay?secret", port)
+        until(lambda: self.votes("GET /orders/*/pay") == 17)
+        self.assertEqual({"GET /orders/*/pay", "GET /long/*", "GET /odd/*/{a|b}", "GET /modern", "other"}, set(self.table()))
+
+    def test_an_issued_id_votes_when_it_comes_back(self):
+        self.start("--cookie=visitor")
+        self.release()
+        for browser in [Browser(self.port) for _ in range(10)]:
+            Browser(self.port).get("/login?set-cookie=visitor=own")
+            browser.get("/first")
+            browser.get("/second")
+        until(lambda: "GET /second" in self.table())
+        self.assertEqual({"GET /second", "other"}, set(self.table()))
+
+    def test_with_pins_only_newcomers_vote(self):
+        self.start("--pin")
+        earlier = [browser for browser in (Browser(self.port) for _ in range(10)) if browser.get()]
+        self.release()
+        token = self.status()["rollout"]["testerToken"]
+        for browser in earlier:
+            browser.get("/earlier")
+            browser.get("/tester", qvt_tester=token)
+            browser.cookies = dict.fromkeys(browser.cookies, "0" * 12)
+            browser.get("/broken")
+            browser.get("/placed")
+        until(lambda: "GET /placed" in self.table())
+        self.assertEqual({"GET /placed", "other"}, set(self.table()))
+
+    def test_a_removed_endpoint_asks_once_and_a_tolerated_one_never(self):
+        self.start(endpoints=["/known"])
+        self.release()
+        self.new.update({"/removed": bodiless(404), "/known": bodiless(500), "/checkout": bodiless(500)})
+
+        def visit(*paths):
+            return [self.get(user, path) for path in ("/", "/cart", "/search", "/removed", *paths) for user in USERS]
+
+        self.assertIn("GET /removed answered 404", self.until_stopped("FROZEN", visit))
+        self.ctl("rollout", "resume", "Order")
+        until(lambda: visit("/known") and self.votes("GET /known", "target") == len(self.users["new"]))
+        self.assertEqual(0, self.compared("target")[1])
+        self.assertIn("GET /checkout answered 500", self.until_stopped("ROLLED_BACK", lambda: visit("/checkout")))
+
+    def test_open_streams_vote_and_those_from_before_the_rollout_expose_a_target_that_drops(self):
+        self.start()
+        for user in USERS:
+            self.enterContext(WebSocket(self.port, user))
+        self.release()
+        for user in self.users["old"][:4] * 2:
+            self.enterContext(WebSocket(self.port, user))
+        self.assertLessEqual(until(lambda: self.votes("GET /socket")), 4)
+        self.new["/socket"] = [b"HTTP/1.1 101 X\r\nconnection: upgrade\r\nupgrade: websocket\r\n"
+                               b"sec-websocket-accept: ICX+Yqv66kxgM0FcWaLWlFLwTAI=\r\n\r\n", None]
+
+        def reconnect(user):
+            with WebSocket(self.port, user) as stream:
+                return stream.who()
+
+        moved = self.users["new"][:10]
+        rollout = self.until_stopped("ROLLED_BACK", lambda: [reconnect(user) for user in moved])
+        self.assertIn("VOTE_KIND_DROPPED", rollout)
+
+
+if __name__ == "__main__":
+    harness.main()
