@@ -19,6 +19,9 @@
 /* Calls count as harmed only if so much larger a share of them fails. */
 #define HARM_MIN 0.005
 
+/* Fewer calls of the current version prove nothing about speed. They may all be of one quick kind. */
+#define TIMED_MIN 20
+
 /* ---- sums ---- */
 
 static uint64_t count_from(const struct comparison_calls *calls, size_t first_bucket)
@@ -396,6 +399,16 @@ static bool is_worse_than(const struct comparison_sides *sides, struct share cur
     return is_larger(target, current, RATIO_MIN, test->needed) && adds_bad_calls(target, current, usual, test->needed);
 }
 
+/* A control with few latencies needs the past to agree with it. */
+static bool is_slower_than_past(const struct comparison_sides *sides, const struct comparison_past *past,
+                                const struct comparison_test *test, size_t mark)
+{
+    const struct comparison_calls before = join_past(past, true), matched = match_newcomers(&before, &sides->target);
+    const struct measure measure = measure_by(&matched, test, mark);
+    return comparison_count_timed(&before) >= TIMED_MIN &&
+           is_larger(share_of(&sides->target, measure), share_of(&matched, measure), RATIO_TO_PAST_MIN, test->needed);
+}
+
 bool comparison_is_worse(const struct comparison_sides *sides, const struct comparison_past *past,
                          const struct comparison_test *test, struct comparison *out)
 {
@@ -412,7 +425,9 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
         if (past->baseline.pinned > comparison_count_placed(&past->baseline)) {
             usual = (struct share){0, 0}; /* pinned users do not move, so their bad calls excuse nothing */
         }
-        if (is_worse_than(sides, share_of(&matched, measure), usual, test, measure)) {
+        if (is_worse_than(sides, share_of(&matched, measure), usual, test, measure) &&
+            (!is_speed || comparison_count_timed(&control) >= TIMED_MIN ||
+             is_slower_than_past(sides, past, test, mark))) {
             *out = is_speed ? count_bad_calls(&sides->target, &control, measure.first_slow)
                             : comparison_make(&sides->target, &control);
             out->verdict = test->kind;

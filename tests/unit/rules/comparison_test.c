@@ -181,6 +181,17 @@ static void the_speed_of_failed_calls_does_not_count(void)
     CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 300, 700), calls_of(1000, 300, 0)), COMPARISON_SLOWER);
 }
 
+static void few_old_calls_prove_nothing_about_speed(void)
+{
+    const struct comparison_calls slow = calls_of(60, 0, 1000), few = calls_of(13, 0, 0);
+    CU_ASSERT_EQUAL(judge(slow, few), COMPARISON_TOO_FEW);
+    CU_ASSERT_EQUAL(judge(calls_of(1000, 0, 1000), few), COMPARISON_TOO_FEW);
+    CU_ASSERT_EQUAL(judge(slow, calls_of(20, 0, 0)), COMPARISON_SLOWER);
+    CU_ASSERT_EQUAL(judge_after(slow, few, calls_of(1000, 0, 500)), COMPARISON_TOO_FEW);
+    CU_ASSERT_EQUAL(judge_after(slow, few, calls_of(1000, 0, 0)), COMPARISON_SLOWER);
+    CU_ASSERT_EQUAL(judge_after(slow, calls_of(13, 0, 1000), calls_of(1000, 0, 0)), COMPARISON_TOO_FEW);
+}
+
 SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_comparison_200_calls),
            SUITE_CASE(actors_that_failed_before_they_moved_are_not_the_targets_fault),
            SUITE_CASE(without_calls_of_the_current_version_the_baseline_is_the_control),
@@ -193,4 +204,4 @@ SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_c
            SUITE_CASE(reports_may_count_a_call_in_its_bucket_or_in_all_later_ones_too),
            SUITE_CASE(an_outage_in_the_baseline_does_not_excuse_the_target_in_the_first_step),
            SUITE_CASE(a_baseline_leaves_out_an_outage_only_if_it_is_over),
-           SUITE_CASE(huge_reports_do_not_wrap_a_sum_around))
+           SUITE_CASE(few_old_calls_prove_nothing_about_speed), SUITE_CASE(huge_reports_do_not_wrap_a_sum_around))
