@@ -5,7 +5,8 @@
  * if the target gets no more calls.
  *
  * In the step of 100 %, a suspicion gives the current version some actors back as a control. If the control has the
- * same trouble, the suspicion stays until the trouble is over.
+ * same trouble, the suspicion stays until the trouble is over. In any step, it also stays while a current version with
+ * few calls fails as badly as the target.
  *
  * Two more things hold a step, and are no findings. A type is harmed while both versions fail far more than the
  * baseline. A target is silent if it has answered none of the many calls that its share should bring.
@@ -25,6 +26,7 @@
 #define SAMPLE_EVERY_US (5 * SECOND_US)
 #define QUIET_US (15 * SECOND_US)      /* without a call for so long, a suspicion stands */
 #define SUSPICION_US (120 * SECOND_US) /* unconfirmed for so long, it is cleared */
+#define EXCUSE_US (60 * SECOND_US)     /* a failed call of the current version excuses the target for at most so long */
 
 #define BAD_CALLS_MISSED 30 /* so many bad calls that do not come clear a suspicion */
 #define SILENT_ACTORS_MIN 8
@@ -94,7 +96,7 @@ void verdict_begin_suspicion(struct verdict_memory *memory, int64_t now_us)
 {
     memory->suspected_us = memory->called_us = now_us;
     memory->called = 0;
-    memory->is_trouble_shared = false;
+    memory->is_trouble_shared = memory->has_failed_alike = false;
 }
 
 /* Only the calls after `until` are judged from now on. */
@@ -116,8 +118,9 @@ static const struct comparison_sides *moments_ago(const struct verdict_memory *m
 /* The fresh calls of a shared trouble would raise the same suspicion again. */
 void verdict_clear_suspicion(struct verdict_memory *memory, const struct verdict_counts *counts)
 {
-    const struct comparison_sides stale =
-        memory->is_trouble_shared ? *moments_ago(memory) : comparison_since(&counts->step, &counts->fresh);
+    const struct comparison_sides stale = memory->is_trouble_shared || memory->has_failed_alike
+                                              ? *moments_ago(memory)
+                                              : comparison_since(&counts->step, &counts->fresh);
     forget_calls(memory, &stale);
     memory->clearings++;
 }
@@ -144,6 +147,10 @@ static void remember(struct verdict_memory *memory, const struct verdict_questio
     uint64_t seen = comparison_count_placed(&step->current);
     memory->served += question->has_silos && seen > memory->seen ? seen - memory->seen : 0;
     memory->seen = seen;
+    const struct comparison_calls added = comparison_calls_since(&step->current, &memory->current);
+    memory->newest = comparison_count(&added) > 0 ? added : memory->newest;
+    memory->failed_us = added.failed > 0 ? question->now_us : memory->failed_us;
+    memory->current = step->current;
 }
 
 /* ---- suspicions ---- */
@@ -228,13 +235,36 @@ static bool is_control_troubled(const struct verdict_memory *memory, const struc
     return question->asks_control && memory->is_trouble_shared;
 }
 
+/* Whether the current version is too quiet to be a control, but fails more than a third as often as the target. */
+static bool fails_alike(const struct verdict_memory *memory, const struct verdict_question *question)
+{
+    const struct comparison_sides *doubted = &question->counts->doubted;
+    const struct comparison_calls *calls =
+        comparison_count(&doubted->current) > 0 ? &doubted->current : &memory->newest;
+    return question->suspicion.verdict == COMPARISON_FAILS_MORE && !comparison_has_control(doubted) &&
+           question->now_us - memory->failed_us < EXCUSE_US &&
+           3 * comparison_share_failed(calls) > comparison_share_failed(&doubted->target);
+}
+
+/* Whether the current version has a share but few calls, so that it may show the suspected failures late. */
+static bool is_current_quiet(const struct verdict_question *question)
+{
+    const struct comparison_sides *step = &question->counts->step;
+    return question->suspicion.verdict == COMPARISON_FAILS_MORE && question->basis_points < ROLLOUT_BASIS_POINTS_ALL &&
+           !question->is_alone && !comparison_has_control(step) &&
+           comparison_count(&step->current) + comparison_count(&question->past->steps.current) > 0;
+}
+
 /* Silos report at different moments. A trouble of both versions therefore seems to begin or end earlier for one of them. */
 static bool is_old_enough_to_confirm(const struct verdict_question *question, int64_t age_us)
 {
     const struct verdict_counts *counts = question->counts;
     bool awaits_control =
         question->asks_control || (comparison_has_control(&counts->step) && !comparison_has_control(&counts->fresh));
-    int reports = is_current_troubled(question) ? REPORTS_IN_TROUBLE : awaits_control ? REPORTS_TO_CLEAR : 0;
+    bool awaits_call = is_current_quiet(question) && comparison_count(&counts->fresh.current) == 0;
+    int reports = awaits_call || is_current_troubled(question) ? REPORTS_IN_TROUBLE
+                  : awaits_control                             ? REPORTS_TO_CLEAR
+                                                               : 0;
     if (reports > 0 && counts->interval_us == 0) {
         return false; /* the tracker has just started, and does not know yet how long the reports take */
     }
@@ -255,7 +285,8 @@ static bool are_fresh_calls_worse(const struct verdict_memory *memory, const str
     const struct comparison_sides wider = {counts->fresh.target, counts->doubted.current};
     struct comparison_test test = test_of_suspicion(question);
     /* A control may have too few calls to prove anything. If it shows no trouble in six reports, the past takes its place. */
-    bool is_control_new = question->asks_control && age_us < REPORTS_IN_TROUBLE * counts->interval_us;
+    bool is_control_new =
+        (question->asks_control || is_current_quiet(question)) && age_us < REPORTS_IN_TROUBLE * counts->interval_us;
     test.takes_any_control = is_control_new || is_control_troubled(memory, question);
     test.adds_past = is_control_young(memory, question);
     /* A slow machine may run a larger part of the target than of the current version. That moves the target's median, but the
@@ -288,11 +319,19 @@ static bool is_still_worse(const struct verdict_memory *memory, const struct ver
 {
     struct comparison_test test = test_of_suspicion(question);
     test.adds_past = is_control_young(memory, question);
-    const struct comparison_sides window = memory->is_trouble_shared
+    const struct comparison_sides window = memory->is_trouble_shared || memory->has_failed_alike
                                                ? comparison_since(&question->counts->step, moments_ago(memory))
                                                : question->counts->fresh;
     struct comparison unused;
     return speaks_against(question, &window, &test, &unused);
+}
+
+/* Whether the target has had calls in the last moments, and they failed less than half as often as suspected. */
+static bool has_stopped_failing(const struct verdict_memory *memory, const struct verdict_question *question)
+{
+    const struct comparison_calls last = comparison_since(&question->counts->step, moments_ago(memory)).target;
+    const double suspected = (double)question->suspicion.target_failed / (double)question->suspicion.target_calls;
+    return comparison_count(&last) > 0 && comparison_share_failed(&last) < suspected / 2;
 }
 
 static bool clears(const struct verdict_memory *memory, const struct verdict_question *question, int64_t age_us)
@@ -319,18 +358,24 @@ static enum verdict_move judge(struct verdict_memory *memory, const struct verdi
     age_us -= question->asks_control && suspected == COMPARISON_SLOWER ? question->cold_us : 0;
     int64_t quiet_us = question->now_us - memory->called_us;
     memory->is_trouble_shared = memory->is_trouble_shared || is_current_troubled(question);
-    if (confirms(memory, question, age_us, reason)) {
+    const bool is_excused = fails_alike(memory, question);
+    memory->has_failed_alike |= is_excused;
+    memory->excused_us = is_excused ? question->now_us : memory->excused_us;
+    /* Failures that both versions may have shared count against the target only if it still fails after its excuse. */
+    const bool still_fails = memory->has_failed_alike && !has_stopped_failing(memory, question);
+    const bool fails_alone = still_fails && question->now_us - memory->excused_us >= QUIET_US;
+    if ((fails_alone || !memory->has_failed_alike) && confirms(memory, question, age_us, reason)) {
         return VERDICT_FINDS;
     }
     /* The control may have got the few actors that are called. */
-    bool may_be_quiet = is_control_troubled(memory, question);
+    bool may_be_quiet = is_excused || is_control_troubled(memory, question);
     if (quiet_us >= QUIET_US && quiet_us >= 2 * question->counts->interval_us && !may_be_quiet) {
         *reason = question->suspicion;
         return VERDICT_FINDS;
     }
     /* Without the suspicion, the control would end, and the harm would look like a fault of the target. */
     bool needs_control = question->asks_control && memory->harm > 0;
-    return !needs_control && clears(memory, question, age_us) ? VERDICT_CLEARS : VERDICT_STAYS;
+    return !needs_control && !still_fails && clears(memory, question, age_us) ? VERDICT_CLEARS : VERDICT_STAYS;
 }
 
 /* ---- harm to both versions ---- */

@@ -66,10 +66,15 @@ struct verdict_memory {
     uint64_t seen;     /* the current version's calls without a pin at the last verdict */
     uint64_t served;   /* those of them that came while the target had silos */
     unsigned clearings;
-    bool is_trouble_shared;         /* the current version has had the suspected trouble too */
-    struct comparison_sides harmed; /* the step's calls when both versions were last seen harmed */
-    int64_t harmed_us;              /* when that was */
-    double harm;                    /* the share of the calls that failed then; 0: the harm is over */
+    bool is_trouble_shared;          /* the current version has had the suspected trouble too */
+    bool has_failed_alike;           /* the same, but it had too few calls to prove that */
+    int64_t excused_us;              /* when that was last so */
+    struct comparison_calls current; /* the current version's calls at the last verdict */
+    struct comparison_calls newest;  /* those of them that were reported last */
+    int64_t failed_us;               /* when it last reported a failed call */
+    struct comparison_sides harmed;  /* the step's calls when both versions were last seen harmed */
+    int64_t harmed_us;               /* when that was */
+    double harm;                     /* the share of the calls that failed then; 0: the harm is over */
 };
 
 void verdict_begin_step(struct verdict_memory *memory, const struct comparison_sides *carried, int64_t now_us);

@@ -9,6 +9,7 @@ qvt_test(rules_endpoint_test SOURCES endpoint_test.c LINK test_support qvt_guard
 qvt_test(rules_tally_test SOURCES tally_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_finding_test SOURCES finding_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_verdict_silence_test SOURCES verdict_silence_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_verdict_quiet_test SOURCES verdict_quiet_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_pins_test SOURCES verdict_pins_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_worlds_test SOURCES verdict_worlds_test.c LINK test_support qvt_guard_rules LABELS slow)
 
