@@ -24,3 +24,7 @@ foreach(name IN ITEMS balance homes move_waits reach silo)
     target_include_directories(bench_${name} PRIVATE "${CMAKE_SOURCE_DIR}/client/include")
     set_target_properties(bench_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bench/bin")
 endforeach()
+
+qvt_library(qvt_bench_player SOURCES guard/player.c guard/site.c LINK qvt_guard_rules)
+qvt_program(bench_guard SOURCES guard/main.c LINK qvt_bench_player)
+set_target_properties(bench_guard PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bench/bin")
