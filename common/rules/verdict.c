@@ -344,6 +344,17 @@ static bool clears(const struct verdict_memory *memory, const struct verdict_que
     return has_expired || (is_old_enough && has_enough_fresh_calls(question) && !is_still_worse(memory, question));
 }
 
+/* If the current version has failed a tenth as often, a short pause of the target's callers proves nothing. */
+static bool is_quiet_for_long(const struct verdict_memory *memory, const struct verdict_question *question,
+                              int64_t quiet_us)
+{
+    const struct comparison_sides *step = &question->counts->step;
+    const struct comparison_calls *current = step->target.failed > 0 ? &step->current : &memory->carried.current;
+    const bool is_shared = question->suspicion.verdict == COMPARISON_FAILS_MORE &&
+                           10 * comparison_share_failed(current) > comparison_share_failed(&step->target);
+    return quiet_us >= (is_shared ? EXCUSE_US : QUIET_US) && quiet_us >= 2 * question->counts->interval_us;
+}
+
 static enum verdict_move judge(struct verdict_memory *memory, const struct verdict_question *question,
                                struct comparison *reason)
 {
@@ -363,13 +374,13 @@ static enum verdict_move judge(struct verdict_memory *memory, const struct verdi
     memory->excused_us = is_excused ? question->now_us : memory->excused_us;
     /* Failures that both versions may have shared count against the target only if it still fails after its excuse. */
     const bool still_fails = memory->has_failed_alike && !has_stopped_failing(memory, question);
-    const bool fails_alone = still_fails && question->now_us - memory->excused_us >= QUIET_US;
+    const bool fails_alone =
+        still_fails && quiet_us < SAMPLE_EVERY_US && question->now_us - memory->excused_us >= QUIET_US;
     if ((fails_alone || !memory->has_failed_alike) && confirms(memory, question, age_us, reason)) {
         return VERDICT_FINDS;
     }
     /* The control may have got the few actors that are called. */
-    bool may_be_quiet = is_excused || is_control_troubled(memory, question);
-    if (quiet_us >= QUIET_US && quiet_us >= 2 * question->counts->interval_us && !may_be_quiet) {
+    if (is_quiet_for_long(memory, question, quiet_us) && !is_excused && !is_control_troubled(memory, question)) {
         *reason = question->suspicion;
         return VERDICT_FINDS;
     }
