@@ -2,7 +2,7 @@
  *
  * The sums would blame a good build for a new, slow endpoint, and for one user who repeats a failing or slow request.
  * So they get no times of an endpoint that only one build serves. They also leave a slot out while it has added far
- * more failures, or far more calls of one latency, than the other slots. */
+ * more calls, failures, or calls of one latency than the other slots. */
 #include "rules/voter.h"
 
 #include "base/text_hash.h"
@@ -11,7 +11,10 @@ enum {
     NAME_USERS_MIN = 3, /* a path of fewer users may hold a name or a secret, so it is not reported */
     MANY_USERS = 50,    /* with fewer busy slots, each user counts in full */
     BUSY_S = 600,
-    FAILURES = VOTER_CLASSES - 1
+    SPARE = 2, /* so many calls of a class count for each slot, however few the others have */
+    SPARE_OF_ALL = 20,
+    FAILURES = VOTER_CLASSES - 2,
+    ALL_CALLS
 };
 
 void voter_clear_batches(struct voter *voter)
@@ -83,11 +86,11 @@ static bool is_one_sided(const struct voter *voter, size_t path, bool is_target)
 
 /* ---- single users ---- */
 
-/* Whether the slot has added more than 2 calls beyond three times the mean of the others. */
-static bool stands_out(const struct voter_class *class, uint16_t slot)
+/* Whether the slot has added more than `spare` calls beyond three times the mean of the others. */
+static bool stands_out(const struct voter_class *class, uint16_t slot, uint64_t spare)
 {
     const uint64_t own = class->counts[slot];
-    return own > 2 && (own - 2) * class->slots > 3 * (class->sum - own);
+    return own > spare && (own - spare) * class->slots > 3 * (class->sum - own);
 }
 
 static void add_to_class(struct voter_class *class, uint16_t slot)
@@ -103,13 +106,15 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
     const struct vote *vote = &request->vote;
     struct voter_class *classes = voter->classes[request->is_target];
     uint8_t *last_class = &voter->last_class[request->is_target][vote->slot];
-    if (stands_out(&classes[FAILURES], vote->slot)) {
+    if (stands_out(&classes[FAILURES], vote->slot, SPARE) ||
+        stands_out(&classes[ALL_CALLS], vote->slot, SPARE_OF_ALL)) {
         return VOTER_EXCUSED;
     }
+    add_to_class(&classes[ALL_CALLS], vote->slot);
     if (vote->kind == VOTE_KIND_FAILED) {
         add_to_class(&classes[FAILURES], vote->slot);
     }
-    if (use == VOTER_UNTIMED || stands_out(&classes[*last_class], vote->slot)) {
+    if (use == VOTER_UNTIMED || stands_out(&classes[*last_class], vote->slot, SPARE)) {
         return VOTER_UNTIMED;
     }
     *last_class = (uint8_t)(comparison_bucket_of(vote->time_ms) / 2);

@@ -5,7 +5,7 @@
 
 #include "rules/votes.h"
 
-enum { VOTER_PATHS = 32768, VOTER_CLASSES = COMPARISON_BUCKETS / 2 + 1 };
+enum { VOTER_PATHS = 32768, VOTER_CLASSES = COMPARISON_BUCKETS / 2 + 2 };
 
 /* The votes for one endpoint and build since the last report. */
 struct voter_batch {

@@ -132,6 +132,12 @@ static void one_of_many_users_adds_few_failures(void)
     CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500), 0);
 }
 
+static void one_of_many_users_cannot_hide_an_outage_with_good_calls(void)
+{
+    begin_rollout(50);
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200), 79);
+}
+
 static void only_endpoints_that_both_builds_serve_are_timed(void)
 {
     begin_rollout(50);
@@ -147,4 +153,5 @@ SUITE_MAIN("rules/endpoint", SUITE_CASE(requests_fold_without_ids_tokens_and_que
            SUITE_CASE(a_list_names_endpoints_with_or_without_their_method),
            SUITE_CASE(a_million_paths_of_single_users_get_no_place),
            SUITE_CASE(a_busy_name_takes_the_place_of_a_rare_one), SUITE_CASE(one_of_many_users_adds_few_failures),
+           SUITE_CASE(one_of_many_users_cannot_hide_an_outage_with_good_calls),
            SUITE_CASE(only_endpoints_that_both_builds_serve_are_timed))
