@@ -16,6 +16,7 @@
 #define BROAD_MORE_MIN 0.5 /* harm to all endpoints shows so clearly also without the worst one */
 #define EXPLAINS_MIN 2     /* the log-likelihood ratio of an endpoint that explains the sums */
 #define BUSY_SHARE 0.01
+#define QUESTION_CALLS 30 /* a question waits at most until its endpoint has so many calls of the target */
 
 /* What is true of a slot's vote. The numbers between VOTED and VERY_SLOW are the contract's VoteKind. */
 enum { VOTED, SLOW = VOTE_KIND_SLOW, VERY_SLOW, TIMED, FACTS };
@@ -333,6 +334,17 @@ static enum rank rank_all(const struct count *count, const struct group *worst, 
     return may_be_meant(fact) && count->len > 1 ? RANK_QUESTION_OF_ALL : RANK_ALL;
 }
 
+/* The busiest endpoint is the first to show harm to all. So a question waits a little for the other endpoints, if they
+ * have users and the target has given none of them another answer. */
+static bool is_too_early_to_ask(const struct count *count, const struct tally_finding *finding)
+{
+    const struct group *worst = find_worst(count, TESTED, finding->kind, 0);
+    const struct group rest = count_all(count, worst, false);
+    const struct tally_share target = share_of(&rest, TESTED, true, finding->kind);
+    return worst != NULL && worst->votes->sides[true].calls < QUESTION_CALLS && target.bad == target.all &&
+           rest.counts[STEP][false][VOTED] >= COMPARISON_BAD_MIN;
+}
+
 static void judge(struct tally_finding *out, const struct count *count)
 {
     const struct group answers = count_all(count, NULL, false), times = count_all(count, NULL, true);
@@ -348,6 +360,9 @@ static void judge(struct tally_finding *out, const struct count *count)
                 offer(&choice, may_be_meant(fact) ? RANK_QUESTION : RANK_ENDPOINT, group, group, fact);
             }
         }
+    }
+    if (out->is_question && is_too_early_to_ask(count, out)) {
+        memset(out, 0, sizeof *out);
     }
 }
 

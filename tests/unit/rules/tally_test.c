@@ -87,6 +87,18 @@ static void harm_to_all_endpoints_is_no_question(void)
     CU_ASSERT_FALSE(tally.finding.is_question);
 }
 
+static void a_question_waits_a_little_for_the_other_endpoints(void)
+{
+    begin();
+    answer("GET /", NEW, 9, 401, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+    answer("POST /pay", NEW, 1, 200, 20);
+    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question);
+    begin();
+    answer("GET /", NEW, 30, 401, 20);
+    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question);
+}
+
 static void an_outage_is_no_finding_although_the_current_build_voted_before_it(void)
 {
     begin();
@@ -152,6 +164,7 @@ static void trackers_merge_votes_without_counting_twice(void)
 SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_four_ask),
            SUITE_CASE(one_refused_endpoint_is_a_question_until_it_is_accepted),
            SUITE_CASE(harm_to_all_endpoints_is_no_question),
+           SUITE_CASE(a_question_waits_a_little_for_the_other_endpoints),
            SUITE_CASE(an_outage_is_no_finding_although_the_current_build_voted_before_it),
            SUITE_CASE(new_and_mended_endpoints_are_no_finding), SUITE_CASE(tolerate_holds_for_votes),
            SUITE_CASE(with_pins_the_logins_of_a_later_step_are_no_finding),
