@@ -194,8 +194,9 @@ static void judge_votes(struct release *release)
             }
         }
     }
-    /* This saves time: a finding needs votes of the current build in the running step. */
-    if (release->step < STEP_COUNT - 1 || release->question.asks_control) {
+    /* Votes make no finding at 100 %. To save time, a step that waits counts them only every 30 s. */
+    if (release->step < STEP_COUNT - 1 &&
+        (release->question.step_us < STEP_S * SECOND_US || release->now_s % 30 == 0)) {
         tally_make(&release->tally, &release->votes, &(struct tally_question){.step = release->step});
     }
 }
@@ -234,7 +235,7 @@ static enum outcome finish_step(struct release *release, bool awaits_votes)
     const struct verdict_question *question = &release->question;
     const struct tally *tally = &release->tally;
     while (release->is_held ||
-           question->step_us < (awaits_votes && tally->unseen > 0 ? VOTES_WAIT_MAX_US : STEP_S * SECOND_US)) {
+           question->step_us < STEP_S * SECOND_US + (awaits_votes && tally->unseen > 0 ? VOTES_WAIT_MAX_US : 0)) {
         if (release->now_s >= PLAYER_UNTIL_S) {
             return OUTCOME_STALLED;
         }
