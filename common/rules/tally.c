@@ -361,9 +361,7 @@ static void judge(struct tally_finding *out, const struct count *count)
             }
         }
     }
-    if (out->is_question && is_too_early_to_ask(count, out)) {
-        memset(out, 0, sizeof *out);
-    }
+    out->is_early = out->is_question && is_too_early_to_ask(count, out);
 }
 
 static void explain(struct tally_finding *out, const struct count *count, unsigned fact)

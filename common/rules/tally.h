@@ -44,10 +44,17 @@ struct tally_finding {
     uint32_t type;  /* as in votes_endpoint; for all endpoints together, that of the worst */
     bool is_method; /* the same */
     bool is_question;
+    bool is_early;               /* more votes may turn the question into a finding about all endpoints */
     struct tally_share sides[2]; /* by is_target */
     uint32_t slow_above_ms;
     char text[ENDPOINT_NAME_MAX + 200];
 };
+
+/* An early question waits, but no step ends without it. */
+static inline bool tally_stops(const struct tally_finding *finding, bool is_time_over)
+{
+    return finding->verdict != COMPARISON_TOO_FEW && (is_time_over || !finding->is_early);
+}
 
 struct tally {
     struct tally_finding finding;

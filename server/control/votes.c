@@ -395,6 +395,6 @@ struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_que
         box->has_changed = false;
     }
     /* At 100 %, the current build votes only for moments. An outage of both builds would look like a fault of the target. */
-    const bool counts = finding->verdict != COMPARISON_TOO_FEW && rollout_next_basis_points(rollout) != 0;
+    const bool counts = tally_stops(finding, question->is_time_over) && rollout_next_basis_points(rollout) != 0;
     return (struct rollout_votes){&box->tally, counts ? flag_finding(box, question) : 0, box->table, box->count};
 }

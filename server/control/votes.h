@@ -43,6 +43,7 @@ void ballot_note_methods(struct ballot *ballot, struct votes_report from, int64_
 struct ballot_question {
     int64_t now_us;    /* by a clock that runs while the tracker counts */
     int64_t settle_us; /* within this time, the tracker hears of two reports of each silo */
+    bool is_time_over; /* that of the step */
     bool is_fallback_worse;
     bool needs_newest; /* otherwise the answer may lack the votes of the last moments */
 };

@@ -245,7 +245,7 @@ static enum outcome finish_step(struct release *release, bool awaits_votes)
             judge_votes(release);
         }
         const struct verdict verdict = judge_sums(release, sums);
-        if (verdict.move == VERDICT_FINDS || tally->finding.verdict != COMPARISON_TOO_FEW) {
+        if (verdict.move == VERDICT_FINDS || tally_stops(&tally->finding, question->step_us >= STEP_S * SECOND_US)) {
             return verdict.move != VERDICT_FINDS && tally->finding.is_question ? OUTCOME_ASKED : OUTCOME_ROLLED_BACK;
         }
         release->is_held = release->suspected_us != INT64_MAX || verdict.is_harmed || verdict.is_silent;

@@ -91,12 +91,12 @@ static void a_question_waits_a_little_for_the_other_endpoints(void)
 {
     begin();
     answer("GET /", NEW, 9, 401, 20);
-    CU_ASSERT_STRING_EQUAL(finding(), "");
+    CU_ASSERT(finding()[0] != '\0' && !tally_stops(&tally.finding, false) && tally_stops(&tally.finding, true));
     answer("POST /pay", NEW, 1, 200, 20);
-    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question);
+    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question && tally_stops(&tally.finding, false));
     begin();
     answer("GET /", NEW, 30, 401, 20);
-    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question);
+    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question && tally_stops(&tally.finding, false));
 }
 
 static void an_outage_is_no_finding_although_the_current_build_voted_before_it(void)
