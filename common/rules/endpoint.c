@@ -71,7 +71,9 @@ static qvt_slice before(qvt_slice text, char byte)
 static size_t append(struct endpoint_name *name, size_t len, qvt_slice text)
 {
     const size_t more = min_size(text.len, ENDPOINT_NAME_MAX - len);
-    memcpy(name->text + len, text.data, more);
+    if (more > 0) {
+        memcpy(name->text + len, text.data, more);
+    }
     name->text[len + more] = '\0';
     return len + more;
 }

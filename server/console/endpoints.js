@@ -28,7 +28,9 @@ export const endpointsTable = (rollout, atFirst) => endpointsOf(rollout).length 
 export function unseenOf(rollout) {
   const { endpoints, unseenTypes, unseenEndpoints } = rollout;
   const uncalled = unseenEndpoints.filter(name => endpoints.some(one => one.endpoint === name && !one.target?.votes));
-  return Object.entries({ no: [...unseenTypes, ...uncalled], 'too few': unseenEndpoints.filter(name => !uncalled.includes(name)) })
-    .filter(([, names]) => names.length > 0).map(([amount, names]) => `${names.join(', ')} ${
-      names.length > 1 ? 'were' : 'was'} busy on the old build, but had ${amount} ${worded(rollout, 'calls')} on the new one.`);
+  return Object.entries({
+    'no calls on the new one': [...unseenTypes, ...uncalled],
+    'too few actors on the new one before 100%': unseenEndpoints.filter(name => !uncalled.includes(name)),
+  }).filter(([, names]) => names.length > 0).map(([lack, names]) => `${names.join(', ')} ${
+    names.length > 1 ? 'were' : 'was'} busy on the old build, but had ${worded(rollout, lack)}.`);
 }

@@ -71,9 +71,11 @@ static bool was_never_called(const rollout_message *rollout, const char *endpoin
 
 static void add_unseen(struct table *table, const rollout_message *rollout, const char *name, bool had_none)
 {
+    const struct finding_words words = finding_words(rollout);
     table_add(table, "not seen");
-    table_add_styled(table, STYLE_WARNING, "%s was busy on the old build, but had %s %s on the new one", name,
-                     had_none ? "no" : "too few", finding_words(rollout).calls);
+    table_add_styled(table, STYLE_WARNING, "%s was busy on the old build, but had %s %s on the new one%s", name,
+                     had_none ? "no" : "too few", had_none ? words.calls : words.actors,
+                     had_none ? "" : " before 100%");
 }
 
 void rollout_add_unseen(struct table *table, const rollout_message *rollout)

@@ -40,7 +40,7 @@ scenes({
     await act(page, 'Approve shop b2', dialog => see(dialog.getByRole('row', { name: 'GET /rare' }), 'few votes'));
     tracker.run('qvtctl rollout advance shop && qvtctl rollout advance shop');
     await see(page, `${long} was busy on the old build, but had no requests on the new one.`);
-    await see(page, 'GET /rare was busy on the old build, but had too few requests on the new one.');
+    await see(page, 'GET /rare was busy on the old build, but had too few users on the new one before 100%.');
     await inspectOnPhone(page, 'rollout-unseen');
     await see(card(page, 'Endpoints'), '16 refused');
     await follow(page, 'shop');

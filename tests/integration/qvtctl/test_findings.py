@@ -83,7 +83,7 @@ class Users(ApplyCase):
             self.server.curl("POST", "/v1/actor-types/shop/rollout", {"action": "ROLLOUT_ACTION_ADVANCE"})
         result = self.run_ok("rollout", "wait", "shop", "new")
         self.assertIn(f"{ODD} was busy on the old build, but had no requests on the new one", result)
-        self.assertIn("GET /rare was busy on the old build, but had too few requests on the new one", result)
+        self.assertIn("GET /rare was busy on the old build, but had too few users on the new one before 100%", result)
         self.assertNotIn("GET /home was", result)
 
 
