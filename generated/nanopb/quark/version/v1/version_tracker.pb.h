@@ -2082,7 +2082,7 @@ typedef struct _quark_version_v1_ProxiedCalls {
     google_protobuf_Duration pin_idle;
     /* With `takes_pins`: the silo has an open request, WebSocket or event stream. */
     bool connected;
-    /* Not in `totals`: the calls of tolerated endpoints, and of users who fail far more often than the others. */
+    /* Not in `totals`: the calls of tolerated endpoints, and of users who call or fail far more often than the others. */
     bool has_excused;
     quark_version_v1_CallSum excused;
 } quark_version_v1_ProxiedCalls;

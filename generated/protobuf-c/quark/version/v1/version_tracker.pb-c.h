@@ -3850,7 +3850,7 @@ struct  Quark__Version__V1__ProxiedCalls
    */
   protobuf_c_boolean connected;
   /*
-   * Not in `totals`: the calls of tolerated endpoints, and of users who fail far more often than the others.
+   * Not in `totals`: the calls of tolerated endpoints, and of users who call or fail far more often than the others.
    */
   Quark__Version__V1__CallSum *excused;
 };
