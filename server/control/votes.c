@@ -324,7 +324,7 @@ static finding_message *find_accepted(const comparison_message *resumed)
     static finding_message failed = {.endpoint = all, .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_FAILED};
     static finding_message slow = {.endpoint = all, .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW};
     const enum comparison_verdict verdict = rollout_read_comparison(resumed).verdict;
-    if (finding_counts_votes(resumed)) {
+    if (resumed != NULL && finding_counts_votes(resumed)) {
         return resumed->votes;
     }
     return verdict == COMPARISON_FAILS_MORE ? &failed : verdict == COMPARISON_SLOWER ? &slow : NULL;
