@@ -1,5 +1,6 @@
 # qvtd and qvtctl on Debian 12. From the top folder: docker build -f docker/Dockerfile -t qvt .
 # BASE may be any image of Debian 12 or 13. Behind a proxy: --build-arg http_proxy=...
+# /usr/bin/qvtctl is static, so a copy of it runs in any other image.
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS build
@@ -11,9 +12,9 @@ RUN apt-get update \
 COPY . .
 RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
     && cmake --build /build --target qvtd qvtctl hello_silo example_silo \
-    && mkdir -p /image/usr/bin /silo/usr/bin /silo/usr/lib \
+    && mkdir -p /image/usr/bin /qvtctl/usr/bin /qvtctl/usr/share/doc /silo/usr/bin /silo/usr/lib \
     && strip -o /image/usr/bin/qvtd /build/bin/qvtd \
-    && strip -o /image/usr/bin/qvtctl /build/bin/qvtctl \
+    && tools/packaging/static.sh /build /qvtctl/usr/bin/qvtctl /qvtctl/usr/share/doc/qvtctl.licences \
     && strip -o /silo/usr/bin/hello_silo /build/bin/hello_silo \
     && strip -o /silo/usr/bin/example_silo /build/bin/example_silo \
     && strip -o /silo/usr/lib/libqvt.so.0 /build/lib/libqvt.so.0
@@ -40,6 +41,7 @@ USER 10070:10070
 # The server. It listens on every address of its container, so it needs TLS and credentials, or --insecure.
 FROM run AS server
 COPY --from=build /image /
+COPY --from=build /qvtctl /
 ENV QVT_GRPC_LISTEN=0.0.0.0:7070 \
     QVT_HTTP_LISTEN=0.0.0.0:7080 \
     QVT_HEALTH_LISTEN=127.0.0.1:7079 \
@@ -60,7 +62,7 @@ RUN apt-get update \
     && apt-get clean \
     && rm -rf /var/lib/apt/lists/* /var/log/* /var/cache/*
 USER 10070:10070
-COPY --from=build /image/usr/bin/qvtctl /usr/bin/
+COPY --from=build /qvtctl /
 
 # examples/any, with Python and HAProxy: docker build --target any
 FROM tools AS any
@@ -74,7 +76,7 @@ COPY examples/any /examples/any
 
 # The examples, with qvtctl for probes and hooks: docker build --target silo
 FROM run AS silo
-COPY --from=build /image/usr/bin/qvtctl /usr/bin/
+COPY --from=build /qvtctl /
 COPY --from=build /silo /
 ENTRYPOINT ["hello_silo"]
 

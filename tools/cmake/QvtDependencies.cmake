@@ -10,6 +10,9 @@ function(qvt_find_dependency name module)
     pkg_check_modules(DEP_${name} QUIET IMPORTED_TARGET GLOBAL ${module})
     if(TARGET PkgConfig::DEP_${name})
         add_library(dep::${name} ALIAS PkgConfig::DEP_${name})
+        # A program with the property QVT_STATIC gets no shared libraries. It names the static ones itself.
+        set_property(TARGET PkgConfig::DEP_${name} PROPERTY INTERFACE_LINK_LIBRARIES
+            "$<$<NOT:$<BOOL:$<TARGET_PROPERTY:QVT_STATIC>>>:${DEP_${name}_LINK_LIBRARIES}>")
     endif()
 endfunction()
 

@@ -39,6 +39,8 @@ if(NOT QVT_PROGRAMS)
     return()
 endif()
 
+include(static.cmake)
+
 if(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
     set(QVT_PROGRAMS_RUN_HERE OFF)
 else()
