@@ -2,6 +2,7 @@
 target_sources(qvtctl_commands PRIVATE
     handover.c
     homed.c
+    identity.c
     lookout.c
     member.c
     periodic_command.c

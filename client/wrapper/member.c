@@ -221,6 +221,7 @@ void member_let_pass(struct member *member)
 void member_leave(struct member *member, bool has_crashed)
 {
     member->state.is_leaving = true;
+    member->state.has_left |= member->silo == NULL;
     member->state.drain_due_ms = session_now_ms() + HANDOVER_DEADLINE_MS / 2;
     /* When the silo unregisters, other silos get its slots at once. */
     slots_file_freeze(member->slots_file, true);

@@ -1,7 +1,6 @@
 #include "client/wrapper/port.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,16 +24,21 @@ static enum port_state try_address(const struct addrinfo *address)
     return state;
 }
 
-enum port_state port_probe(const char *host, uint32_t port)
+int port_resolve(struct addrinfo **out, qvt_slice host, uint32_t port)
 {
     const struct addrinfo wanted = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    struct addrinfo *addresses;
+    const int bracket = host.len >= 2 && host.data[0] == '[' ? 1 : 0;
     char name[300], service[12];
-    enum port_state best = PORT_CLOSED;
-    host += host[0] == '[' ? 1 : 0;
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(host, "]"), host);
+    snprintf(name, sizeof name, "%.*s", (int)host.len - 2 * bracket, (const char *)host.data + bracket);
     snprintf(service, sizeof service, "%u", (unsigned)port);
-    if (getaddrinfo(name, service, &wanted, &addresses) != 0) {
+    return getaddrinfo(host.len == 0 ? NULL : name, service, &wanted, out);
+}
+
+enum port_state port_probe(const char *host, uint32_t port)
+{
+    struct addrinfo *addresses;
+    enum port_state best = PORT_CLOSED;
+    if (port_resolve(&addresses, qvt_slice_text(host), port) != 0) {
         return PORT_UNKNOWN;
     }
     for (const struct addrinfo *address = addresses; address != NULL && best != PORT_OPEN; address = address->ai_next) {

@@ -2,7 +2,13 @@
 #ifndef QVT_CLIENT_WRAPPER_PORT_H
 #define QVT_CLIENT_WRAPPER_PORT_H
 
+#include <netdb.h>
 #include <stdint.h>
+
+#include "qvt/slice.h"
+
+/* Calls getaddrinfo for TCP, and returns its result. The host may be in brackets. An empty host is ::1 and 127.0.0.1. */
+int port_resolve(struct addrinfo **out, qvt_slice host, uint32_t port);
 
 enum port_state {
     PORT_CLOSED,  /* all addresses of the host refuse a TCP connection */

@@ -26,6 +26,7 @@
 
 #include "base/minmax.h"
 #include "client/cli/output/report.h"
+#include "client/wrapper/identity.h"
 #include "client/wrapper/periodic_command.h"
 #include "client/wrapper/pin_wait.h"
 #include "client/wrapper/signals.h"
@@ -37,6 +38,7 @@ enum {
     FAILURES_AMONG_OTHERS = 4, /* by then, other silos with the same trouble have said so */
     ZEROS_TO_WARN = 30,        /* the wrapper warns after so many readings of --calls without a call */
     PORT_PAUSE_MS = 100,
+    ADDRESS_PAUSE_MS = 1000,
     CUT_MS = 5000,            /* the time to begin a move again, and to cut its requests */
     LOOK_EVERY_MS = 50,       /* how often the wrapper looks for something that does not wake it */
     PINS_EVERY_MS = 400,      /* how often it looks for pinned users */
@@ -69,6 +71,7 @@ struct wrapper {
     int64_t started_ms;
     int64_t deadline_ms; /* when the stage's time is over; INT64_MAX: none */
     int64_t port_due_ms;
+    int64_t join_due_ms;    /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
     int64_t retold_ms;      /* when the wrapper last repeated its wish to drain */
     int64_t drain_since_ms; /* when the wrapper learned of the drain; 0: the silo does not drain */
     int64_t alone_since_ms; /* when the last caller stopped choosing the silo; 0: callers may choose it */
@@ -93,7 +96,7 @@ static bool is_slow_to_start(const struct wrapper *wrapper)
 
 static bool probes_port(const struct wrapper *wrapper)
 {
-    return wrapper->options->check == NULL && wrapper->stage == SERVING;
+    return wrapper->options->check == NULL && wrapper->stage == SERVING && wrapper->member.silo != NULL;
 }
 
 static void note_check(struct wrapper *wrapper, bool has_passed)
@@ -493,10 +496,30 @@ static void follow_deadline(struct wrapper *wrapper)
     }
 }
 
+/* The name of a stopped container does not resolve. The silo could not register then, so it waits and guesses no address. */
+static void join_with_address(struct wrapper *wrapper)
+{
+    const struct wrapper_options *options = wrapper->options;
+    if (options->found_address == NULL || identity_find_address(options->found_address, &options->member.client)) {
+        wrapper->join_due_ms = INT64_MAX;
+        member_join(&wrapper->member);
+        return;
+    }
+    if (wrapper->join_due_ms == 0) {
+        (void)report(EXIT_DONE, "the silo registers when the tracker's address %s resolves and has a route",
+                     options->member.client.endpoints[0]);
+    }
+    wrapper->join_due_ms = session_now_ms() + ADDRESS_PAUSE_MS;
+}
+
 /* If the silo has left by itself, libqvt has logged why. */
 static void follow_silo(struct wrapper *wrapper)
 {
     const struct member_state *state = &wrapper->member.state;
+    if (wrapper->stage == SERVING && wrapper->now_ms >= wrapper->join_due_ms) {
+        join_with_address(wrapper);
+        wrapper->now_ms = session_now_ms();
+    }
     if (wrapper->stage == SERVING && state->has_left && state->is_leaving && !state->is_superseded) {
         member_join(&wrapper->member);
     }
@@ -589,6 +612,7 @@ static void await_work(const struct wrapper *wrapper)
     int64_t due_ms =
         earlier_of(wrapper->deadline_ms, wrapper->now_ms + (wrapper->is_waiting ? LOOK_EVERY_MS : INT32_MAX));
     due_ms = may_have_pins(wrapper) ? earlier_of(due_ms, wrapper->now_ms + PINS_EVERY_MS) : due_ms;
+    due_ms = wrapper->stage == SERVING ? earlier_of(due_ms, wrapper->join_due_ms) : due_ms;
     due_ms = probes_port(wrapper) ? earlier_of(due_ms, wrapper->port_due_ms) : due_ms;
     for (size_t i = 0; i < PERIODIC_COUNT; i++) {
         sources[count++] = (struct pollfd){periodic_command_descriptor(&wrapper->commands[i]), POLLIN, 0};
@@ -638,7 +662,7 @@ static void supervise(struct wrapper *wrapper)
         wrapper->options->handover->wake = wake_loop;
         wrapper->options->handover->data = wrapper;
     }
-    member_join(&wrapper->member);
+    join_with_address(wrapper);
     for (take_steps(wrapper); wrapper->stage != LEAVING || !wrapper->member.state.has_left; take_steps(wrapper)) {
         await_work(wrapper);
     }

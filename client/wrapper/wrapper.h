@@ -9,6 +9,8 @@
 struct wrapper_options {
     char *const *program; /* its name and arguments, and NULL */
     struct member_options member;
+    char
+        *found_address; /* NULL, or member.silo.address: an empty text of NET_ADDRESS_TEXT_MAX that the wrapper fills */
     struct lookout *lookout;
     struct handover *handover; /* NULL: slots move at once, if the types have homes */
     int stop_signal;           /* the signal that stops the program; 0: the one that the wrapper got */

@@ -8,9 +8,11 @@
 #include "client/cli/library.h"
 #include "client/cli/output/report.h"
 #include "client/wrapper/homed.h"
+#include "client/wrapper/identity.h"
 #include "client/wrapper/signals.h"
 #include "client/wrapper/wrapper.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rules/build_key.h"
 #include "rules/validate.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;
@@ -75,7 +77,7 @@ static bool is_blank(const char *value)
 /* NULL: the flags are complete, and go together. */
 static const char *find_fault(const silo_info *silo, const struct run_options *given)
 {
-    return silo->address[0] == '\0' ? "--address is missing: where callers reach the program"
+    return silo->address[0] == '\0' && silo->port == 0 ? "--port is missing: where the program listens"
            : silo->n_actor_type_versions == 0
                ? "--service or --type is missing: what the program serves, such as --service orders"
            : is_blank(given->check)                         ? "--check is empty"
@@ -148,7 +150,9 @@ static qvt_status check_options(const struct member_options *options, qvt_error 
     if (silo->service[0] != '\0') {
         QVT_TRY(validate_build_id(qvt_slice_text(silo->build_id), "--build", error));
     }
-    QVT_TRY(validate_address(qvt_slice_text(silo->address), "--address", error));
+    if (silo->address[0] != '\0') {
+        QVT_TRY(validate_address(qvt_slice_text(silo->address), "--address", error));
+    }
     if (silo->port == 0) {
         return qvt_error_field(error, "--address", "the port is missing: give --address ADDR:PORT");
     }
@@ -184,6 +188,9 @@ static bool read_member(struct member_options *member, const struct invocation *
         library_options(&member->client, invocation) != EXIT_DONE) {
         return false;
     }
+    if (invocation->argument == NULL) {
+        silo->silo_id = identity_find_id(invocation->memory, silo->port);
+    }
     member->silo = describe_silo(invocation->memory, silo, invocation->options);
     const char *fault = find_fault(silo, invocation->options);
     if (fault != NULL) {
@@ -195,6 +202,18 @@ static bool read_member(struct member_options *member, const struct invocation *
         return false;
     }
     return true;
+}
+
+static void warn_without_build(struct arena *memory, const qvt_silo_options *silo)
+{
+    const char *build_id = silo->build_id;
+    if (silo->service[0] != '\0' && environment_append_build(memory, &build_id, BUILD_ID_SEPARATOR) == QVT_OK &&
+        build_id[0] == '\0') {
+        (void)report(
+            EXIT_DONE,
+            "warning: the service %s has no build id, so qvt may not notice its next release; set QVT_BUILD or --build",
+            silo->service);
+    }
 }
 
 static enum exit_code run(const struct invocation *invocation)
@@ -224,6 +243,10 @@ static enum exit_code run(const struct invocation *invocation)
          !slots_file_init(&slots_file, invocation->memory, given->slots_file, &member->silo))) {
         return EXIT_USAGE;
     }
+    if (member->silo.address[0] == '\0') {
+        member->silo.address = options.found_address = command_alloc(invocation->memory, NET_ADDRESS_TEXT_MAX);
+    }
+    warn_without_build(invocation->memory, &member->silo);
     lookout_init(&lookout, invocation, &member->silo);
     handover_init(&handover, invocation->memory, &member->silo, given->give, given->take, options.check_timeout_ms);
     struct homed homed = {member->slots_file, options.handover};
@@ -240,7 +263,7 @@ static enum exit_code run(const struct invocation *invocation)
 
 const struct command command_silo_run = {
     .words = "silo run",
-    .argument = "SILO-ID",
+    .argument = "[SILO-ID]",
     .takes_program = true,
     .summary = "Run any program as a silo",
     .details =
@@ -248,10 +271,11 @@ const struct command command_silo_run = {
         "drains before the program's process group gets the signal. Other signals pass through at once. A program "
         "that\n"
         "dies counts as a crash. Each COMMAND runs in /bin/sh, and $QVT_PROGRAM_PID names the program's process.\n"
+        "The default id is HOSTNAME_PORT. The default address is the one from which this machine reaches the tracker.\n"
         "\n"
         "The exit code is the program's, or 128 plus the signal that killed it. It is 127 if there is no such\n"
         "program, 126 if it cannot run, and 1 if the silo was refused or another process took its id.\n"
-        "example: qvtctl silo run orders-1 --address 10.0.0.5:8080 --service orders --build 4be1c07 -- ./orders\n",
+        "example: qvtctl silo run --port 8080 --service orders --build 4be1c07 -- ./orders\n",
     .flags = run_flags,
     .options_size = sizeof(struct run_options),
     .rpc = {RPC(REGISTER_SILO, register_silo), NULL, NULL},

@@ -23,6 +23,7 @@
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
 #include "client/cli/request.h"
+#include "client/wrapper/identity.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 /* As typed, with commas between the entries; NULL: not given. */
@@ -271,6 +272,7 @@ enum { REFUSALS_MAX = 12 };
 
 struct ready_options {
     char *file;
+    uint32_t port;
 };
 
 static enum exit_code show_ready(const void *message)
@@ -339,11 +341,20 @@ static enum exit_code ask_and_remember(struct session *session, const struct inv
 static enum exit_code check_ready(const struct invocation *invocation)
 {
     const struct ready_options *options = invocation->options;
+    if (invocation->argument != NULL && options->port != 0) {
+        return report(EXIT_USAGE, "give either SILO-ID or --port");
+    }
+    if (invocation->argument == NULL) {
+        *(char **)request_field(invocation->memory, invocation->request, "silo_id").member =
+            identity_find_id(invocation->memory, options->port);
+    }
     return options->file != NULL ? session_run(invocation, ask_and_remember)
                                  : ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static const struct flag ready_flags[] = {
+    {"--port", "PORT", "ask for the silo of `silo run --port` on this host; else the default id is the host name",
+     OPTION(UINT32, struct ready_options, port), .max = 65535},
     {"--remember", "FILE", "note success in this file, so that the silo stays ready while the trackers are away",
      OPTION(STRING, struct ready_options, file)},
     {.name = NULL},
@@ -351,7 +362,7 @@ static const struct flag ready_flags[] = {
 
 const struct command command_silo_ready = {
     .words = "silo ready",
-    .argument = "SILO-ID",
+    .argument = "[SILO-ID]",
     .summary = "For readiness probes: whether the deployment may replace the next silo",
     .details =
         "Succeeds for an active silo. While a rollout is open, a silo of its target succeeds only if the rollout needs "
@@ -360,7 +371,7 @@ const struct command command_silo_ready = {
         "With --remember, a silo that was ready also succeeds while no tracker answers. It also succeeds for 12 "
         "refusals in a\nrow, so that it can register again after an outage. A rollback makes it fail at once.\n"
         "Each silo needs a file of its own, which must not outlive its pod.\n"
-        "example: qvtctl silo ready orders-1 --remember /dev/shm/qvt-ready --timeout 3s\n",
+        "example: qvtctl silo ready --port 8080 --remember /dev/shm/qvt-ready --timeout 3s\n",
     .flags = ready_flags,
     .options_size = sizeof(struct ready_options),
     .rpc = {RPC(CHECK_SILO_READY, check_silo_ready), NULL, show_ready},

@@ -125,8 +125,8 @@ class Start(RunTestCase):
         for words, says in (
             ([*self.words(), "./orders"], "write -- and then the program"),
             ([*self.words(), "--"], "write -- and then the program"),
-            (["silo", "run", *self.words()[3:], *program], "missing: SILO-ID"),
-            ([*head, "--type", "Order=1", *program], "--address is missing"),
+            (["silo", "run", "", *self.words()[3:], *program], "SILO-ID"),
+            ([*head, "--type", "Order=1", *program], "--port is missing"),
             ([*head, "--type", "Order=1", "--address", "host", *program], "the port is missing"),
             ([*head, "--type", "Order=1", "--address", "http://127.0.0.1:1", *program], "URL"),
             ([*head, "--type", "Order=1", "--address", "0.0.0.0:1", *program], "0.0.0.0"),
@@ -196,6 +196,42 @@ class Start(RunTestCase):
         code, _, err = qvtctl(*self.words(), "--", "sleep", "600")
         self.assertEqual(REFUSED, code, err)
         self.assertIn("UNAUTHENTICATED", err)
+
+
+class Identity(RunTestCase):
+    def start_on(self, port, *flags, endpoint=None, build="b1"):
+        words = ["silo", "run", "--port", str(port), "--service", "shop", "--endpoint", endpoint or self.server.grpc, *flags]
+        return Wrapper(self, [*words, "--", "sh", "-c", OBEDIENT], {"QVT_BUILD": build})
+
+    def silos(self, status):
+        return [silo for silo in self.get("/v1/silos").get("silos", []) if silo["status"] == f"SILO_STATUS_{status}"]
+
+    def test_the_port_names_the_silo_for_run_and_ready(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        port, closed = listener.getsockname()[1], harness.free_port()
+        wrapper = self.start_on(port, endpoint=self.server.grpc.replace("127.0.0.1", "dns:///localhost"))
+        self.start_on(closed, "--check", "false")
+        harness.until(lambda: self.silos("ACTIVE") and self.silos("JOINING") and len(self.get("/v1/silos")["silos"]) == 2)
+        silo, = self.silos("ACTIVE")
+        self.assertRegex(silo["siloId"], f"^{socket.gethostname()}_{port}(_[0-9a-f]{{12}})?$")
+        self.assertEqual(("127.0.0.1", port), (silo["address"], silo["port"]))
+        self.assertEqual("ready\n", self.ctl("silo", "ready", "--port", str(port)))
+        self.assertEqual(REFUSED, qvtctl("silo", "ready", "--port", str(closed), "--endpoint", self.server.grpc)[0])
+        self.assertNotIn("no build id", wrapper.log())
+
+    def test_ready_alone_asks_for_the_host_name(self):
+        self.start_active(silo=socket.gethostname())
+        self.assertEqual("ready\n", self.ctl("silo", "ready"))
+
+    def test_the_program_runs_and_stops_while_no_address_is_known(self):
+        """No name server is asked for a label of more than 63 bytes."""
+        wrapper = self.start_on(80, "--check", "true", "--homed", "--on-drain", "true", endpoint=f"{'x' * 64}.invalid:7070")
+        wrapper.logs("resolves and has a route")
+        wrapper.signal(signal.SIGTERM)
+        self.assertEqual(128 + signal.SIGTERM, wrapper.exit_code())
+
+    def test_a_service_without_a_build_gets_a_warning(self):
+        self.start_on(harness.free_port(), build="").logs("warning: the service shop has no build id")
 
 
 class Check(RunTestCase):

@@ -184,7 +184,7 @@ class Ready(UpgradeCase):
         self.assertIn("NOT_READY", self.fails(REFUSED, "silo", "ready", "new-3"))
         self.assertEqual("ready\n", self.run_ok("silo", "ready", "new-1"))
         self.assertIn("SILO_NOT_FOUND", self.fails(NOT_FOUND, "silo", "ready", "nobody"))
-        self.fails(USAGE, "silo", "ready")
+        self.fails(USAGE, "silo", "ready", "new-1", "--port", "80")
 
 
 class Stops(UpgradeCase):
