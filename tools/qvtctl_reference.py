@@ -3,7 +3,8 @@
 
 usage: tools/qvtctl_reference.py [--check] QVTCTL
 
-The page has the groups of `qvtctl --help`. A flag that several commands share is explained once, at the top.
+The page has the groups of `qvtctl --help`. Each flag is explained once: at the top if many commands share it,
+or else at the first command that has it.
 """
 
 import argparse
@@ -83,20 +84,33 @@ def is_verbatim(line: str) -> bool:
     return re.match(r"  |example: |(bash|zsh|fish): ", line) is not None
 
 
-def write_command(command: Command, shared: list[Flag]) -> list[str]:
-    parts = [f"### {command.words}", f"`{command.usage}`: {escape(command.summary)}."]
+def write_link(words: str) -> str:
+    return f"[{words}](#{words.replace(' ', '-')})"
+
+
+def name_flags(flags: list[Flag]) -> list[str]:
+    return [f"`{flag.usage.split(', ')[-1].split()[0]}`" for flag in flags]
+
+
+def write_command(command: Command, shared: list[Flag], first_users: dict[Flag, str]) -> list[str]:
+    usage = "" if command.usage == f"qvtctl {command.words}" else f"`{command.usage}`: "
+    parts = [f"### {command.words}", f"{usage}{escape(command.summary)}."]
     for verbatim, lines in itertools.groupby(command.details, is_verbatim):
         text = "\n".join(line.removeprefix("example: ") for line in lines)
         parts.append(f"```text\n{text}\n```" if verbatim else escape(text).strip())
-    parts.append(write_flags([flag for flag in command.flags if flag not in shared]))
-    others = [f"`{flag.usage.split(', ')[-1].split()[0]}`" for flag in command.flags if flag in shared]
+    by_user: dict[str, list[Flag]] = {}
+    for flag in command.flags:
+        if flag not in shared:
+            by_user.setdefault(first_users[flag], []).append(flag)
+    parts.append(write_flags(by_user.pop(command.words, [])))
+    parts += [f"As in {write_link(words)}: {', '.join(name_flags(flags))}." for words, flags in by_user.items()]
+    others = name_flags([flag for flag in command.flags if flag in shared])
     others += ["the flags of lists"] if command.is_list else []
     return [*parts, f"Also takes {', '.join(others)}." if others else ""]
 
 
 def write_links(title: str, commands: list[str]) -> str:
-    links = (f"[{words}](#{words.replace(' ', '-')})" for words in commands)
-    return f"| {title} | {', '.join(links)} |"
+    return f"| {title} | {', '.join(map(write_link, commands))} |"
 
 
 def find_shared(commands: list[Command]) -> list[Flag]:
@@ -111,7 +125,9 @@ def write_page(program: str) -> str:
     subjects = re.findall(r"^Commands for (.*):$", overview, re.MULTILINE)
     names = {subject: read_commands(overview, f"Commands for {subject}") for subject in subjects}
     groups = {subject: [read_command(program, words) for words in names[subject]] for subject in subjects}
-    shared = find_shared([command for commands in groups.values() for command in commands])
+    every = [command for commands in groups.values() for command in commands]
+    shared = find_shared(every)
+    first_users = {flag: command.words for command in reversed(every) for flag in command.flags}
     index = [write_links("a usual day", read_commands(overview, "Commands of a usual day.*"))]
     index += [write_links(subject, names[subject]) for subject in subjects]
     exit_codes = re.split(r",\s+(?=\d+ )", overview.split("Exit codes: ")[1].strip())
@@ -124,7 +140,7 @@ def write_page(program: str) -> str:
     ]
     for subject, commands in groups.items():
         parts.append(f"## Commands for {subject}")
-        parts += [part for command in commands for part in write_command(command, shared)]
+        parts += [part for command in commands for part in write_command(command, shared, first_users)]
     return "\n\n".join(filter(None, parts)) + "\n"
 
 

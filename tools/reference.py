@@ -26,7 +26,7 @@ INTRO = """# libqvt reference
 `./dev generate` makes this page from the headers; do not edit it. [A silo in C](../actors/silo.md) explains how the parts work together. Include
 `"qvt/qvt.h"` for everything, or `"qvt/qvt.hpp"` for owners in C++17. Link with `pkg-config qvt` or `find_package(qvt)`.
 
-These rules hold for every function, unless its text says otherwise:
+Each text stands above its declaration. These rules hold for every function, unless its text says otherwise:
 
 - A function that can fail returns a `qvt_status`, which you must check. 0 is OK. Its results are in the first parameters, and are set only if it returns OK.
 - Texts are UTF-8 and end with NUL. Durations are in milliseconds, or in microseconds if the name ends in `_us`.
@@ -34,6 +34,9 @@ These rules hold for every function, unless its text says otherwise:
 - Pointers that you get belong to the object that they come from, unless the text says who frees them.
 - Initialise structs that have a `size` with their `_INIT`, so that later versions can append members. Languages without macros use
   [the functions of `qvt/init.h`](#qvtinith).
+- Structs that the library makes may get more members in later versions, unless their layout is final.
+- The parameter `call` may be NULL. A function whose name ends in `_free` or `_close` accepts NULL.
+- If a function hands out an object in `**out`, the caller frees it.
 - Any thread may call any function.
 - If memory runs out, the function returns `NO_MEMORY` and changes nothing.
 
@@ -42,6 +45,15 @@ These rules hold for every function, unless its text says otherwise:
 STATUS = re.compile(r"\b(OK|[A-Z]{2,}(_[A-Z]+)*)\b|\bAs qvt_|\bof qvt_|\bas qvt_")
 OWNER = re.compile(r"\b(free[sd]?|closed?|released?|borrowed|caller)\b|_free\b", re.IGNORECASE)
 NAME = re.compile(r"\b(qvt_\w+)\(")
+# The headers say this at each declaration. The page says it once, in INTRO.
+GENERAL = [
+    "Any thread", "Borrowed", "Copied", "(Options|Arguments|They|The bytes) are copied", "The name is copied",
+    "NULL is fine", "call may be NULL", "NO_MEMORY",
+    r"((All o|O)ptions are copied, )?\*out is freed by the caller",
+    "Made by the library(, never by the caller)?; later versions may append members",
+]
+GENERAL_SENTENCE = re.compile(r"(?:\A|(?<=\.)\s)(?:" + "|".join(GENERAL).replace(" ", r"\s") + r")\.")
+GENERAL_REMARK = re.compile(r" +/\* (sizeof this struct(, set by the caller)?|NULL is fine) \*/")
 
 
 class Block:
@@ -74,6 +86,7 @@ def clean(text):
         return ""
     if re.match(r"#define QVT_(\w+_DECLARE|\w+_INIT|ASSEMBLY_\w+|\w+_H)\b", text):
         return ""
+    text = GENERAL_REMARK.sub("", text)
     if text.startswith("#define"):
         macro = re.sub(r"\s*\\\n\s*", " ", text)
         named = re.match(r"#define (\w+(?:\([^)]*\))?)\s*(.*)", macro)
@@ -142,17 +155,6 @@ def blocks(path):
     return about, found
 
 
-def names(declaration):
-    if declaration.startswith("#define"):
-        return [re.match(r"#define (\w+)", declaration).group(1)]
-    ending = re.search(r"\}\s*(\w+);$", declaration)
-    if ending:
-        return [ending.group(1)]
-    if declaration.startswith("typedef struct"):
-        return [declaration.rstrip(";").split()[-1]]
-    return NAME.findall(declaration)[:1] or re.findall(r"\b(qvt_\w+);$", declaration)
-
-
 def is_function(declaration):
     return "{" not in declaration and not declaration.startswith(("#", "typedef")) and "(" in declaration
 
@@ -161,7 +163,7 @@ def faults(block):
     where = f"{block.path.relative_to(ROOT)}:{block.line}: error:"
     said = block.comment + "".join(re.findall(r"/\*.*?\*/", "\n".join(block.code)))
     for declaration in filter(is_function, block.declarations):
-        name = names(declaration)[0]
+        name = NAME.search(declaration).group(1)
         if not said:
             yield f"{where} nobody says what {name} does"
         elif declaration.startswith("qvt_status ") and name != "qvt_error_set" and not STATUS.search(said):
@@ -176,15 +178,16 @@ def chapter(path):
     out, wrong = [f"## {name}\n", about, ""], []
     for block in found:
         wrong += faults(block)
+        if block.comment.startswith("/* For the macros only"):
+            continue
         if not block.declarations:
             # A remark above those that follow; one on what was left out goes with it.
             if block.comment and not block.code:
                 out += [prose(block.comment), ""]
             continue
-        heads = [f"`{each}`" for declaration in block.declarations for each in names(declaration)]
-        out += [f"### {', '.join(dict.fromkeys(heads))}\n", "```c", *block.declarations, "```", ""]
-        if block.comment:
-            out += [prose(block.comment), ""]
+        if text := GENERAL_SENTENCE.sub("", prose(block.comment)).strip():
+            out += [text, ""]
+        out += ["```c", *block.declarations, "```", ""]
     return "\n".join(out), wrong
 
 

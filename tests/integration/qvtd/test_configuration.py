@@ -30,11 +30,10 @@ def flags():
 
 
 def table():
-    lines = ["| flag and key | variable | default | |", "|---|---|---|---|"]
+    lines = ["| flag and key | default | |", "|---|---|---|"]
     for name, value, meaning, default in flags():
-        variable = "QVT_" + name.upper().replace("-", "_")
         shown = f"`{default}`" if default else ""
-        lines.append(f"| `{name}`{value and ' ' + value} | `{variable}` | {shown} | {meaning} |")
+        lines.append(f"| `{name}`{value and ' ' + value} | {shown} | {meaning} |")
     return "\n".join(lines) + "\n"
 
 
