@@ -2,6 +2,7 @@
 target_sources(qvtctl_commands PRIVATE
     handover.c
     homed.c
+    http_call.c
     identity.c
     lookout.c
     member.c
@@ -12,4 +13,5 @@ target_sources(qvtctl_commands PRIVATE
     signals.c
     slots_file.c
     totals.c
+    url.c
     wrapper.c)

@@ -32,11 +32,11 @@ static size_t transfer_count(const struct handover *handover)
 }
 
 /* The slot and the type reach the command as arguments of the shell, so they need no quoting. */
-static char *with_variables(struct arena *memory, const char *command)
+static char *with_variables(struct arena *memory, char *command)
 {
     static const char HEAD[] = "export QVT_SLOT=\"$1\" QVT_ACTOR_TYPE=\"$2\"; ";
-    if (command == NULL) {
-        return NULL;
+    if (command == NULL || url_has_scheme(command)) {
+        return command;
     }
     char *text = command_alloc(memory, sizeof HEAD + strlen(command));
     (void)stpcpy(stpcpy(text, HEAD), command);
@@ -298,6 +298,7 @@ static void begin_run(struct handover *handover, struct runner *runner, struct t
         .text = transfer->is_leaving ? handover->give : handover->take,
         .timeout_ms = runner->command.timeout_ms,
         .arguments = {runner->slot, handover->silo->versions[index / HOME_SLOTS].actor_type},
+        .method = transfer->is_leaving ? "GET" : "PUT",
         .input = transfer->is_leaving ? 0 : runner->file,
         .result = transfer->is_leaving ? runner->file : 0,
     };

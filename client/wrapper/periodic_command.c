@@ -29,6 +29,18 @@ static int start_shell(struct periodic_command *command, int output)
     return failure;
 }
 
+/* Returns 0 or an errno. After 0, the call owns `output`. */
+static int start_call(struct periodic_command *command, int output)
+{
+    command->call = (struct http_call){.method = command->method != NULL ? command->method : "GET",
+                                       .input = command->input,
+                                       .result = command->result,
+                                       .output = output};
+    return url_read(&command->call.url, command->text, command->arguments[0], command->arguments[1]) == NULL
+               ? http_call_start(&command->call)
+               : EINVAL;
+}
+
 /* Returns 0 or an errno. */
 static int start_run(struct periodic_command *command)
 {
@@ -39,12 +51,18 @@ static int start_run(struct periodic_command *command)
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return errno;
     }
-    const int failure = fcntl(ends[0], F_SETFL, O_NONBLOCK) == 0 ? start_shell(command, ends[1]) : errno;
-    (void)close(ends[1]);
+    const bool is_url = url_has_scheme(command->text);
+    const int failure = fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0 ? errno
+                        : is_url                                 ? start_call(command, ends[1])
+                                                                 : start_shell(command, ends[1]);
+    if (failure != 0 || !is_url) {
+        (void)close(ends[1]);
+    }
     if (failure != 0) {
         (void)close(ends[0]);
     }
     command->pipe = ends[0];
+    command->is_running = failure == 0;
     return failure;
 }
 
@@ -73,6 +91,10 @@ static void read_output(struct periodic_command *command)
 static enum periodic_result end_run(struct periodic_command *command, enum periodic_result result, int64_t now_ms)
 {
     close_pipe(command);
+    if (command->is_running && url_has_scheme(command->text)) {
+        (void)pthread_join(command->call.thread, NULL);
+    }
+    command->is_running = false;
     process_end(&command->process);
     command->due_ms = now_ms + command->pause_ms;
     return result;
@@ -81,6 +103,12 @@ static enum periodic_result end_run(struct periodic_command *command, enum perio
 static enum periodic_result follow_run(struct periodic_command *command, int64_t now_ms)
 {
     read_output(command);
+    if (command->pipe < 0 && url_has_scheme(command->text)) {
+        (void)end_run(command, PERIODIC_NO_RESULT, now_ms);
+        command->has_exited = true;
+        snprintf(command->fault, sizeof command->fault, "%s", command->call.fault);
+        return command->fault[0] == '\0' ? PERIODIC_PASSED : PERIODIC_FAILED;
+    }
     if (command->has_exited) {
         snprintf(command->fault, sizeof command->fault, "ended with exit code %d", command->exit_code);
         return end_run(command, command->exit_code == 0 ? PERIODIC_PASSED : PERIODIC_FAILED, now_ms);
@@ -95,7 +123,7 @@ static enum periodic_result follow_run(struct periodic_command *command, int64_t
 enum periodic_result periodic_command_advance(struct periodic_command *command, bool is_wanted, int64_t now_ms)
 {
     command->is_wanted = is_wanted && command->text != NULL;
-    if (command->process.pid != 0) {
+    if (command->is_running) {
         return is_wanted ? follow_run(command, now_ms) : end_run(command, PERIODIC_NO_RESULT, now_ms);
     }
     if (now_ms < periodic_command_due_ms(command)) {
@@ -103,7 +131,7 @@ enum periodic_result periodic_command_advance(struct periodic_command *command, 
     }
     const int failure = start_run(command);
     if (failure != 0) {
-        snprintf(command->fault, sizeof command->fault, "cannot run in /bin/sh: %s", strerror(failure));
+        snprintf(command->fault, sizeof command->fault, "cannot start: %s", strerror(failure));
         return end_run(command, PERIODIC_FAILED, now_ms);
     }
     command->due_ms = now_ms + command->timeout_ms;
@@ -120,7 +148,7 @@ void periodic_command_note_exit(struct periodic_command *command, pid_t pid, int
 
 int periodic_command_descriptor(const struct periodic_command *command)
 {
-    return command->process.pid != 0 ? command->pipe : -1;
+    return command->is_running ? command->pipe : -1;
 }
 
 int64_t periodic_command_due_ms(const struct periodic_command *command)

@@ -1,4 +1,4 @@
-/* A shell command that the wrapper runs again and again, one run at a time, such as --check. The handover uses it
+/* A shell command or a URL that the wrapper runs again and again, one run at a time, such as --check. The handover uses it
  * for single runs of --give and --take too. */
 #ifndef QVT_CLIENT_WRAPPER_PERIODIC_COMMAND_H
 #define QVT_CLIENT_WRAPPER_PERIODIC_COMMAND_H
@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/wrapper/http_call.h"
 #include "client/wrapper/process.h"
 
 enum { PERIODIC_OUTPUT_MAX = 200 };
@@ -17,10 +18,13 @@ struct periodic_command {
     uint32_t pause_ms;        /* the time from the end of a run to the next one */
     uint32_t timeout_ms;      /* a run that takes longer is killed, and has failed */
     bool shows_errors;        /* its stderr is that of the wrapper, and not a part of the output */
-    const char *arguments[2]; /* $1 and $2; may be NULL */
+    const char *arguments[2]; /* the slot and its type; may be NULL */
     int input;                /* its stdin; 0: none */
     int result;               /* its stdout; 0: that is a part of the output */
+    const char *method;       /* for a URL; NULL: GET */
     struct process process;
+    struct http_call call;
+    bool is_running;
     int pipe;       /* while it runs: where the output comes from; -1: the output has ended */
     int64_t due_ms; /* the timeout of the run, or else the start of the next one */
     bool is_wanted;

@@ -94,9 +94,14 @@ static bool is_slow_to_start(const struct wrapper *wrapper)
     return wrapper->now_ms - wrapper->started_ms >= START_PATIENCE_MS;
 }
 
+static bool wants_checks(const struct wrapper *wrapper)
+{
+    return wrapper->stage == SERVING && wrapper->member.silo != NULL;
+}
+
 static bool probes_port(const struct wrapper *wrapper)
 {
-    return wrapper->options->check == NULL && wrapper->stage == SERVING && wrapper->member.silo != NULL;
+    return wrapper->options->check == NULL && wants_checks(wrapper);
 }
 
 static void note_check(struct wrapper *wrapper, bool has_passed)
@@ -129,7 +134,7 @@ static void try_port(struct wrapper *wrapper)
 static void run_check(struct wrapper *wrapper)
 {
     struct periodic_command *check = &wrapper->commands[CHECK];
-    const enum periodic_result result = periodic_command_advance(check, wrapper->stage == SERVING, wrapper->now_ms);
+    const enum periodic_result result = periodic_command_advance(check, wants_checks(wrapper), wrapper->now_ms);
     if (result == PERIODIC_PASSED) {
         if (check->has_complained) {
             (void)report(EXIT_DONE, "--check passes");
@@ -361,7 +366,7 @@ static struct drain_view view_leaving_slots(const struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
     const struct proxies_summary proxies = lookout_summary(wrapper->options->lookout, wrapper->drain_since_ms);
-    const bool has_begun = wrapper->commands[SAVE].process.pid != 0;
+    const bool has_begun = wrapper->commands[SAVE].is_running;
     const bool is_routed = proxies.is_routed || (handover != NULL && wrapper->now_ms < handover->kept_until_ms);
     const bool is_held = proxies.is_known && !is_routed && !proxies.is_busy;
     return (struct drain_view){
@@ -381,8 +386,8 @@ static struct drain_view view_callers(const struct wrapper *wrapper, bool has_sl
                          (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
     const bool is_late = wrapper->now_ms >= wrapper->late_ms;
     const bool is_over = is_alone && (is_idle || wrapper->is_drained);
-    return (struct drain_view){
-        .may_save = is_over || (is_alone && (is_late || wrapper->commands[SAVE].process.pid != 0)), .is_over = is_over};
+    return (struct drain_view){.may_save = is_over || (is_alone && (is_late || wrapper->commands[SAVE].is_running)),
+                               .is_over = is_over};
 }
 
 /* The lookout may tell of a drain before a heartbeat does. */
@@ -422,7 +427,7 @@ static enum handover_save follow_save(struct wrapper *wrapper, const struct drai
         return SAVE_FAILED;
     }
     wrapper->is_saved |= result == PERIODIC_PASSED;
-    return !is_due || wrapper->is_saved ? SAVE_NEEDLESS : save->process.pid != 0 ? SAVE_RUNNING : SAVE_DUE;
+    return !is_due || wrapper->is_saved ? SAVE_NEEDLESS : save->is_running ? SAVE_RUNNING : SAVE_DUE;
 }
 
 /* Whether the slots need the rest of a time span to leave. A few slots need one --give and one --take. Many slots and --on-drain
@@ -676,7 +681,8 @@ int wrapper_run(const struct wrapper_options *options)
         .options = options,
         .commands[CHECK] = {.flag = "--check", options->check, pause_ms, options->check_timeout_ms},
         .commands[CALLS] = {.flag = "--calls", options->calls, pause_ms, options->check_timeout_ms, true},
-        .commands[SAVE] = {.flag = "--on-drain", options->on_drain, pause_ms, options->drain_timeout_ms},
+        .commands[SAVE] =
+            {.flag = "--on-drain", options->on_drain, pause_ms, options->drain_timeout_ms, .method = "POST"},
         .signals = signals_catch(),
         .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
         .deadline_ms = INT64_MAX,

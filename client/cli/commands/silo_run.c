@@ -1,6 +1,7 @@
 /* qvtctl silo run: checks the flags, and hands over to the wrapper (wrapper/wrapper.h). With wrong flags, no program starts. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/secrets.h"
@@ -38,11 +39,11 @@ struct run_options {
 
 static const struct flag run_flags[] = {
     SILO_FLAGS,
-    {"--check", "COMMAND", "the silo is offered while this passes (else: while its port takes connections)",
+    {"--check", "URL|COMMAND", "the silo is offered while this passes (else: while its port takes connections)",
      RUN_OPTION(STRING, check)},
-    {"--calls", "COMMAND", "prints two totals, all calls and the failed ones; not needed behind `route haproxy`",
+    {"--calls", "URL|COMMAND", "prints two totals, all calls and the failed ones; not needed behind `route haproxy`",
      RUN_OPTION(STRING, calls)},
-    {"--on-drain", "COMMAND", "lets the program save when no caller is left; repeated until it passes",
+    {"--on-drain", "URL|COMMAND", "lets the program save when no caller is left; repeated until it passes",
      RUN_OPTION(STRING, on_drain)},
     {"--interval", "DURATION", "the pause between two runs of a command (1s)", RUN_OPTION(MESSAGE, interval)},
     {"--check-timeout", "DURATION", "how long --check, --calls, --give and --take may take (5s)",
@@ -55,9 +56,9 @@ static const struct flag run_flags[] = {
     {"--stop-signal", "NAME", "what the program gets after the drain, such as QUIT (the signal that qvtctl got)",
      RUN_OPTION(STRING, stop_signal)},
     {"--homed", NULL, "give each key to one silo; this is affinity, not a lock", RUN_OPTION(BOOL, homed)},
-    {"--give", "COMMAND", "with --homed: prints the state of the slot $QVT_SLOT, which is about to leave",
+    {"--give", "URL|COMMAND", "with --homed: exports the state of a slot that is about to leave",
      RUN_OPTION(STRING, give)},
-    {"--take", "COMMAND", "with --homed: reads that state from stdin on the new silo", RUN_OPTION(STRING, take)},
+    {"--take", "URL|COMMAND", "with --homed: imports that state on the new silo", RUN_OPTION(STRING, take)},
     {"--peer-listen", "ADDR:PORT",
      "with --take or --on-drain: where silos and proxies call (a free port on the silo's address)",
      RUN_OPTION(STRING, peer_listen)},
@@ -80,11 +81,6 @@ static const char *find_fault(const silo_info *silo, const struct run_options *g
     return silo->address[0] == '\0' && silo->port == 0 ? "--port is missing: where the program listens"
            : silo->n_actor_type_versions == 0
                ? "--service or --type is missing: what the program serves, such as --service orders"
-           : is_blank(given->check)                         ? "--check is empty"
-           : is_blank(given->calls)                         ? "--calls is empty"
-           : is_blank(given->on_drain)                      ? "--on-drain is empty"
-           : is_blank(given->give)                          ? "--give is empty"
-           : is_blank(given->take)                          ? "--take is empty"
            : (given->give == NULL) != (given->take == NULL) ? "--give and --take need each other"
            : given->give != NULL && !given->homed           ? "--give and --take need --homed"
            : given->peer_listen != NULL && given->take == NULL && !(given->homed && given->on_drain != NULL)
@@ -179,6 +175,22 @@ static void hide_credentials(void)
     }
 }
 
+/* Checks a flag that takes a URL or a command. `slot` is an example, or NULL if the flag has none. False: a fault was reported. */
+static bool can_run(const char *flag, const char *text, const char *slot)
+{
+    struct url url;
+    const char *fault = text == NULL           ? NULL
+                        : is_blank(text)       ? "is empty"
+                        : url_has_scheme(text) ? url_read(&url, text, slot, slot)
+                        : access("/bin/sh", X_OK) != 0
+                            ? "is a command, but there is no /bin/sh to run it; give a URL that begins with http://"
+                            : NULL;
+    if (fault != NULL) {
+        (void)report(EXIT_USAGE, "%s %s", flag, fault);
+    }
+    return fault == NULL;
+}
+
 /* False: the failure was reported. */
 static bool read_member(struct member_options *member, const struct invocation *invocation)
 {
@@ -238,7 +250,9 @@ static enum exit_code run(const struct invocation *invocation)
         .pin_idle_ms = command_milliseconds(given->pin_idle, 5 * 60000),
     };
     struct member_options *member = &options.member;
-    if (!read_member(member, invocation) ||
+    if (!read_member(member, invocation) || !can_run("--check", given->check, NULL) ||
+        !can_run("--calls", given->calls, NULL) || !can_run("--on-drain", given->on_drain, NULL) ||
+        !can_run("--give", given->give, "0") || !can_run("--take", given->take, "0") ||
         (given->slots_file != NULL &&
          !slots_file_init(&slots_file, invocation->memory, given->slots_file, &member->silo))) {
         return EXIT_USAGE;
@@ -271,6 +285,9 @@ const struct command command_silo_run = {
         "drains before the program's process group gets the signal. Other signals pass through at once. A program "
         "that\n"
         "dies counts as a crash. Each COMMAND runs in /bin/sh, and $QVT_PROGRAM_PID names the program's process.\n"
+        "An http:// URL needs no shell, and passes with a status of 2xx. --take sends PUT, --on-drain POST, the others "
+        "GET.\n"
+        "For --give and --take, a URL names the slot as {slot}. A COMMAND gets $QVT_SLOT, and uses stdout or stdin.\n"
         "The default id is HOSTNAME_PORT. The default address is the one from which this machine reaches the tracker.\n"
         "\n"
         "The exit code is the program's, or 128 plus the signal that killed it. It is 127 if there is no such\n"

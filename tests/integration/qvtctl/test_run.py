@@ -8,7 +8,9 @@ import pty
 import signal
 import socket
 import subprocess
+import threading
 import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from test_qvtctl import REFUSED, USAGE, harness, qvtctl
@@ -133,6 +135,13 @@ class Start(RunTestCase):
             ([*head, "--address", "host:1", *program], "--service or --type is missing"),
             ([*self.words(version="new"), *program], "new"),
             ([*self.words(check=" "), *program], "--check is empty"),
+            ([*self.words(check="https://localhost/"), *program], "--check takes only http://"),
+            ([*self.words(check="http://localhost:0/"), *program], "needs HOST or HOST:PORT"),
+            ([*self.words(check="http://ann:secret@localhost:1/"), *program], "without a user"),
+            ([*self.words(check="http://localhost/ || true"), *program], "has a blank"),
+            ([*self.words(check="http://localhost/" + "x" * 5000), *program], "too long"),
+            ([*self.words("--on-drain", "http://localhost/{slot}"), *program], "unknown variable"),
+            ([*self.words("--homed", "--give", "http://localhost/", "--take", "true"), *program], "--give needs {slot}"),
             ([*self.words("--cluster", "a b"), *program], "--cluster"),
             ([*self.words("--slots-file", str(self.file("slots"))), *program], "--slots-file needs --homed"),
             ([*self.words("--homed", "--slots-file", str(self.file("no/slots"))), *program], "cannot write"),
@@ -267,6 +276,74 @@ class Check(RunTestCase):
         harness.until(lambda: len(self.file("pids").read_text().split()) >= 2, what="a second check")
         harness.until(lambda: state_of(self.file("pids").read_text().split()[0]) == "", what="the end of the first")
         self.becomes("JOINING")
+
+
+OK = b"HTTP/1.1 200 OK\r\n"
+CHUNKED = OK + b"transfer-Encoding: Chunked\r\n\r\n"
+EMPTY = b"HTTP/1.1 204 No Content\r\n\r\n"
+
+
+class Urls(RunTestCase):
+    flags = ("--cache-ttl=100ms",)
+
+    def listen(self, answer):
+        """Returns the URL of a server that sends the bytes of answer(path) and closes. It notes its requests."""
+        requests = self.requests = []
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_GET(self):
+                requests.append((self.command, self.path, self.rfile.read(int(self.headers.get("Content-Length", 0)))))
+                self.wfile.write(answer(self.path))
+            do_PUT = do_POST = do_GET
+
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        server.socket.listen(100)
+        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+        self.addCleanup(server.shutdown)
+        return f"http://localhost:{server.server_port}"
+
+    def test_only_a_whole_2xx_answer_passes(self):
+        whole = CHUNKED + b"1;a=b\r\nx\r\n0\r\nA: b\r\n\r\n"
+        answers = [whole[:end] for end in range(len(whole))]
+        answers += [OK + b"Content-Length: %s\r\n\r\nx" % told for told in (b"2", b"-2", b"", b"2\r\nContent-Length: 1")]
+        answers += [CHUNKED + b"1\r\nxx\r\n0\r\n\r\n", b"SSH-2.0\r\n\r\n", b"HTTP/1.1 500 No\r\n\r\n"]
+        answers = [b"HTTP/1.1 302 Found\r\nLocation: /\r\n\r\nlog in", *answers, b"HTTP/1.1 103 Hints\r\n\r\n" + whole]
+        url = self.listen(lambda path: answers.pop(0) if path == "/save" else OK + b"\r\n")
+        words = ["1ms" if word == "50ms" else word for word in self.words("--on-drain", f"{url}/save", check=f"{url}?a")]
+        wrapper = Wrapper(self, [*words, "--", "sh", "-c", OBEDIENT], {})
+        self.becomes("ACTIVE")
+        wrapper.signal(signal.SIGTERM)
+        self.assertEqual((128 + signal.SIGTERM, []), (wrapper.exit_code(), answers))
+        self.assertEqual({("GET", "/?a", b""), ("POST", "/save", b"")}, set(self.requests))
+        self.assertIn("--on-drain got status 302 for POST, and follows no redirect; it printed: log in", wrapper.log())
+        self.assertNotIn("--drain-timeout", wrapper.log())
+
+    def test_a_server_that_hangs_does_not_hold_up_the_end(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(60)
+        wrapper = self.start(check=f"http://127.0.0.1:{listener.getsockname()[1]}")
+        self.enterContext(listener.accept()[0])
+        wrapper.tell("exit 0")
+        self.assertEqual(0, wrapper.exit_code())
+
+    def move(self, answer):
+        """Lets slots move to a second silo, and returns the first wrapper."""
+        url = self.listen(answer)
+        self.ctl("cluster", "create", "default")
+        flags = ("--homed", "--give", url + "/give/{slot}", "--take", url + "/{type}/$QVT_SLOT")
+        first = self.start_active(*flags, "--slots-file", "slots")
+        harness.until(lambda: len(json.loads(self.file("slots").read_text())["slots"]["Order"]) == 1024)
+        self.start_active(*flags, silo="b")
+        return first
+
+    def test_a_large_binary_state_moves(self):
+        state, chosen = os.urandom(5 << 20), {}
+        chunks = CHUNKED + b"".join(b"%X\r\n%s\r\n" % (len(part), part) for part in (state[:171], state[171:], b""))
+        self.move(lambda path: chunks if chosen.setdefault("path", path) == path else EMPTY)
+        harness.until(lambda: chosen and ("PUT", chosen["path"].replace("give", "Order"), state) in self.requests)
+
+    def test_a_state_must_say_where_it_ends(self):
+        self.move(lambda _: OK + b"\r\nhalf").logs("--give needs an answer with Content-Length or chunks")
 
 
 class Signals(RunTestCase):
