@@ -6,6 +6,9 @@
 
 const struct command *const commands[] = {
     /* releases */
+    &command_release_compose,
+    &command_release_kubernetes,
+    &command_release,
     &command_services,
     &command_versions,
     &command_rollout_start,
@@ -81,8 +84,8 @@ const char *command_group_begun_by(const struct command *command)
         const struct command *first;
         const char *subject;
     } groups[] = {
-        {&command_services, "releases"},       {&command_apply, "policies"},  {&command_silo_list, "silos"},
-        {&command_find, "callers and actors"}, {&command_status, "clusters"}, {&command_health, "trackers"},
+        {&command_release_compose, "releases"}, {&command_apply, "policies"},  {&command_silo_list, "silos"},
+        {&command_find, "callers and actors"},  {&command_status, "clusters"}, {&command_health, "trackers"},
         {&command_completion, "your shell"},
     };
     for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++) {

@@ -25,8 +25,19 @@ enum exit_code {
     /* of `rollout wait` */
     EXIT_FROZEN = 20,
     EXIT_ROLLED_BACK = 21, /* or replaced */
-    EXIT_TIME_OVER = 22
+    EXIT_TIME_OVER = 22,
+    /* of `release` */
+    EXIT_REPLACED = 23
 };
+
+/* Returns from the calling function unless the expression is EXIT_DONE. */
+#define EXIT_TRY(expression)                                                                                           \
+    do {                                                                                                               \
+        const enum exit_code tried = (expression);                                                                     \
+        if (tried != EXIT_DONE) {                                                                                      \
+            return tried;                                                                                              \
+        }                                                                                                              \
+    } while (0)
 
 /* Flags that every command has. */
 struct settings {
@@ -98,7 +109,7 @@ extern const struct command command_actor_locate, command_actor_move, command_ap
     command_rollout_pause, command_rollout_resume, command_rollout_rollback, command_rollout_start,
     command_rollout_status, command_rollout_wait, command_route_haproxy, command_silo_can_stop, command_silo_ready,
     command_silo_run, command_services, command_service_delete, command_rollout_reject, command_rollout_skip,
-    command_versions;
+    command_versions, command_release, command_release_compose, command_release_kubernetes;
 extern const struct command command_capabilities, command_cluster_create, command_cluster_delete, command_cluster_list,
     command_completion, command_expiry_resume, command_find, command_health, command_heartbeat, command_policy_delete,
     command_policy_get, command_policy_list, command_policy_set, command_silo_cordon, command_silo_drain,
@@ -107,7 +118,8 @@ extern const struct command command_capabilities, command_cluster_create, comman
     command_snapshot_show, command_status, command_store_inspect, command_store_reset, command_store_upgrade,
     command_token_new, command_watch;
 
-/* All of them, in the order of the help. Those of one group stand together, and so do those with the same first word. */
+/* All of them, in the order of the help. Those of one group stand together, and so do those with the same first word.
+ * Among these, a command that has no second word comes last. */
 extern const struct command *const commands[];
 extern const size_t command_count;
 

@@ -16,7 +16,7 @@
 #include "base/utf8.h"
 #include "client/cli/command.h"
 
-enum { FILE_MIB_MAX = 8, VALUES_MAX = 500000, DEPTH_MAX = 32, KEYS_MAX = 200, ANCHORS_MAX = 2000 };
+enum { FILE_MIB_MAX = 8, VALUES_MAX = 500000, DEPTH_MAX = 32, KEYS_MAX = 1000, ANCHORS_MAX = 2000 };
 
 /* How large a part of the tree is, if its aliases are written out. */
 struct extent {
@@ -401,4 +401,31 @@ bool document_read(FILE *file, struct arena *memory, struct document_node **out,
     bool is_read = read_text(file, &text, error) && parse_text((char *)text.data, memory, *out, error);
     buf_deinit(&text);
     return is_read;
+}
+
+/* ---- finding values ---- */
+
+const struct document_node *document_find(const struct document_node *node, const char *keys)
+{
+    for (; node != NULL && keys[0] != '\0'; keys += strspn(keys, " ")) {
+        const qvt_slice key = qvt_slice_make(keys, strcspn(keys, " "));
+        node = node->kind == DOCUMENT_MAP ? node->first : NULL;
+        while (node != NULL && !qvt_slice_equal(qvt_slice_text(node->key), key)) {
+            node = node->next;
+        }
+        keys += key.len;
+    }
+    return node;
+}
+
+const struct document_node *document_first(const struct document_node *node, const char *keys)
+{
+    const struct document_node *found = document_find(node, keys);
+    return found != NULL ? found->first : NULL;
+}
+
+char *document_text(const struct document_node *node, const char *keys)
+{
+    const struct document_node *found = document_find(node, keys);
+    return command_or_empty(found != NULL && !found->is_null ? found->text : NULL);
 }

@@ -34,4 +34,13 @@ bool document_fail(struct document_error *error, size_t line, const char *format
  * resolved. No map has a key twice. Tags other than those of YAML's plain types are refused. False: see the error. */
 bool document_read(FILE *file, struct arena *memory, struct document_node **out, struct document_error *error);
 
+/* Follows keys such as "spec template" from the node. NULL: the node is NULL, or has no such value. */
+const struct document_node *document_find(const struct document_node *node, const char *keys);
+
+/* The first item or member of the value that document_find returns; NULL: there is none. */
+const struct document_node *document_first(const struct document_node *node, const char *keys);
+
+/* The text of that value; "": it has none, or is null. */
+char *document_text(const struct document_node *node, const char *keys);
+
 #endif

@@ -59,6 +59,7 @@ MAY_INCLUDE = {
     "client/client_new.c": THIN_CLIENT + ["client/local"],
     "client/cli": BELOW_CLI,
     "client/wrapper": BELOW_CLI + ["client/cli"],
+    "client/release": BELOW_CLI + ["client/cli", "client/wrapper/process.h"],
     "client/proxy": BELOW_CLI + ["client/cli"],
     "client/proxy/known.c": BELOW_CLI + ["client/cli", "client/proxy", "client/cache/routes.h"],
     "client/proxy/haproxy": BELOW_CLI + ["client/cli", "client/proxy", "client/wrapper/process.h"],

@@ -33,6 +33,12 @@ static bool completion_continues(size_t index)
                0;
 }
 
+/* Whether the command offers a second word for the first word of the command `first`. Callers count up from `first`. */
+static bool completion_is_member(size_t first, size_t index)
+{
+    return (index == first || completion_continues(index)) && completion_second(commands[index]) != NULL;
+}
+
 /* Prints the choices of "bash|zsh|fish" with spaces between them, nothing for a text that is no choice. */
 static void completion_choices(const char *text)
 {
@@ -119,10 +125,10 @@ static void fish_write_flags(const struct command *command, const struct flag *f
 static void fish_write_second_words(size_t first)
 {
     int len = completion_first_len(commands[first]);
-    for (size_t i = first; i == first || completion_continues(i); i++) {
+    for (size_t i = first; completion_is_member(first, i); i++) {
         printf("complete -c qvtctl -n '__fish_seen_subcommand_from %.*s; and not __fish_seen_subcommand_from", len,
                commands[first]->words);
-        for (size_t j = first; j == first || completion_continues(j); j++) {
+        for (size_t j = first; completion_is_member(first, j); j++) {
             printf(" %s", completion_second(commands[j]));
         }
         printf("' -a %s", completion_second(commands[i]));
@@ -280,7 +286,7 @@ static void write_first_words(void)
 static void write_second_words(size_t first)
 {
     printf("        ' %.*s ') candidates=(\n", completion_first_len(commands[first]), commands[first]->words);
-    for (size_t i = first; i == first || completion_continues(i); i++) {
+    for (size_t i = first; completion_is_member(first, i); i++) {
         const char *second = completion_second(commands[i]);
         write_candidate((int)strlen(second), second, commands[i]->summary);
     }

@@ -6,6 +6,8 @@
  * `wait` succeeds only if the version or build is current now. It looks for the rollout by its target, so the rollout may begin
  * later. A rollout that had ended before the wait began is no result, unless it has rejected its target: the pipeline may be
  * deploying the same target again. Once a tracker has answered, `wait` outlasts any outage until its own time is over. */
+#include "client/cli/commands/rollout_follow.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,7 +17,6 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "client/cli/ask.h"
-#include "client/cli/commands/rollout_show.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/report.h"
 #include "client/cli/output/show.h"
@@ -23,7 +24,6 @@
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/build_key.h"
 #include "rules/finding.h"
-#include "rules/semver.h"
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
 
@@ -277,26 +277,6 @@ struct wait_options {
     Google__Protobuf__Duration *time;
 };
 
-struct waiting {
-    struct session *session;
-    get_request *request; /* has the name of the type or service, and the awaited version or build */
-    struct semver version;
-    const char *why_no_version; /* NULL: `version` is set */
-    bool is_service;
-    bool has_looked;
-    uint64_t ended_before;  /* the number of the rollout that had ended at the first look; 0: none */
-    char progress_key[128]; /* tells whether the last line of progress is still true */
-};
-
-/* What a tracker has answered. */
-struct sighting {
-    const rollout_answer *answer; /* NULL: there is no rollout to the version or build */
-    bool is_current;
-    bool is_rejected;
-    bool is_misnamed;    /* the name is that of an actor type, and a build is awaited */
-    const char *why_not; /* why no rollout has begun */
-};
-
 static bool is_awaited(const struct waiting *waiting, const char *text)
 {
     return waiting->why_no_version == NULL && is_version(text, &waiting->version);
@@ -378,6 +358,7 @@ static qvt_status look_at_service(struct waiting *waiting, struct sighting *out)
     const service_message *service;
     QVT_TRY(get_awaited(waiting, waiting->request, &out->answer));
     QVT_TRY(get_service(waiting, &service));
+    out->service = service;
     out->why_not = "no silo has the build";
     if (service == NULL) {
         return QVT_OK;
@@ -443,8 +424,9 @@ static qvt_status look_at_type(struct waiting *waiting, struct sighting *out)
 }
 
 /* The service may come into being during the wait, also between two calls of one look. */
-static qvt_status look(struct waiting *waiting, struct sighting *out)
+qvt_status waiting_look(struct waiting *waiting, struct sighting *out)
 {
+    arena_reset(&waiting->session->memory);
     *out = (struct sighting){.answer = NULL};
     if (!waiting->is_service) {
         const service_message *service;
@@ -465,11 +447,12 @@ static qvt_status look(struct waiting *waiting, struct sighting *out)
         out->answer = is_result ? out->answer : NULL;
     }
     waiting->has_looked = true;
+    waiting->is_away = false;
     return QVT_OK;
 }
 
-/* Prints a line if the step or the kind of wait has changed. An older tracker does not tell the kind. */
-static void show_progress(struct waiting *waiting, const struct sighting *sighting)
+/* An older tracker does not tell the kind of wait. */
+void waiting_show_progress(struct waiting *waiting, const struct sighting *sighting)
 {
     const rollout_answer *answer = sighting->answer;
     const rollout_message *rollout = answer != NULL ? answer->rollout : NULL;
@@ -497,8 +480,7 @@ static void show_progress(struct waiting *waiting, const struct sighting *sighti
     (void)fflush(stdout);
 }
 
-/* EXIT_TIME_OVER: there is no result yet. */
-static enum exit_code judge(const struct sighting *sighting)
+enum exit_code waiting_judge(const struct sighting *sighting)
 {
     const rollout_message *rollout = sighting->answer != NULL ? sighting->answer->rollout : NULL;
     return sighting->is_misnamed             ? EXIT_USAGE
@@ -533,12 +515,12 @@ static const char *say_why(const struct sighting *sighting)
     return finding != NULL ? finding->text : "";
 }
 
-static enum exit_code show_result(const struct waiting *waiting, const struct sighting *sighting)
+enum exit_code waiting_show_result(const struct waiting *waiting, const struct sighting *sighting)
 {
     rollout_answer none;
     quark__version__v1__get_rollout_response__init(&none);
     const get_request *request = waiting->request;
-    enum exit_code result = judge(sighting);
+    enum exit_code result = waiting_judge(sighting);
     if (result == EXIT_USAGE) {
         return report(result, "'%s' is no version: %s; and %s is an actor type, not a service",
                       UTF8_SHORT_TEXT(request->version), waiting->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
@@ -560,47 +542,63 @@ static enum exit_code show_result(const struct waiting *waiting, const struct si
                   say_failure(sighting), why[0] != '\0' ? ": " : "", why);
 }
 
-/* If no tracker has answered at all, the endpoint is probably wrong. The command then gives up after a minute. */
-static enum exit_code wait_until(struct waiting *waiting, int64_t end_ms)
+void waiting_init(struct waiting *waiting, struct session *session, get_request *request,
+                  const Google__Protobuf__Duration *time)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_EVERY_NS};
-    int64_t give_up_ms = session_now_ms() + SESSION_PATIENCE_S * 1000;
-    bool has_answered = false, is_away = false;
-    for (;; (void)nanosleep(&pause, NULL)) {
-        struct sighting sighting;
-        const qvt_error *error = &waiting->session->error;
-        arena_reset(&waiting->session->memory);
-        qvt_status status = look(waiting, &sighting);
-        bool is_over = session_now_ms() >= end_ms;
-        if (status == QVT_OK && (is_over || judge(&sighting) != EXIT_TIME_OVER)) {
-            return show_result(waiting, &sighting);
-        }
-        if (status == QVT_OK) {
-            show_progress(waiting, &sighting);
-            has_answered = true;
-        } else if (!session_is_away(status) || (!has_answered && (is_over || session_now_ms() >= give_up_ms))) {
-            return report_error(error);
-        } else if (is_over) {
-            return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
-        } else if (!is_away) {
-            (void)report(EXIT_DONE, "warning: the tracker does not answer, so qvtctl tries again: %s", error->message);
-        }
-        is_away = status != QVT_OK;
+    const char *why;
+    *waiting = (struct waiting){
+        .session = session,
+        .request = request,
+        .end_ms = time == NULL ? INT64_MAX : session_now_ms() + command_milliseconds(time, 0),
+        .give_up_ms = session_now_ms() + SESSION_PATIENCE_S * 1000,
+    };
+    if (semver_parse(&waiting->version, qvt_slice_text(request->version), &why) != QVT_OK) {
+        waiting->why_no_version = why;
     }
+    /* A tracker that lags behind may still show an earlier try of the same version. */
+    request->linearizable = true;
+}
+
+void waiting_pause(void)
+{
+    (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_NS}, NULL);
+}
+
+/* If no tracker has answered at all, the endpoint is probably wrong. The command then gives up after a minute. */
+enum exit_code waiting_handle_failure(struct waiting *waiting)
+{
+    const qvt_error *error = &waiting->session->error;
+    const bool is_over = waiting_is_over(waiting);
+    if (!session_is_away(error->status) ||
+        (!waiting->has_looked && (is_over || session_now_ms() >= waiting->give_up_ms))) {
+        return report_error(error);
+    }
+    if (is_over) {
+        return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
+    }
+    if (!waiting->is_away) {
+        (void)report(EXIT_DONE, "warning: the tracker does not answer, so qvtctl tries again: %s", error->message);
+    }
+    waiting->is_away = true;
+    return EXIT_DONE;
 }
 
 static enum exit_code wait_for_rollout(struct session *session, const struct invocation *invocation)
 {
-    const Google__Protobuf__Duration *time = ((const struct wait_options *)invocation->options)->time;
-    struct waiting waiting = {.session = session, .request = (get_request *)invocation->request};
-    const char *why;
-    waiting.request->version = invocation->arguments[1];
-    if (semver_parse(&waiting.version, qvt_slice_text(waiting.request->version), &why) != QVT_OK) {
-        waiting.why_no_version = why;
+    get_request *request = (get_request *)invocation->request;
+    struct waiting waiting;
+    struct sighting sighting;
+    request->version = invocation->arguments[1];
+    waiting_init(&waiting, session, request, ((const struct wait_options *)invocation->options)->time);
+    for (;; waiting_pause()) {
+        if (waiting_look(&waiting, &sighting) != QVT_OK) {
+            EXIT_TRY(waiting_handle_failure(&waiting));
+        } else if (waiting_is_over(&waiting) || waiting_judge(&sighting) != EXIT_TIME_OVER) {
+            return waiting_show_result(&waiting, &sighting);
+        } else {
+            waiting_show_progress(&waiting, &sighting);
+        }
     }
-    /* A tracker that lags behind may still show an earlier try of the same version. */
-    waiting.request->linearizable = true;
-    return wait_until(&waiting, time == NULL ? INT64_MAX : session_now_ms() + command_milliseconds(time, 0));
 }
 
 static enum exit_code run_wait(const struct invocation *invocation)

@@ -1,0 +1,8 @@
+# `qvtctl release`, with one file for each way to start and stop a build.
+target_sources(qvtctl_commands PRIVATE
+    compose.c
+    kubernetes.c
+    losers.c
+    release.c
+    shell.c
+    tool.c)

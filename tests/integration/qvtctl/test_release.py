@@ -1,0 +1,200 @@
+#!/usr/bin/python3
+"""`qvtctl release` with --start and --stop. tests/docker has the releases with Compose and on Kubernetes."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+from test_qvtctl import harness
+from manual import Reader
+
+FROZEN, ROLLED_BACK, TIME_OVER, REPLACED = 20, 21, 22, 23
+
+# A silo's drain does not end while the file `busy` exists. The stop writes down the phase of that drain.
+START = """#!/bin/sh
+echo "start $QVT_BUILD" >>calls
+qvtctl silo run "$QVT_BUILD-1" --address "silo-$$:1" --type B=v1.0 --type A=2 --check 'test ! -e "sick-$QVT_BUILD"' \\
+    --on-drain 'test ! -e busy' --interval 100ms $FLAGS -- sleep 1000 >/dev/null 2>&1 &
+echo $! >"$QVT_BUILD.pids"
+"""
+STOP = """#!/bin/sh -e
+echo "stop $QVT_BUILD $(qvtctl drain status "$QVT_BUILD-1" | awk 'NR == 2 { print $2 }')" >>calls
+test -e "$QVT_BUILD.pids" || exit 0
+kill $(cat "$QVT_BUILD.pids")
+rm "$QVT_BUILD.pids"
+until qvtctl silo get "$QVT_BUILD-1" | grep -q DEAD; do sleep 0.1; done
+"""
+QVTD = "qvtd --store sqlite:qvt.db --cache-ttl 100ms --lease-ttl 6s 2>qvtd.log & tracker=$!"
+
+
+class Case(Reader):
+    def setUp(self):
+        super().setUp()
+        for name, text in ("start", START), ("stop", STOP):
+            Path(self.folder, name).write_text(text)
+            Path(self.folder, name).chmod(0o700)
+        self.succeed(QVTD)
+        self.repeat_until("qvtctl policy set shop --steps 100%:approval")
+        self.release(0, "a")
+        self.assertEqual(["start a"], self.calls())
+
+    def command(self, build, flags="", start="./start", stop="./stop"):
+        logs = r"""'seq 50; printf "\033[2J $QVT_BUILD of $QVT_SERVICE\n"'"""
+        return f"qvtctl release shop {build} --start '{start}' --stop '{stop}' --logs {logs} {flags}"
+
+    def release(self, code, build, flags="", **commands):
+        result, output = self.type(self.command(build, flags, **commands))
+        self.assertEqual(code, result, output)
+        return output
+
+    def begin(self, build, flags=""):
+        self.succeed(f": >{build}.log; {self.command(build, flags)} &>{build}.log & job_{build}=$!")
+        self.repeat_until(f"cat {build}.log", "step 1/1")
+
+    def end(self, code, build):
+        result, _ = self.type(f"wait $job_{build}")
+        output = Path(self.folder, f"{build}.log").read_text()
+        self.assertEqual(code, result, output)
+        return output
+
+    def win(self, build, flags=""):
+        self.begin(build, flags)
+        self.succeed("qvtctl rollout approve shop")
+        return self.end(0, build)
+
+    def begin_long_drain(self, flags=""):
+        self.begin("b", flags)
+        self.succeed("touch busy; qvtctl rollout approve shop")
+        self.repeat_until("cat b.log", "draining build a")
+
+    def calls(self):
+        """What the commands have done since the last call."""
+        file = Path(self.folder, "calls")
+        lines = file.read_text().splitlines()
+        file.write_text("")
+        return lines
+
+
+class Results(Case):
+    def test_the_old_build_stops_after_its_drain_and_a_revert_takes_no_steps(self):
+        self.win("b")
+        self.assertEqual(["start b", "stop a EMPTY"], self.calls())
+        self.assertEqual("ROLLOUT_STATE_COMPLETED", json.loads(self.release(0, "b", "-o json"))["rollout"]["state"])
+        self.assertEqual([], self.calls())
+        self.release(0, "a")
+        self.assertEqual(["start a", "stop b EMPTY"], self.calls())
+
+    def test_a_rejected_build_stops_with_its_log_and_does_not_start_again(self):
+        self.begin("b")
+        self.succeed("qvtctl rollout rollback shop --why 'wrong prices'")
+        self.assertRegex(self.end(ROLLED_BACK, "b"), r"(?s)wrong prices.*ends with:\n  \| 32\n.*\\x1b\[2J b of shop\n")
+        self.assertEqual(["start b", "stop b EMPTY"], self.calls())
+        self.release(ROLLED_BACK, "b")
+        self.assertNotIn("start b", self.calls())
+
+    def test_one_standby_stays(self):
+        self.assertIn("build a stays as a standby", self.win("b", "--keep"))
+        self.win("c", "--keep")
+        self.release(0, "b")
+        self.assertEqual(["start b", "start c", "stop a EMPTY", "stop c EMPTY"], self.calls())
+
+    def test_nothing_stops_after_the_time_a_freeze_or_a_replacement(self):
+        self.succeed("qvtctl policy set shop --on-bad-version freeze")
+        self.begin("b")
+        self.release(TIME_OVER, "b", "--for 0")
+        self.begin("c")
+        self.end(REPLACED, "b")
+        for earlier in "a", "b":
+            self.assertIn("rollout rollback shop", self.release(REPLACED, earlier))
+        self.succeed("qvtctl rollout freeze shop --why odd")
+        self.end(FROZEN, "c")
+        self.assertEqual(["start b", "start c"], self.calls())
+        self.succeed("qvtctl rollout rollback shop")
+        self.win("b")
+        self.assertCountEqual(["stop a EMPTY", "stop c EMPTY"], self.calls())
+
+    def test_the_commands_get_the_name_without_the_id_of_the_program(self):
+        self.succeed("export FLAGS=--build=1.0")
+        self.win("b")
+        self.win("c")
+        self.assertIn("1.0+c", self.succeed("qvtctl services"))
+        self.assertEqual(["start b", "stop a EMPTY", "start c", "stop b EMPTY"], self.calls())
+
+
+class Faults(Case):
+    def test_a_build_that_does_not_come_up_stops_nothing(self):
+        self.assertIn("exit code 7", self.release(1, "b", start="exit 7"))
+        self.assertIn("--start has not ended", self.release(1, "b", "--start-timeout 200ms", start="exec sleep 100"))
+        self.succeed("touch sick-b")
+        self.assertRegex(self.release(1, "b", "--start-timeout 2s"), "b of shop\n.*has not come up")
+        self.repeat_until("qvtctl silo get b-1", "JOINING")
+        self.succeed("rm sick-b")
+        self.win("b")
+        self.assertEqual(["start b", "stop a EMPTY"], self.calls())
+
+    def test_a_release_goes_on_after_its_own_end_and_that_of_the_tracker(self):
+        self.begin_long_drain()
+        self.succeed("kill -9 $job_b")
+        self.release(TIME_OVER, "b", "--for 1s")
+        self.succeed(f": >b.log; {self.command('b')} &>b.log & job_b=$!")
+        self.repeat_until("cat b.log", "draining build a")
+        self.succeed("kill -9 $tracker; rm busy")
+        self.repeat_until("cat b.log", "does not answer")
+        self.assertEqual(["start b"], self.calls())
+        self.succeed(QVTD)
+        self.end(0, "b")
+        self.assertEqual(["stop a EMPTY"], self.calls())
+
+    def test_a_rollback_during_the_drain_keeps_the_old_build(self):
+        self.begin_long_drain()
+        self.succeed("qvtctl rollout rollback shop")
+        self.repeat_until("cat b.log", "draining build b")
+        self.succeed("rm busy")
+        self.end(ROLLED_BACK, "b")
+        self.assertEqual(["start b", "stop b EMPTY"], self.calls())
+        self.assertRegex(self.succeed("qvtctl services"), "a +PROVEN +current +1 +100%")
+
+    def test_a_revert_during_the_drain_keeps_the_old_build(self):
+        self.begin_long_drain()
+        self.succeed(f"{self.command('a')} &>a.log & job_a=$!")
+        self.assertNotEqual(0, self.type("wait $job_b")[0])
+        self.succeed("rm busy")
+        self.end(0, "a")
+        self.assertEqual(["start b", "stop b EMPTY"], self.calls())
+
+    def test_the_old_build_serves_again_if_the_new_one_dies_during_the_drain(self):
+        self.begin_long_drain()
+        self.succeed("kill -9 $(cat b.pids); qvtctl silo unregister b-1")
+        self.repeat_until("qvtctl services | grep ' a '", "100%")
+        self.assertEqual(["start b"], self.calls())
+
+    def test_a_drain_or_a_stop_that_fails_is_no_success(self):
+        self.begin_long_drain("--drain-time 1s")
+        self.assertIn("build a keeps running", self.end(1, "b"))
+        self.assertEqual(["start b"], self.calls())
+        self.succeed("rm busy; qvtctl drain cancel a-1")
+        self.assertIn("--stop has failed", self.release(1, "b", stop="false"))
+        self.release(0, "b")
+        self.assertEqual(["stop a EMPTY"], self.calls())
+
+    def test_a_rejected_build_with_a_share_keeps_running(self):
+        self.begin("b")
+        self.succeed("kill -9 $job_b $(cat a.pids); qvtctl silo unregister a-1; qvtctl rollout rollback shop")
+        self.assertIn("still runs", self.release(ROLLED_BACK, "b", "--for 2s"))
+        self.assertEqual(["start b"], self.calls())
+        self.assertNotIn("DRAINING", self.succeed("qvtctl silo get b-1"))
+
+
+class Usage(harness.TestCase):
+    def test_nothing_starts_with_wrong_words_or_without_a_tracker(self):
+        commands = ["--start", "touch started", "--stop", "true"]
+        for code, words in ((2, ["shop", *commands]), (2, ["shop", "", *commands]), (2, ["", "a", *commands]),
+                            (2, ["shop", "a", *commands[:2]]), (2, ["compose"]), (4, ["shop", "a", *commands])):
+            done = subprocess.run([harness.BIN_DIR / "qvtctl", "release", *words, "--for=0", "--timeout=200ms",
+                                   f"--endpoint=127.0.0.1:{harness.free_port()}"], cwd=self.folder, capture_output=True)
+            self.assertEqual((code, []), (done.returncode, os.listdir(self.folder)), done)
+
+
+if __name__ == "__main__":
+    harness.main()
