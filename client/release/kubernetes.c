@@ -2,11 +2,14 @@
  *
  * The build is the pod-template-hash of the ReplicaSet that has the Deployment's revision. The Deployment starts and stops
  * all pods, and the readiness of the silos tells it when. */
+#include <ctype.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "client/cli/output/report.h"
 #include "client/release/release.h"
 
+#define HASH_FIELD "metadata.labels['pod-template-hash']"
 #define REVISION "metadata annotations deployment.kubernetes.io/revision"
 
 struct kubernetes {
@@ -14,7 +17,8 @@ struct kubernetes {
     char *namespace;
     char *context;
     char *name;
-    const char *revision; /* of the release's build */
+    const char *container; /* that runs the silo */
+    const char *revision;  /* of the release's build */
     struct tool kubectl;
 };
 
@@ -37,42 +41,80 @@ static bool has(const struct document_node *node, const char *keys, const char *
     return strcmp(document_text(node, keys), text) == 0;
 }
 
-/* Whether the controller has given the last change its revision. */
+/* Whether the controller has given the last change its revision. If a change also sets the replicas, the controller
+ * first only scales the old pods. No pod counts as updated then. */
 static bool is_observed(const struct document_node *deployment)
 {
-    return has(deployment, "status observedGeneration", document_text(deployment, "metadata generation"));
+    return has(deployment, "status observedGeneration", document_text(deployment, "metadata generation")) &&
+           !has(deployment, "status updatedReplicas", "");
 }
 
-static char *find_service(const struct document_node *deployment)
+/* Whether all pods have the template and are available. Pods that are ending do not count. */
+static bool is_complete(const struct document_node *deployment)
+{
+    const char *wanted = document_text(deployment, "spec replicas");
+    return has(deployment, "status replicas", wanted) && has(deployment, "status updatedReplicas", wanted) &&
+           has(deployment, "status availableReplicas", wanted);
+}
+
+/* Gets the Deployment when the controller has seen its last change, which may be an autoscaler's. */
+static enum exit_code get_observed(const struct kubernetes *self, const struct document_node **out)
+{
+    for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; waiting_pause()) {
+        EXIT_TRY(get_deployment(self, out));
+        if (has(*out, "spec paused", "true")) {
+            return report(EXIT_REFUSED, "deployment %s is paused; `kubectl rollout resume` lets it go on", self->name);
+        }
+        if (is_observed(*out)) {
+            return EXIT_DONE;
+        }
+        if (session_now_ms() >= end_ms) {
+            return report(EXIT_REFUSED,
+                          "Kubernetes has made no pod from the template of deployment %s within --start-timeout",
+                          self->name);
+        }
+    }
+}
+
+/* NULL: the container has no such variable. */
+static const struct document_node *find_variable(const struct document_node *container, const char *keys,
+                                                 const char *text)
+{
+    const struct document_node *variable = document_first(container, "env");
+    while (variable != NULL && !has(variable, keys, text)) {
+        variable = variable->next;
+    }
+    return variable;
+}
+
+static enum exit_code find_container(struct kubernetes *self, const struct document_node *deployment)
 {
     const struct document_node *container = document_first(deployment, "spec template spec containers");
     for (; container != NULL; container = container->next) {
-        for (const struct document_node *each = document_first(container, "env"); each != NULL; each = each->next) {
-            if (has(each, "name", "QVT_SERVICE")) {
-                return document_text(each, "value");
-            }
+        if (find_variable(container, "valueFrom fieldRef fieldPath", HASH_FIELD) != NULL) {
+            self->container = document_text(container, "name");
+            release_name_service(&self->release,
+                                 document_text(find_variable(container, "name", "QVT_SERVICE"), "value"), self->name);
+            return EXIT_DONE;
         }
     }
-    return command_or_empty(NULL);
+    return report(EXIT_REFUSED, "no container of deployment %s takes QVT_BUILD from the field " HASH_FIELD, self->name);
 }
 
-/* Leaves the build NULL if the controller has not made its ReplicaSet yet. */
 static enum exit_code find_build(struct kubernetes *self)
 {
-    const struct document_node *deployment, *sets = NULL;
-    EXIT_TRY(get_deployment(self, &deployment));
-    if (has(deployment, "spec paused", "true")) {
-        return report(EXIT_REFUSED, "deployment %s is paused; `kubectl rollout resume` lets it go on", self->name);
-    }
-    release_name_service(&self->release, find_service(deployment), self->name);
+    const struct document_node *deployment, *sets;
+    EXIT_TRY(get_observed(self, &deployment));
+    EXIT_TRY(find_container(self, deployment));
+    EXIT_TRY(list_replica_sets(self, &sets));
     self->revision = document_text(deployment, REVISION);
-    EXIT_TRY(is_observed(deployment) ? list_replica_sets(self, &sets) : EXIT_DONE);
     for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
         if (has(set, "owner", self->name) && has(set, "revision", self->revision)) {
             self->release.build = document_text(set, "build");
+            return EXIT_DONE;
         }
     }
-    return EXIT_DONE;
+    return report(EXIT_REFUSED, "deployment %s has no ReplicaSet of its revision %s", self->name, self->revision);
 }
 
 static enum exit_code prepare(struct release *release)
@@ -80,19 +122,14 @@ static enum exit_code prepare(struct release *release)
     struct kubernetes *self = (struct kubernetes *)release;
     char *argument = release->invocation->argument, *slash = strchr(argument, '/');
     self->name = slash != NULL && strncmp(argument, "deploy", strlen("deploy")) == 0 ? slash + 1 : argument;
+    if (!isalnum((unsigned char)self->name[0]) || strchr(self->name, '/') != NULL) {
+        return report(EXIT_USAGE, "'%s' is no name of a Deployment", UTF8_SHORT_TEXT(argument));
+    }
     self->kubectl = release_tool(release, "kubectl");
     tool_add(&self->kubectl, WORDS("kubectl"));
     tool_add_flag(&self->kubectl, "--namespace", self->namespace);
     tool_add_flag(&self->kubectl, "--context", self->context);
-    for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms; session_now_ms() < end_ms;
-         waiting_pause()) {
-        EXIT_TRY(find_build(self));
-        if (release->build != NULL) {
-            return EXIT_DONE;
-        }
-    }
-    return report(EXIT_REFUSED, "Kubernetes has made no ReplicaSet for deployment %s within --start-timeout",
-                  self->name);
+    return find_build(self);
 }
 
 /* The answer lives only until the next look, because a release may ask for days. */
@@ -109,7 +146,7 @@ static void show_log(struct release *release)
     struct kubernetes *self = (struct kubernetes *)release;
     char set[512];
     (void)snprintf(set, sizeof set, "replicaset/%s-%s", self->name, release->build);
-    tool_show_log(&self->kubectl, WORDS("logs", set, "--tail", LOG_LINES), set);
+    tool_show_log(&self->kubectl, WORDS("logs", set, "--container", self->container, "--tail", LOG_LINES), set);
 }
 
 /* A plain undo could deploy another rejected build, so this names the revision. */
@@ -117,8 +154,8 @@ static enum exit_code go_back(struct kubernetes *self)
 {
     const struct document_node *deployment, *sets;
     EXIT_TRY(list_replica_sets(self, &sets));
-    EXIT_TRY(get_deployment(self, &deployment));
-    if (!is_observed(deployment) || !has(deployment, REVISION, self->revision)) {
+    EXIT_TRY(get_observed(self, &deployment));
+    if (!has(deployment, REVISION, self->revision)) {
         return report(EXIT_REPLACED, "somebody has changed deployment %s again, so it stays as it is", self->name);
     }
     for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
@@ -132,11 +169,33 @@ static enum exit_code go_back(struct kubernetes *self)
                   self->name);
 }
 
+/* `kubectl rollout status` would fail after a rollout that took longer than progressDeadlineSeconds. */
+static enum exit_code wait_for_pods(const struct kubernetes *self)
+{
+    const struct document_node *deployment;
+    const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;
+    release_say(&self->release, "waiting for the pods of deployment %s", self->name);
+    for (const char *revision = self->revision; session_now_ms() < end_ms; waiting_pause()) {
+        EXIT_TRY(get_observed(self, &deployment));
+        revision = revision != NULL ? revision : document_text(deployment, REVISION);
+        if (!has(deployment, REVISION, revision)) {
+            return report(EXIT_REPLACED, "a later release has changed deployment %s", self->name);
+        }
+        if (is_complete(deployment)) {
+            return EXIT_DONE;
+        }
+    }
+    return report(EXIT_REFUSED, "not all pods of deployment %s have become ready within --start-timeout", self->name);
+}
+
 static enum exit_code finish(struct release *release, bool has_won)
 {
     struct kubernetes *self = (struct kubernetes *)release;
-    EXIT_TRY(has_won ? EXIT_DONE : go_back(self));
-    return tool_run(&self->kubectl, WORDS("rollout", "status", "deployment", self->name));
+    if (!has_won) {
+        EXIT_TRY(go_back(self));
+        self->revision = NULL; /* an undo gets a new one */
+    }
+    return wait_for_pods(self);
 }
 
 static enum exit_code run(const struct invocation *invocation)
