@@ -11,8 +11,11 @@ def cost($place):
   else (.activity.actors // 0) + 1 | log2 | floor # coarse, so that pods are seldom written
   end;
 
-(input | INDEX(.silos[]; .siloId)) as $silos
-| (input | [.drains[].siloId]) as $order
+# `qvtctl silo run --port` appends "_PORT" to the name of the pod, which has no underscore itself.
+def pod: .siloId | split("_")[0];
+
+(input | INDEX(.silos[]; pod)) as $silos
+| (input | [.drains[] | pod]) as $order
 | input | .items[]?.metadata
 | .name as $name
 | ($silos[$name] // empty | cost($order | index([$name])) | tostring) as $cost

@@ -25,7 +25,7 @@ spec:
           envFrom: [{configMapRef: {name: tracker}}]
           # A liveness probe must not ask the tracker, or an outage of the tracker would restart every silo.
           readinessProbe:
-            exec: {command: [sh, -c, 'qvtctl silo ready "$SILO_ID" --remember /dev/shm/qvt-ready --timeout 3s']}
+            exec: {command: [qvtctl, silo, ready, --remember=/dev/shm/qvt-ready, --timeout=3s]}
             periodSeconds: 5
             timeoutSeconds: 10 # well above --timeout, or trackers that hang would make the probe fail
           lifecycle:

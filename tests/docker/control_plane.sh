@@ -18,4 +18,5 @@ kube-apiserver --etcd-servers="$etcd" --bind-address="$address" --secure-port="$
 until kubectl get --raw /readyz; do sleep 0.5; done
 touch ready
 exec kube-controller-manager --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0 --kube-api-qps=200 \
+    --horizontal-pod-autoscaler-sync-period=1s --horizontal-pod-autoscaler-downscale-stabilization=15s \
     --controllers="deployment,replicaset,statefulset,disruption,serviceaccount,endpointslice${6:+,$6}"

@@ -1,12 +1,13 @@
 """A real control plane of Kubernetes on loopback, and a kubelet that is light enough for many pods.
 
 A pod's container is a registration at the tracker, with the service and the build of the pod's variables. Its version never
-changes. It reports calls for the slots that the routes give it. The probe and the hook are those of the pod's manifest, and run
-as local processes.
+changes. It reports calls for the slots that the routes give it. The probe is that of the pod's manifest, and runs as a local
+process.
 """
 
 import contextlib
 import http.client
+import http.server
 import itertools
 import json
 import os
@@ -14,6 +15,7 @@ import signal
 import ssl
 import subprocess
 import sys
+import threading
 import time
 import urllib.request
 from collections import Counter
@@ -37,6 +39,37 @@ def run_at_once(function, items):
         list(threads.map(function, items))
 
 
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        body = self.server.answer(self.path)
+        if body is None:
+            return self.send_error(404)
+        kind, text = ("text/plain", body) if isinstance(body, str) else ("application/json", json.dumps(body))
+        self.send_response(200)
+        self.send_header("Content-Type", kind)
+        self.send_header("Content-Length", len(text))
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+    def log_message(self, *_):
+        pass
+
+
+class HttpsServer(http.server.ThreadingHTTPServer):
+    """Has the certificate of the control plane's folder. answer(path) returns a text, a dictionary for JSON, or None."""
+
+    def __init__(self, folder, answer):
+        super().__init__(("127.0.0.1", 0), Handler)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(folder / "api.crt", folder / "api.key")
+        self.socket, self.answer = tls.wrap_socket(self.socket, server_side=True), answer
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def close(self):
+        self.shutdown()
+        self.server_close()
+
+
 class ControlPlane:
     def __init__(self, folder, *more_controllers):
         self.folder, self.port = Path(folder), harness.free_port()
@@ -45,6 +78,7 @@ class ControlPlane:
         make_certificate(folder)
         self.tls = ssl.create_default_context(cafile=self.folder / "api.crt")
         self.tls.load_cert_chain(self.folder / "api.crt", self.folder / "api.key")
+        self.logs = HttpsServer(self.folder, lambda path: f"the kubelet was asked for {path}\n")
         ports = map(str, (self.port, harness.free_port(), harness.free_port()))
         with open(self.folder / "log", "w") as log:
             script = Path(__file__).with_name("control_plane.sh")
@@ -61,6 +95,7 @@ class ControlPlane:
     def close(self):
         os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
+        self.logs.close()
 
     def ask(self, method, path, body=None, allowed=(200, 201)):
         connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=self.tls)
@@ -89,14 +124,17 @@ class Pod:
     def bind(self):
         """False: a controller has deleted the pod meanwhile."""
         ask = self.kubelet.plane.ask
-        ask("POST", "/api/v1/nodes", {"metadata": {"name": self.node}})
+        status = {"addresses": [{"type": "InternalIP", "address": "127.0.0.1"}],
+                  "daemonEndpoints": {"kubeletEndpoint": {"Port": self.kubelet.plane.logs.server_port}}}
+        ask("POST", "/api/v1/nodes", {"metadata": {"name": self.node}, "status": status})
         binding = {"metadata": {"name": self.name, "uid": self.uid}, "target": {"name": self.node}}
         return ask("POST", f"{self.path}/binding", binding, allowed=(201, 404, 409))["code"] == 201
 
     def start(self, address):
         """Nobody connects to the address."""
         self.shm.mkdir()
-        self.kubelet.plane.ask("PATCH", f"{self.path}/status", {"status": {"phase": "Running", "podIP": address}})
+        status = {"phase": "Running", "podIP": address, "startTime": time.strftime("%FT%TZ", time.gmtime())}
+        self.kubelet.plane.ask("PATCH", f"{self.path}/status", {"status": status})
         self.variables = pod_variables(self.manifest, address, self.kubelet.read_config_map)
         self.is_broken = BROKEN in (self.tag, *self.variables.values())
         names = [f"{flag}={self.variables[name]}" for flag, name in (("--service", "QVT_SERVICE"), ("--build", "QVT_BUILD"))
@@ -108,10 +146,10 @@ class Pod:
         self.kubelet.ask_tracker(f"silos/{self.name}/heartbeat", {"calls": [count]})
 
     def execute(self, action, timeout_s):
-        """Nobody calls these silos, so the hook need not wait for callers."""
-        words = [word.replace("/dev/shm", str(self.shm)).replace("sleep 10", "true") for word in action["exec"]["command"]]
+        """All pods have one host name here, so the command gets the pod's name."""
+        words = [word.replace("/dev/shm", str(self.shm)).removeprefix("/qvt/") for word in action["exec"]["command"]]
         try:
-            return subprocess.run(words, env={**self.kubelet.environment, "HOSTNAME": self.name}, capture_output=True,
+            return subprocess.run([*words, self.name], env=self.kubelet.environment, capture_output=True,
                                   timeout=timeout_s).returncode == 0
         except subprocess.TimeoutExpired:
             return False
@@ -132,7 +170,7 @@ class Pod:
         return self.probed_at is None or time.monotonic() > self.probed_at + period_s
 
     def stop(self):
-        assert self.execute(self.container["lifecycle"]["preStop"], PATIENCE_S)
+        self.kubelet.qvtctl("silo", "drain", self.name)
         self.kubelet.qvtctl("silo", "unregister", self.name)
         self.kubelet.plane.ask("DELETE", f"{self.path}?gracePeriodSeconds=0")
 

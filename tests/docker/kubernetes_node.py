@@ -85,6 +85,7 @@ class Pod:
                  for word in self.container.get("command", []) + self.container.get("args", [])]
         entry = [f"--entrypoint={words.pop(0)}"] if "command" in self.container else []
         docker("run", "--detach", "--no-healthcheck", f"--name={self.id}", *IN_NETWORK, f"--ip={self.address}",
+               f"--hostname={self.name}",
                f"--user={user['runAsUser']}:{user['runAsGroup']}", f"--read-only={rights['readOnlyRootFilesystem']}",
                f"--cap-drop={rights['capabilities']['drop'][0]}", "--security-opt=no-new-privileges",
                f"--memory={self.container['resources']['limits']['memory']}B", *self.mounts(), *self.aliases(),

@@ -4,16 +4,21 @@
 A story that needs a rollout to stay in one step gives that step an approval.
 """
 
+import json
 import signal
+import subprocess
+from collections import Counter
 
 import yaml
 
 from kubernetes_light import BROKEN, harness
-from kubernetes_rollout_test import NEW, NEXT, OLD, QUICK, Case, block, command, manifests, replace
+from kubernetes_metrics import Metrics
+from kubernetes_rollout_test import LONG, NEW, NEXT, OLD, QUICK, RELEASE, Case, block, command, manifests, replace
 from kubernetes_rollout_test import setUpModule  # noqa: F401
 
 AT_HALF = "5%:1s,50%:approval,100%:1s"
 AT_THE_END = "5%:1s,50%:1s,100%:approval"
+DRAIN = "kubectl drain " + command("--delete-emptydir")
 OLD_READY, NEW_READY, NEW_HELD = (OLD, True), (NEW, True), (NEW, False)
 
 
@@ -51,6 +56,7 @@ class Stories:
     def test_a_bad_image_and_its_fix(self):
         self.begin()
         self.expect_red(BROKEN)
+        self.expect_all(OLD)
         self.expect_green(NEW)
 
     def test_a_rejected_build_stays_rejected_until_somebody_starts_it(self):
@@ -61,7 +67,10 @@ class Stories:
         self.expect_all(OLD)
         self.set_steps(QUICK)
         with self.release(NEW, 21):
-            self.expect({OLD_READY: self.replicas, NEW_HELD: self.replicas if self.keeps_current else 1})
+            pass
+        self.expect_all(OLD)
+        self.deploy(NEW)
+        self.expect({OLD_READY: self.replicas, NEW_HELD: self.replicas if self.keeps_current else 1})
         self.shell(replace(command("qvtctl rollout start"), "BUILD", build))
         self.expect_all(NEW)
 
@@ -73,7 +82,7 @@ class Stories:
 
     def test_the_next_release_comes_in_the_last_step(self):
         self.begin(AT_THE_END)
-        with self.release(NEW, 21):
+        with self.release(NEW, 23):
             self.expect_share(1)
             self.set_steps(QUICK)
             self.expect_green(NEXT)
@@ -85,7 +94,7 @@ class Stories:
             pod.is_broken = pod.tag == NEW
         self.expect_rollouts("ROLLED_BACK")
         self.assertAlmostEqual(self.share(lambda pod: pod.is_broken), 0 if self.keeps_current else 0.8, places=2)
-        self.go_back(OLD)
+        self.shell(RELEASE, 21)
         self.expect_all(OLD)
 
     def test_the_job_runs_again_after_an_undo(self):
@@ -101,7 +110,7 @@ class Stories:
         variables, container["env"] = container["env"], []
         self.begin()
         container["env"] = variables
-        self.expect_red(BROKEN)
+        self.assertIn("has no revision with the current build", self.expect_red(BROKEN))
         self.expect_green(NEW)
 
 
@@ -150,7 +159,7 @@ class ShortAbsences(Helm):
 
     def drain(self, pods):
         """Each pod has a node of its own."""
-        self.shell(f"kubectl drain {' '.join(pod.node for pod in pods)}")
+        self.shell(f"{DRAIN} {' '.join(pod.node for pod in pods)}")
         self.assertFalse(set(pods) & set(self.kubelet.pods.values()))
         self.expect_share(0.5)
         self.expect_budget(healthy=self.replicas, allowed=1)
@@ -188,7 +197,7 @@ class PausedWithOneExtraPod(LongCase):
         self.expect_budget(healthy=10, allowed=1)
 
     def test_the_successor_of_a_ready_new_pod_is_ready(self):
-        self.shell(f"kubectl drain {self.kubelet.find(*NEW_READY)[0].node}")
+        self.shell(f"{DRAIN} {self.kubelet.find(*NEW_READY)[0].node}")
         self.expect_share(0.5)
         self.expect_budget(healthy=10, allowed=1)
 
@@ -206,7 +215,7 @@ class PausedWithOneExtraPod(LongCase):
             return sum(endpoint["conditions"]["ready"] for each in slices for endpoint in each["endpoints"])
 
         self.kubelet.until(lambda: published() == 17, "a Service with the held pods")
-        self.shell(f"kubectl drain {self.kubelet.find(*OLD_READY)[0].node} --disable-eviction")
+        self.shell(f"{DRAIN} {self.kubelet.find(*OLD_READY)[0].node} --disable-eviction")
         self.expect(pods)
         self.shell("""kubectl patch deployment/orders -p '{"spec": {"progressDeadlineSeconds": 1}}'""")
         self.assertIn("progress deadline", self.shell("kubectl rollout status deployment/orders", 1))
@@ -276,6 +285,257 @@ class StatefulSet(LongCase):
         self.assertEqual(self.kubelet.count(), {OLD_READY: 5, NEW_HELD: 5})
         self.shell(block("sh", "kubectl delete"))
         self.expect_all(OLD)
+
+
+class Release(LongCase):
+    """What can happen to `qvtctl release kubernetes`."""
+
+    keeps_current = True
+    replicas = 2
+
+    def deployed(self):
+        return self.get("apps", "deployments/orders")["spec"]["template"]["spec"]["containers"][0]
+
+    def expect_deployed(self, tag):
+        self.assertEqual(self.deployed()["image"], f"shop/orders:{tag}")
+
+    def expect_text(self, job, text):
+        self.kubelet.until(lambda: text in job.log.read_text() or job.poll() is not None, text)
+        self.assertIsNone(job.poll())
+
+    def test_the_second_bad_build_in_a_row_goes_back_to_the_good_one(self):
+        self.begin(LONG)
+        self.deploy(BROKEN)
+        self.expect_rollouts("ROLLED_BACK")
+        self.expect_red(NEW, payments=BROKEN)
+        self.expect_deployed(OLD)
+        self.expect_all(OLD)
+
+    def test_a_rollback_after_the_end_brings_the_earlier_pods_back(self):
+        with self.release(OLD):
+            self.set_steps(QUICK)
+        self.replicas = 3
+        self.expect_green(NEW)
+        self.shell(f"qvtctl rollout rollback orders\n{RELEASE}", 21)
+        self.assertEqual(len(self.kubelet.find(*OLD_READY)), self.replicas)
+        self.expect_all(OLD)
+
+    def test_pods_that_do_not_come_up_fail_it_and_the_next_run_goes_on(self):
+        self.begin()
+        self.kubelet.starts_pods = False
+        with self.release(NEW, 1, "--start-timeout=15s") as job:
+            pass
+        self.assertIn("has not come up", job.log.read_text())
+        self.assertEqual(self.kubelet.count(), {OLD_READY: 2})
+        self.kubelet.starts_pods = True
+        self.shell(RELEASE)
+        self.expect_all(NEW)
+
+    def test_a_later_apply_replaces_a_build_without_pods(self):
+        self.begin()
+        self.kubelet.starts_pods = False
+        with self.release(NEW, 23) as job:
+            self.expect_text(job, "releasing")
+            self.deploy(NEXT)
+        self.expect_deployed(NEXT)
+
+    def test_a_rollback_does_not_undo_a_later_apply(self):
+        """The later apply comes while the release reads the log of the rejected build."""
+        self.begin(LONG)
+        self.write("bin/kubectl", """#!/bin/sh
+            PATH=${PATH#*:}
+            [ "$1" != logs ] || kubectl set image deployment/orders orders=shop/orders:fix
+            exec kubectl "$@" """).chmod(0o700)
+        self.deploy(BROKEN)
+        self.assertIn("stays as it is", self.shell(f"PATH=$PWD/bin:$PATH {RELEASE}", 21))
+        self.expect_deployed("fix")
+
+    def test_a_freeze_and_the_end_of_its_time_undo_nothing(self):
+        self.begin()
+        self.shell(f"qvtctl policy set orders --keep-current --steps={AT_HALF} --on-bad-version=freeze")
+        self.deploy(NEW)
+        self.expect_share(0.5)
+        self.shell(f"{RELEASE} --for=1s", 22)
+        self.shell(f"qvtctl rollout freeze orders --why 'wrong prices'\n{RELEASE}", 20)
+        self.expect_deployed(NEW)
+
+    def test_two_runs_outlast_a_scale_out_and_the_progress_deadline(self):
+        self.manifests["Deployment"]["spec"]["progressDeadlineSeconds"] = 1
+        self.begin_until(AT_HALF, 0.5)
+        with self.kubelet.job(RELEASE) as first, self.kubelet.job(f"{RELEASE} --output=json >result.json"):
+            self.expect_text(first, "approv")
+            self.replicas = 3
+            self.shell("kubectl scale deployment/orders --replicas=3")
+            self.expect_share(0.5)
+            self.assertIn("progress deadline", self.shell("kubectl rollout status deployment/orders", 1))
+            self.approve()
+            harness.until(lambda: "COMPLETED" in first.log.read_text())  # no probe runs meanwhile
+            self.assertRaises(subprocess.TimeoutExpired, first.wait, 3)
+        self.assertEqual(json.loads(self.shell("cat result.json"))["rollout"]["state"], "ROLLOUT_STATE_COMPLETED")
+        self.expect_all(NEW)
+
+    def test_a_field_that_the_undo_has_restored_outlives_the_next_apply(self):
+        """The manual warns of this."""
+        self.template["spec"]["containers"][0]["workingDir"] = "/old"
+        self.begin()
+        del self.template["spec"]["containers"][0]["workingDir"]
+        self.expect_red(BROKEN)
+        self.deploy(NEW)
+        self.assertIn("workingDir", self.deployed())
+        self.template["spec"]["containers"][0]["workingDir"] = "/old"
+        self.deploy(OLD)
+        del self.template["spec"]["containers"][0]["workingDir"]
+        self.deploy(NEW)
+        self.assertNotIn("workingDir", self.deployed())
+
+    def test_after_the_undo_an_apply_on_the_server_needs_force(self):
+        self.set_steps(LONG)
+        apply = "kubectl apply --server-side -k ."
+        for tag, code in ((OLD, 0), (BROKEN, 21)):
+            self.commit(tag)
+            self.shell(f"{apply}\n{RELEASE}", code)
+        self.commit(NEW)
+        self.assertIn("conflict", self.shell(apply, 1))
+        self.shell(f"{apply} {command('--force-conflicts')}")
+
+    def test_mistakes_end_it_at_once(self):
+        self.begin()
+        self.assertIn('"order" not found', self.shell(RELEASE[:-1], 1))
+        self.assertIn('"orders" not found', self.shell(f"{RELEASE} -n default", 1))
+        self.assertIn("nowhere", self.shell(f"{RELEASE} --context nowhere", 1))
+        self.assertIn("no name of a Deployment", self.shell("qvtctl release kubernetes statefulset/orders", 2))
+        self.assertIn("kubectl cannot run", self.shell(f"PATH={harness.BIN_DIR} {RELEASE}", 1))
+        self.assertIn("is paused", self.shell(f"kubectl rollout pause deployment/orders\n{RELEASE}", 1))
+        self.shell("kubectl rollout resume deployment/orders\nkubectl set env deployment/orders QVT_BUILD=fixed")
+        self.assertIn("pod-template-hash", self.shell(RELEASE, 1))
+
+    def test_an_account_needs_only_the_rights_that_the_manual_names(self):
+        def allow(verb, resources):
+            name = f"{verb}-{resources}".replace("/", "-")
+            self.shell(f"""kubectl create role {name} --verb={verb} --resource={resources}
+                kubectl create rolebinding {name} --role={name} --serviceaccount={self.kubelet.namespace}:default""")
+
+        self.begin(LONG)
+        self.shell("""kubectl config set-credentials ci --token="$(kubectl create token default)"
+            kubectl config set-context ci --cluster=test --user=ci""")
+        self.deploy(BROKEN)
+        release = f"qvtctl release kubernetes deployment.apps/orders --context ci --namespace {self.kubelet.namespace}"
+        self.assertIn("cannot get", self.shell(release, 1))
+        allow("get", "deployments,pods,pods/log")
+        allow("list", "replicasets,pods")
+        allow("get", "replicasets")
+        self.assertRegex(self.shell(release, 21), "(?s)the kubelet was asked.*cannot patch")
+        self.expect_deployed(BROKEN)
+        allow("patch", "deployments")
+        self.assertNotIn("forbidden", self.shell(release, 21))
+        self.expect_all(OLD)
+
+
+class Autoscaled(LongCase):
+    """The load is that of 3.6 pods at the manual's target."""
+
+    keeps_current = True
+    replicas = 4
+    load_cores = 2.5
+    rounds = 35  # of the autoscaler, a second each. That is longer than the query's window and the delay of a scale-in together
+    other_metric = None
+
+    def setUp(self):
+        super().setUp()
+        self.template["spec"]["containers"][0]["resources"] = {"requests": {"cpu": 1}}
+        self.begin()
+        (rule,) = yaml.safe_load(block("yaml", "# adapter-values.yaml"))["rules"]["external"]
+        self.metrics = Metrics(self.kubelet, rule, self.load_cores)
+        self.addCleanup(self.metrics.close)
+        self.metrics.register()
+        (trigger,) = yaml.safe_load(block("yaml", "type: prometheus"))
+        query = replace(trigger["metadata"]["query"], "shop", self.kubelet.namespace)
+        self.kubelet.until(lambda: self.metrics.cpu_seconds and abs(sum(self.metrics.query(query)) - self.load_cores) < 0.1,
+                           "the load in the query for KEDA")
+
+        autoscaler = yaml.safe_load(block("yaml", "# autoscaler.yaml"))
+        if self.other_metric:
+            autoscaler["spec"]["metrics"] = [self.other_metric]
+        self.write("autoscaler.yaml", yaml.safe_dump(autoscaler))
+        del self.manifests["Deployment"]["spec"]["replicas"]
+        self.commit(OLD)
+        self.shell("kubectl kustomize . >web.yaml\n" + block("sh", "set-last-applied"))
+        self.addCleanup(self.shell, "kubectl delete -f autoscaler.yaml")
+        self.assertEqual(self.sizes(rounds=3), {4})
+
+    def sizes(self, rounds=rounds):
+        """The values that `replicas` has in the next rounds of the autoscaler."""
+        seen, end = set(), self.metrics.answers + rounds
+        self.kubelet.until(lambda: seen.add(self.size()) or self.metrics.answers >= end, "the autoscaler's rounds")
+        return seen
+
+    def size(self):
+        return self.get("apps", "deployments/orders")["spec"]["replicas"]
+
+    def serving(self):
+        """How many pods have slots, by the tag of the image."""
+        slots = self.kubelet.slots()
+        return Counter(pod.tag for pod in self.kubelet.pods.values() if slots[pod.name])
+
+    def deploy_until(self, steps, share):
+        self.set_steps(steps)
+        self.deploy(NEW)
+        self.kubelet.until(lambda: self.share(lambda pod: pod.tag == NEW) == share, f"the share {share}")
+
+    def roll_back(self):
+        """The rejected pods stay, as with Argo CD or Flux."""
+        self.set_steps(LONG)
+        self.deploy(BROKEN)
+        self.expect_rollouts("ROLLED_BACK")
+
+    def double_load(self, sizes, *tags):
+        """Afterwards the builds with these tags serve, each with one of these numbers of pods."""
+        self.metrics.load_cores *= 2
+        self.assertLessEqual(max(self.sizes()), max(sizes))
+        self.kubelet.until(lambda: self.serving() == dict.fromkeys(tags, self.size()), "the pods that serve")
+        print(f"{dict(self.serving())} serve ... ", end="", flush=True)
+        self.assertIn(self.size(), sizes)
+
+
+class AutoscaledBySum(Autoscaled):
+    def test_a_release_loses_no_pod_and_more_load_adds_pods(self):
+        old = self.kubelet.find(*OLD_READY)
+        self.deploy_until(AT_THE_END, 1)
+        self.assertEqual(self.sizes(), {4})
+        self.assertEqual(self.kubelet.find(*OLD_READY), old)
+        self.approve()
+        self.assertEqual(self.sizes(), {4})
+        self.expect_all(NEW)
+        self.double_load({7, 8}, NEW)
+
+    def test_more_load_in_a_step_adds_pods_of_both_builds(self):
+        self.deploy_until(AT_HALF, 0.5)
+        self.double_load({7, 8}, OLD, NEW)
+        self.approve()
+        self.expect_rollouts("COMPLETED")
+
+    def test_more_load_after_a_rollback_adds_good_pods(self):
+        self.roll_back()
+        self.double_load({7, 8}, OLD)
+
+
+class AutoscaledByUtilization(Autoscaled):
+    """The usual target fails in the same stories, as the manual says."""
+
+    other_metric = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 70}}}
+
+    def test_a_release_loses_pods(self):
+        self.deploy_until(AT_THE_END, 1)
+        self.replicas = 2
+        self.expect_share(1)
+
+    def test_more_load_in_a_step_adds_no_pod(self):
+        self.deploy_until(AT_HALF, 0.5)
+        self.double_load({4}, OLD, NEW)
+
+    def test_more_load_after_a_rollback_adds_no_pod(self):
+        self.roll_back()
+        self.double_load({4}, OLD)
 
 
 if __name__ == "__main__":

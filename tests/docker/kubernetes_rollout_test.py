@@ -22,9 +22,10 @@ import manual  # kubernetes_light has put tests/support on the path
 OLD, NEW, NEXT = "9f3c2ab", "41d07e5", "c0ffee1"  # tags of images
 SLOTS = 1024
 QUICK = "5%:1s,25%:1s,50%:1s,100%:1s"
+RELEASE = "qvtctl release kubernetes orders"
 LONG = "5%:1h,100%"
 PAGE = manual.read("tasks/kubernetes.md", "tasks/kubernetes-trackers.md", "tasks/ci.md", "reference/kubernetes.md",
-                   "reference/chart.md")
+                   "reference/chart.md", "tasks/kubernetes-autoscale.md")
 
 
 def block(language, words):
@@ -65,7 +66,7 @@ def slots_of_builds(changes):
 
 def setUpModule():
     global plane
-    plane = ControlPlane(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
+    plane = ControlPlane(unittest.enterModuleContext(tempfile.TemporaryDirectory()), "horizontalpodautoscaling")
     unittest.addModuleCleanup(plane.close)
     plane.wait()
 
@@ -90,8 +91,6 @@ class Case(harness.TestCase):
         self.template = self.manifests["Deployment"]["spec"]["template"]
         if not self.keeps_current:
             self.manifests["Deployment"]["spec"]["strategy"]["rollingUpdate"].update(yaml.safe_load(command("maxSurge: 1")))
-        self.write("release.sh", block("sh", "# release.sh FOLDER")).chmod(0o700)
-        self.write("back.sh", block("sh", "# back.sh")).chmod(0o700)
 
     def tearDown(self):
         """A share is rounded up to whole slots. While pods are missing, the even share is that of the pods that run."""
@@ -116,7 +115,8 @@ class Case(harness.TestCase):
         return path
 
     def commit(self, tag, payments="payments.shop.svc"):
-        self.manifests[self.kind]["spec"]["replicas"] = self.replicas
+        if "replicas" in self.manifests[self.kind]["spec"]:
+            self.manifests[self.kind]["spec"]["replicas"] = self.replicas
         self.template["spec"]["containers"][0]["image"] = f"shop/orders:{tag}"
         self.write("orders.yaml", yaml.safe_dump_all(self.manifests.values()))
         self.write("kustomization.yaml", replace(block("yaml", "# kustomization.yaml"), "payments.shop.svc", payments))
@@ -125,16 +125,17 @@ class Case(harness.TestCase):
         self.commit(tag)
         self.shell("kubectl apply --validate=strict -k .")
 
-    def release(self, tag, code=0, **settings):
-        """Runs the manual's CI job beside a block."""
+    def release(self, tag, code=0, flags="", **settings):
+        """Runs the manual's commands beside a block."""
         self.commit(tag, **settings)
-        return self.kubelet.job("./release.sh .", code)
+        return self.kubelet.job(f'{manual.block(manual.read("tasks/kubernetes.md"), "sh", RELEASE).rstrip()} {flags}', code)
 
     def go_back(self, tag):
-        """Runs the manual's script with the first build that had this image."""
+        """Deploys the first build that had this image."""
         sets = sorted(self.get("apps", "replicasets")["items"], key=lambda each: each["metadata"]["creationTimestamp"])
         first = next(each for each in sets if each["spec"]["template"]["spec"]["containers"][0]["image"].endswith(tag))
-        self.shell(f"./back.sh {first['metadata']['labels']['pod-template-hash']}")
+        revision = first["metadata"]["annotations"]["deployment.kubernetes.io/revision"]
+        self.shell(f"kubectl rollout undo deployment/orders --to-revision={revision}")
 
     def begin(self, steps=QUICK):
         self.set_steps(steps)
@@ -179,43 +180,30 @@ class Case(harness.TestCase):
         self.expect_all(tag)
 
     def expect_red(self, tag, **settings):
-        """The first step is long, so only the calls decide."""
+        """The first step is long, so only the calls decide. Returns what the release printed."""
         self.set_steps(LONG)
-        with self.release(tag, 21, **settings):
+        with self.release(tag, 21, **settings) as job:
             pass
         self.assertEqual(self.rollouts()[-1], "ROLLED_BACK")
-        self.kubelet.probe_all()
-        self.assertEqual([pod.name for pod in self.kubelet.pods.values() if pod.is_broken and pod.is_ready], [])
         self.assertEqual(self.share(lambda pod: pod.is_broken), 0)
         self.set_steps(QUICK)
+        return job.log.read_text()
 
 
-class ShortStories:
+class KeepCurrent(Case):
+    keeps_current = True
     replicas = 4
 
-    def test_a_good_image_a_bad_setting_its_fix_and_the_way_back(self):
+    def test_a_good_image_stays_and_a_bad_setting_is_taken_back(self):
         self.begin()
         self.expect_green(NEW)
-        self.expect_red(NEW, payments=BROKEN)
-
-        self.kubelet.starts_pods = False
-        with self.release(NEW, payments="payments.bank.svc") as job:
-            self.kubelet.until(lambda: "has not begun" in job.log.read_text() or job.poll() is not None, "the job's wait")
-            self.assertIsNone(job.poll(), "the job has ended before a new pod has started")
-            self.kubelet.starts_pods = True
-        self.assertEqual(self.rollouts(), ["COMPLETED", "ROLLED_BACK", "COMPLETED"])
+        good = set(self.kubelet.pods)
+        printed = self.expect_red(NEW, payments=BROKEN)
+        build = re.search(r"releasing build (\w+)", printed)[1]
+        self.assertRegex(printed, rf"\| the kubelet was asked for /containerLogs/\S+/orders-{build}-\w+/orders\?tailLines=20")
         self.expect_all(NEW)
-
-        self.go_back(OLD)
-        self.expect({(OLD, True): self.replicas})
-
-
-class KeepCurrent(ShortStories, Case):
-    keeps_current = True
-
-
-class OneExtraPod(ShortStories, Case):
-    pass
+        self.shell(RELEASE)
+        self.assertEqual((set(self.kubelet.pods), self.rollouts()), (good, ["COMPLETED", "ROLLED_BACK"]))
 
 
 class Manifests(harness.TestCase):
@@ -225,22 +213,24 @@ class Manifests(harness.TestCase):
         for name in ("web.yaml", "proxy.yaml"):
             Path(self.folder, name).write_text(manual.block(page, "yaml", f"# {name}"))
         install = manual.block(page, "sh", "helm install").replace("kubernetes/chart", str(harness.ROOT / "kubernetes/chart"))
-        apply, release = (manual.block(page, "sh", words).splitlines()[0] for words in ("kubectl apply", "kubectl set image"))
+        apply = manual.block(page, "sh", "kubectl apply").splitlines()[0]
         kubelet = Kubelet(plane, self.folder, self.serve())
         kubelet.starts_pods = False
-        kubelet.shell(f"{install}{apply} --validate=strict\n{release}\nkubectl get service/qvtd statefulset/qvtd")
+        kubelet.shell(f"{install}{apply} --validate=strict\nkubectl get service/qvtd statefulset/qvtd")
 
         web, other = (manifests(text)["Deployment"]["spec"] for text in
                       (manual.block(page, "yaml", "# web.yaml"), block("yaml", "# orders.yaml")))
-        self.assertEqual(*((spec["strategy"], spec["template"]["spec"]["containers"][0]["readinessProbe"])
-                           for spec in (web, other)))
+        pods = [spec["template"]["spec"] for spec in (web, other)]
+        pods[0]["containers"][0]["readinessProbe"]["exec"]["command"].remove("--port=8080")
+        self.assertEqual(web["strategy"], other["strategy"])
+        self.assertEqual(*((pod["initContainers"], pod["containers"][0]["readinessProbe"]) for pod in pods))
 
     def test_the_manifests_have_the_settings_of_the_manual(self):
         def settings(found):
             spec = found["Deployment"]["spec"]
             container = spec["template"]["spec"]["containers"][0]
             names = [variable for variable in container["env"] if variable["name"] in ("QVT_SERVICE", "QVT_BUILD")]
-            return (json.dumps(container["readinessProbe"]).replace("SILO_ID", "HOSTNAME"), names, spec["strategy"],
+            return (json.dumps(container["readinessProbe"]).replace("/qvt/", ""), names, spec["strategy"],
                     spec["progressDeadlineSeconds"], found["PodDisruptionBudget"],
                     found["Service"]["spec"]["publishNotReadyAddresses"])
 

@@ -130,8 +130,8 @@ class Kubernetes(unittest.TestCase):
         silos = {"dead": {"status": "SILO_STATUS_DEAD"}, "empty": draining, "draining": draining, "next": {},
                  "later": {}, "suspect": {"suspect": True}, "idle": {}, "busy": {"activity": {"actors": 900}}}
         pods = [{"name": name} for name in ("no-silo", *silos)] + [{"name": "set", "annotations": {COST: "0"}}]
-        state = [{"silos": [{"siloId": name, **silo} for name, silo in {**silos, "set": {}}.items()]},
-                 {"drains": [{"siloId": name} for name in ("next", "draining", "later")]},
+        state = [{"silos": [{"siloId": f"{name}_8080", **silo} for name, silo in {**silos, "set": {}}.items()]},
+                 {"drains": [{"siloId": f"{name}_8080"} for name in ("next", "draining", "later")]},
                  {"items": [{"metadata": pod} for pod in pods]}]
         lines = docker("exec", "-i", self.node.ready("deletion-cost")[0].id, "jq", "-nrf", "/scripts/deletion-cost.jq",
                        input="\n".join(map(json.dumps, state))).stdout.splitlines()
