@@ -77,7 +77,7 @@ class Tours(Reader):
     def test_the_proxy_in_production_and_the_way_out(self):
         first_step = read("start/web-service.md").partition("## 2.")[0]
         self.follow(re.sub(r"(?m)^(qvtctl route|sleep).*\n", "", first_step))
-        self.repeat_until("qvtctl silo get shop-1", "ACTIVE")
+        self.repeat_until("qvtctl silo list", "ACTIVE")
         self.succeed("openssl req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout - >site.pem")
         page, way_out = read("tasks/haproxy.md").split("## Take qvt out again")
         self.follow(page)
@@ -177,26 +177,28 @@ class Tasks(Reader):
         self.follow(read("reference/orleans.md"))
 
     def test_a_release_with_the_unit_for_systemd(self):
-        """systemd checks the unit. A function of the shell runs its commands in place of systemctl."""
-        page = read("tasks/systemd.md").replace("/etc/orders/", f"{self.folder}/orders-")
-        page = page.replace("/usr/bin", str(harness.BIN_DIR))
-        unit = block(page, "ini", "[Unit]").replace("/usr/local/bin", self.folder).replace("sleep 10", "sleep 0.1")
+        """systemd checks the unit. A script runs its command in place of systemctl."""
+        page = re.sub("/(etc|opt)/orders", rf"{self.folder}/\1", read("tasks/systemd.md"))
+        page = self.localize(page).replace("/usr/bin", str(harness.BIN_DIR))
+        unit = block(page, "ini", "[Unit]")
         Path(self.folder, "orders@.service").write_text(unit)
-        self.write_program("orders", '#!/bin/sh\nexec upgrade_silo "$1" 1.0.0 2\n')
         self.assertNotIn("orders", self.succeed("systemd-analyze verify --man=no ./orders@1.service"))
-
-        def values(key):
-            return re.findall(rf"(?m)^{key}=-?(.*)", unit.replace("%i", "$n"))
-
-        (variables,), (file,), (program,) = values("Environment"), values("EnvironmentFile"), values("ExecStart")
-        self.succeed(f"""sudo() {{ "$@"; }}
-            start() {{ env {variables} $(cat {file}) {program} & pids[n]=$!; }}
-            systemctl() {{ {"; ".join(values("ExecStop"))}; kill ${{pids[n]}}; wait ${{pids[n]}}; start; }}
-            echo QVT_BUILD={OLD} >{file}; for n in 1 2 3; do start; done
-            qvtctl policy set orders --steps 5%,25%,50%,100% --step-time 100ms""")
-        self.repeat_until("qvtctl silo list | grep -c ACTIVE", "3")
-        self.follow(page)
-        self.repeat_until(f"qvtctl silo list -o json | grep -o {NEW} | wc -l", "3")
+        values = dict(re.findall(r"(?m)^(\w+)=(.*)", unit.replace("%i", "${3#*@}")))
+        self.write_program("systemctl", f"""#!/bin/sh -ea
+            [ "$1" = enable ] || {{ kill $(cat "$3.pid"); exit; }}
+            {values["Environment"]}; . {values["EnvironmentFile"]}
+            {values["ExecStart"].replace(" -- ", " --check true -- ")} >"$3.log" 2>&1 & echo $! >"$3.pid"
+            """)
+        for script in "start.sh", "stop.sh":
+            self.write_program(script, block(page, "sh", f"# {script}"))
+        self.succeed("PATH=$PWD:$PATH; qvtctl policy set orders --steps 5%,25%,50%,100% --step-time 100ms")
+        for build in OLD, NEW:
+            Path(self.folder, "opt", build).mkdir(parents=True)
+            self.write_program(f"opt/{build}/orders", "#!/bin/sh\nexec sleep 1000\n")
+            self.follow(section(page, "3. Release").replace(NEW, build))
+            self.repeat_until(f"qvtctl services | grep -E '{build} +PROVEN +current +2 '")
+        self.repeat_until("qvtctl silo list | grep -c DEAD", "2")
+        self.assertEqual([f"{NEW}-1", f"{NEW}-2"], sorted(os.listdir(Path(self.folder, "etc"))))
 
     def start_pod(self, manifest, name, build="", port=8080):
         """Runs the command of a Deployment's container as a local process. Returns the container."""

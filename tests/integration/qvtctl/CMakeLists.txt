@@ -22,6 +22,9 @@ qvt_script_test(integration_qvtctl_balance
 qvt_script_test(integration_qvtctl_pipelines
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_pipelines.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_release
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_release.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_guard
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_guard.py"
     LABELS integration)

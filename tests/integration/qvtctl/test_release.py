@@ -100,7 +100,7 @@ class Results(Case):
         self.assertEqual(["start b", "start c", "stop a EMPTY", "stop c EMPTY"], self.calls())
 
     def test_nothing_stops_after_the_time_a_freeze_or_a_replacement(self):
-        self.succeed("qvtctl policy set shop --on-bad-version freeze")
+        self.succeed("qvtctl policy set shop --steps 100%:approval --on-bad-version freeze")
         self.begin("b")
         self.release(TIME_OVER, "b", "--for 0")
         self.begin("c")
