@@ -3,6 +3,7 @@
 
 import contextlib
 import itertools
+import json
 import sqlite3
 import subprocess
 
@@ -15,12 +16,18 @@ BEFORE = build_release("de8478f")
 BOTH_WAYS = ((BEFORE, TODAY), (TODAY, BEFORE))
 STEPS = [{"basisPoints": 5000, "time": "3600s"}, {"basisPoints": 10000, "time": "3600s"}]
 ROLLOUT = {"steps": STEPS, "keepCurrent": True, "maxLoad": 3, "tolerate": {"failures": "1%"}}
+NEW_LISTS = ("endpoints", "acceptedFindings", "unseenEndpoints", "unseenTypes")
+
+
+def without_empty_new_lists(fields):
+    """Today's tracker shows these lists also if they are empty. The earlier one does not know them."""
+    return {key: value for key, value in fields.items() if key not in NEW_LISTS or value != []}
 
 
 def get(server, path):
     answer = server.curl("GET", f"/v1/{path}?linearizable=true")
     assert answer.status == 200, answer
-    return answer.json
+    return json.loads(answer.body, object_hook=without_empty_new_lists)
 
 
 def builds(server):
