@@ -28,7 +28,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             status = 401 if login[0] not in logins else 500 if "BROKEN" in os.environ else 200
         self.send_response(status)
         self.end_headers()
-        self.wfile.write(text.encode())
+        self.wfile.write(text.encode() + b" ")
 http.server.ThreadingHTTPServer(("", int(os.environ.get("PORT", 8080))), Handler).serve_forever()
 """
 DOCKERFILE = f"""FROM qvt-any:{TAG}
@@ -51,10 +51,10 @@ class Visitors:
     def visit(self):
         browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
         try:
-            login = browser.open(f"{self.url}/login", timeout=30).read().decode()
+            login = browser.open(f"{self.url}/login", timeout=30).read().decode().strip()
             for _ in range(10):
                 time.sleep(0.2)
-                self.answers.append(browser.open(f"{self.url}/cart/{login}", timeout=30).read().decode())
+                self.answers.append(browser.open(f"{self.url}/cart/{login}", timeout=30).read().decode().strip())
         except (OSError, http.client.HTTPException) as error:
             self.answers.append(str(error))
         return self.answers[-1]
