@@ -218,17 +218,25 @@ static size_t count_build(const struct containers *all, const char *build, bool 
     return count;
 }
 
-/* The last step of a rollout needs as many silos as the largest build has, so a smaller scale applies only afterwards.
+/* If the file has no scale, the service keeps as many containers as it has. */
+static size_t find_scale(const struct compose *self)
+{
+    size_t most = max_size(count_build(&self->before, self->build, false), 1);
+    for (size_t i = 0; i < self->before.count; i++) {
+        most = max_size(most, count_build(&self->before, self->before.items[i].build, true));
+    }
+    return self->scale != 0 ? self->scale : most;
+}
+
+/* The last step of a rollout needs the service's whole size, so a smaller scale applies only afterwards.
  * `up` would also start the stopped containers of other builds, so it only creates containers. */
 static enum exit_code start(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     EXIT_TRY(list_containers(self, &self->before));
     struct containers all = self->before;
-    size_t wanted = max_size(self->scale, 1);
-    for (size_t i = 0; !release->seen.is_current && i < all.count; i++) {
-        wanted = max_size(wanted, count_build(&all, all.items[i].build, true));
-    }
+    const service_message *service = release->seen.is_current ? NULL : release->seen.service;
+    const size_t wanted = max_size(find_scale(self), service != NULL ? service->size : 0);
     const size_t own = count_build(&all, self->build, false);
     if (own < wanted) {
         char scale[512];
@@ -295,8 +303,7 @@ static enum exit_code finish(struct release *release, bool has_won)
     EXIT_TRY(has_won ? list_containers(self, &all) : EXIT_DONE);
     for (size_t i = 0; i < all.count; i++) {
         const struct container *each = &all.items[i];
-        const bool goes =
-            has_build(each, self->build) ? ++own > self->scale && self->scale > 0 : is_left_over(self, each);
+        const bool goes = has_build(each, self->build) ? ++own > find_scale(self) : is_left_over(self, each);
         EXIT_TRY(goes ? remove_container(self, each) : EXIT_DONE);
     }
     return EXIT_DONE;

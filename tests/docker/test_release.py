@@ -162,7 +162,7 @@ class Slow(Release):
         self.start = self.start.replace("./qvtctl release compose shop", f"{' '.join(COMPOSE)} up -d shop; echo is current")
         self.start_shop()
         text, first = self.file.read_text(), self.containers()
-        for line, error in (("container_name: a", "container_name"), ('ports: ["81:80"]', "publishes"),
+        for line, error in (("container_name: one", "container_name"), ('ports: ["81:80"]', "publishes"),
                             ('ports: ["127.0.0.1:81:80"]', "publishes"), ("network_mode: host", "host's network")):
             self.assertIn(error, self.release(2, "stop_grace_period: 31m", line))
             self.file.write_text(text)
