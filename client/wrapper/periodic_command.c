@@ -106,6 +106,8 @@ static enum periodic_result follow_run(struct periodic_command *command, int64_t
     if (command->pipe < 0 && url_has_scheme(command->text)) {
         (void)end_run(command, PERIODIC_NO_RESULT, now_ms);
         command->has_exited = true;
+        /* A refused connection at the start must not hide a later 404. */
+        command->has_complained &= command->call.fault[0] == '\0' || strcmp(command->fault, command->call.fault) == 0;
         snprintf(command->fault, sizeof command->fault, "%s", command->call.fault);
         return command->fault[0] == '\0' ? PERIODIC_PASSED : PERIODIC_FAILED;
     }

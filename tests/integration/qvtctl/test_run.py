@@ -316,6 +316,7 @@ class Urls(RunTestCase):
         self.assertEqual((128 + signal.SIGTERM, []), (wrapper.exit_code(), answers))
         self.assertEqual({("GET", "/?a", b""), ("POST", "/save", b"")}, set(self.requests))
         self.assertIn("--on-drain got status 302 for POST, and follows no redirect; it printed: log in", wrapper.log())
+        self.assertIn("--on-drain got status 500", wrapper.log())
         self.assertNotIn("--drain-timeout", wrapper.log())
 
     def test_a_server_that_hangs_does_not_hold_up_the_end(self):
