@@ -23,10 +23,11 @@ x-any: &any
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-# With exec, qvtctl is the container's first process. The container's host name is the id of its silo.
 x-silo: &silo
   <<: *any
-  entrypoint: ["sh", "-c", 'exec /examples/any/silo.sh "$$(hostname)" "$$(hostname -i)" 8080 "$$@"', "sh"]
+  entrypoint: >-
+    qvtctl silo run --port 8080 --service orders --ttl 6s --drain-timeout 5m --homed
+    --give http://localhost:8080/slots/{slot} --take http://localhost:8080/slots/{slot}
   restart: on-failure
   stop_grace_period: 310s
 
@@ -41,16 +42,16 @@ x-router: &router
 services:
   v1:
     <<: *silo
-    command: ["v1"]
+    command: --build v1 -- python3 /examples/any/orders.py 0.0.0.0 8080 v1
     scale: 3
   v2:
     <<: *silo
-    command: ["v2"]
+    command: --build v2 -- python3 /examples/any/orders.py 0.0.0.0 8080 v2
     scale: 3
     profiles: [releases]
   v3:
     <<: *silo
-    command: ["v3", "errors"]
+    command: --build v3 -- python3 /examples/any/orders.py 0.0.0.0 8080 v3 errors
     scale: 2
     profiles: [releases]
 
@@ -72,11 +73,8 @@ services:
   # Give a new build another name in this file. Let --fallback name it only when its rollout has completed.
   site:
     <<: *silo
-    entrypoint: [sh, -c]
-    command:
-      - >-
-        exec qvtctl silo run "$$(hostname)" --address "$$(hostname -i):8080" --service site --build v1
-        -- python3 -m http.server -d /examples/any 8080
+    entrypoint: qvtctl silo run --port 8080 --service site --build v1 --
+    command: python3 -m http.server -d /examples/any 8080
     scale: 2
     profiles: [site]
   site-router:

@@ -39,9 +39,12 @@ class Cluster(DemoCluster):
 
     def start_silos(self, build: str, *bug: str) -> None:
         for name in silos_of(build):
-            port = self.reserve_port()
-            print(f"$ qvtctl silo run {name} --address 127.0.0.1:{port} --service orders --build {build} ...", flush=True)
-            self.spawn(name, str(HERE / "silo.sh"), name, "127.0.0.1", str(port), build, *bug)
+            port = str(self.reserve_port())
+            run = ["qvtctl", "silo", "run", name, "--port", port, "--service", "orders", "--build", build]
+            slot = f"http://localhost:{port}/slots/{{slot}}"
+            print("$", *run, "...", flush=True)
+            self.spawn(name, *run, "--ttl", "6s", "--drain-timeout", "5m", "--homed", "--give", slot, "--take", slot,
+                       "--", sys.executable, "-B", str(HERE / "orders.py"), "127.0.0.1", port, build, *bug)
         wait_until(lambda: set(silos_of(build)) <= self.active_silos(), "the silos are ACTIVE")
 
     def set_steps(self, steps: str) -> None:
