@@ -90,8 +90,11 @@ static enum exit_code drain_silo(struct release *release, struct loser *loser, c
     const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
     *is_empty &= is_draining(silo) && phase == PHASE(EMPTY);
     if (is_draining(silo) ? phase == PHASE(TIMED_OUT) : phase == PHASE(CANCELLED) && loser->drains) {
-        return report(EXIT_REFUSED, "build %s keeps running, because the drain of %s %s", loser->name, silo->silo_id,
-                      is_draining(silo) ? "has not ended within --drain-time" : "was cancelled");
+        return report(
+            EXIT_REFUSED, "build %s keeps running, because the drain of %s %s", loser->name, silo->silo_id,
+            is_draining(silo)
+                ? "has not ended within --drain-time; stop the silo yourself, or cancel its drain and try again"
+                : "was cancelled");
     }
     if (drain != NULL && drain->waits_for[0] != '\0' && !loser->has_told_of_users) {
         release_say(release, "build %s waits for %s", loser->name, drain->waits_for);
