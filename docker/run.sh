@@ -48,6 +48,14 @@ install_kubernetes() {
         kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
 }
 
+run_tests() {
+    local file
+    for file in "$@"; do
+        echo "# ${file##*/}"
+        /usr/bin/python3 -B "$file"
+    done
+}
+
 case ${1-} in
 build)
     export QVT_TAG=${QVT_TAG:-latest}
@@ -58,22 +66,23 @@ test)
     export QVT_TAG=test
     build_all
     export QVT_COMPOSE=$compose
-    for file in tests/docker/test_*.py; do
-        echo "# ${file##*/}"
-        /usr/bin/python3 -B "$file"
-    done
-    install_kubernetes
-    echo "# kubernetes_test.py"
-    /usr/bin/python3 -B tests/docker/kubernetes_test.py
-    echo "# kubernetes_rollout_test.py"
     ./dev build qvtd qvtctl >/dev/null
-    /usr/bin/python3 -B tests/docker/kubernetes_rollout_test.py
-    echo "# kubernetes_chart_test.py"
-    /usr/bin/python3 -B tests/docker/kubernetes_chart_test.py
+    # The tests of Compose and those of Kubernetes mostly wait, so they run side by side.
+    (
+        install_kubernetes
+        run_tests tests/docker/kubernetes*_test.py
+    ) >build/kubernetes.log 2>&1 &
+    kubernetes=$!
+    # Also after a failure, they need the daemon to remove their containers.
+    trap wait EXIT
+    run_tests tests/docker/test_*.py
+    wait "$kubernetes" || status=$?
+    cat build/kubernetes.log
+    exit "${status-0}"
     ;;
 soak)
     install_kubernetes
-    /usr/bin/python3 -B tests/docker/kubernetes_rollout_soak.py
+    run_tests tests/docker/kubernetes*_soak.py
     ;;
 *)
     echo "usage: $0 build|test|soak" >&2

@@ -31,6 +31,6 @@ qvt_script_test(conformance_node
 # Shared by every build: it takes long, and only the C++ libraries of the machine matter to it.
 qvt_script_test(conformance_cpp
     COMMAND /usr/bin/python3 tests/conformance/run_cpp.py "${CMAKE_SOURCE_DIR}/build/conformance"
-    LABELS conformance slow
+    LABELS conformance soak
     TIMEOUT 1800
     SERIAL)

@@ -20,6 +20,8 @@ if(TARGET hello_silo)
             /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py"
         LABELS integration slow
         TIMEOUT 1200)
+    # It takes minutes, so it starts first.
+    set_tests_properties(integration_examples_manual PROPERTIES COST 200)
     qvt_script_test(integration_examples_readme
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
             /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py" -k readme

@@ -9,5 +9,8 @@ if(TARGET actors_host)
     qvt_script_test(integration_homes_checks COMMAND ${python} "${here}/test_checks.py" LABELS integration)
     qvt_script_test(integration_homes_libqvt_smoke COMMAND ${python} "${here}/test_smoke.py" LABELS integration)
     qvt_script_test(integration_homes_demo COMMAND ${python} "${here}/test_demo.py" LABELS integration slow)
-    qvt_script_test(integration_homes_proofs COMMAND ${python} "${here}/prove.py" LABELS integration slow TIMEOUT 1200 SERIAL)
+    # Many proofs repeat a fault at each step of a move. The short run takes one step before the release, and one after it.
+    qvt_script_test(integration_homes_proofs COMMAND ${python} "${here}/prove.py" "^(?!.*_at_(begun|packed|sent|arrived|stayed)$)"
+        LABELS integration slow TIMEOUT 1200 SERIAL)
+    qvt_script_test(integration_homes_proofs_all COMMAND ${python} "${here}/prove.py" LABELS integration soak TIMEOUT 1200 SERIAL)
 endif()

@@ -31,13 +31,7 @@ qvt_script_test(integration_libqvt_lives
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_lives.py"
     LABELS integration)
 
-# Waking up: the two that decide, and all.
 qvt_script_test(integration_libqvt_sleep
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_sleep.py"
-        Sleep.test_alone_it_delivers_nothing_until_it_is_registered_anew
-        Sleep.test_succeeded_it_ends_and_tries_nothing_again
-    LABELS integration)
-qvt_script_test(integration_libqvt_sleeps
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_sleep.py"
     LABELS integration slow)
 
@@ -53,7 +47,7 @@ qvt_script_test(integration_libqvt_fleet
     LABELS integration)
 qvt_script_test(integration_libqvt_fleet_of_20
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_fleet.py" 20 3
-    LABELS integration slow)
+    LABELS integration soak)
 qvt_script_test(integration_libqvt_restart
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_restart.py"
     LABELS integration)

@@ -9,11 +9,6 @@ foreach(suite IN LISTS suites)
         LABELS integration)
 endforeach()
 
-# They allow less memory, or do more, when the build has no sanitizers.
-foreach(suite IN ITEMS bad_input http operations watch_resume)
-    set_property(TEST integration_qvtd_${suite} APPEND PROPERTY LABELS unsanitized)
-endforeach()
-
 qvt_script_test(integration_qvtd_growth
     COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_growth.py"
     LABELS integration)
