@@ -186,6 +186,24 @@ class Faults(Case):
         self.assertNotIn("DRAINING", self.succeed("qvtctl silo get b-1"))
 
 
+class Rights(Reader):
+    def test_a_deployer_releases_silos_of_libqvt_only_if_it_may_drain_them(self):
+        for name, rights in (("ops", "admin"), ("weak", "deployer --services shop"),
+                             ("ci", "deployer --services shop --silos 'shop-*'")):
+            self.succeed(f"umask 77; qvtctl token new --name {name} --cluster default --role {rights} >new")
+            self.succeed(f"sed -n 's/^token *//p' new >{name}; sed -n 's/^line *//p' new >>auth")
+        self.succeed("qvtd --store memory --cache-ttl 100ms --auth-file auth 2>qvtd.log & export QVT_TOKEN_FILE=ops")
+        self.repeat_until("qvtctl policy set shop --steps 100%:100ms")
+        release = ("qvtctl release --start 'upgrade_silo shop-$QVT_BUILD 1.0.0 2 & echo $! >$QVT_BUILD'"
+                   " --stop 'kill $(cat $QVT_BUILD)' shop")
+        self.succeed(f"{release} a --token-file weak")
+        self.assertIn("PERMISSION_DENIED", self.succeed(f"! {release} b --token-file weak"))
+        self.assertIn("ACTIVE", self.succeed("qvtctl silo get shop-a"))
+        for winner, loser in "ba", "ab":
+            self.succeed(f"{release} {winner} --token-file ci")
+            self.repeat_until(f"qvtctl silo get shop-{loser}", "DEAD")
+
+
 class Usage(harness.TestCase):
     def test_nothing_starts_with_wrong_words_or_without_a_tracker(self):
         commands = ["--start", "touch started", "--stop", "true"]
