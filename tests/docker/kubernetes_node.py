@@ -17,7 +17,7 @@ from control_plane import PROGRAMS, make_certificate, pod_variables
 from project import BASE, ROOT, TAG, docker, inspect, until
 
 NAME = f"qvt-test-{os.getpid()}"
-NETWORK = "172.30.80"
+NETWORK = "172.16.80"  # Docker gives 172.17 to 172.31 to the networks of other tests
 IN_NETWORK = (f"--network={NAME}", "--dns=127.0.0.1")  # Docker asks nobody else for names that it does not know
 
 
