@@ -4,6 +4,7 @@
 import os
 import re
 import shlex
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -25,7 +26,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_response(500 if os.environ["QVT_BUILD"] == "bad" and self.path != "/health" else 200)
         self.end_headers()
         self.wfile.write(os.environ["QVT_BUILD"].encode() + b" ")
-http.server.HTTPServer((os.environ["POD_IP"], int(os.environ["PORT"])), Handler).serve_forever()
+http.server.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Handler).serve_forever()
 """
 
 
@@ -203,39 +204,39 @@ class Tasks(Reader):
     def start_pod(self, manifest, name, build="", port=8080):
         """Runs the command of a Deployment's container as a local process. Returns the container."""
         (container,) = manifest["spec"]["template"]["spec"]["containers"]
-        fields = {"metadata.name": name, "status.podIP": "127.0.0.1", "metadata.labels['pod-template-hash']": build}
+        fields = {"metadata.labels['pod-template-hash']": build}
         variables = {each["name"]: each.get("value") or fields[each["valueFrom"]["fieldRef"]["fieldPath"]]
                      for each in container["env"]}
         command = shlex.join([f"PORT={port}", *map("=".join, variables.items()), *container["command"]])
-        command = re.sub(r"\$\((\w+)\)", lambda name: variables[name[1]], command).replace(":8080", f":{port}")
+        command = command.replace("--port=8080", f"--port={port}")
         command = command.replace("/var/lib/qvt/", f"{name}-").replace("orders:80", "127.0.0.1:8001")
         self.succeed(f"env {re.sub('qvtd:|0.0.0.0:', '127.0.0.1:', command)} &>{name}.log &")
         return container
 
     def test_the_pods_of_a_web_service_get_a_guarded_release(self):
         """tests/docker gives the same manifests to Kubernetes. In the canary for a web service, the guard itself decides."""
-        page = read("tasks/kubernetes-web-service.md")
+        page = read("tasks/kubernetes-web-service.md").replace("/qvt/qvtctl", "qvtctl")
         web, proxy = (next(yaml.safe_load_all(text)) for text in blocks(page, "yaml"))
         self.write_program("orders", WEB_SERVICE)
         self.follow(section(page, "2. Keep the old pods during a release", "3. Change the Deployment"))
         self.start_pod(proxy, "proxy")
         probe = self.start_pod(web, "old", OLD, 8001)["readinessProbe"]["exec"]["command"]
-        probe = shlex.join(probe).replace("/dev/shm/", "$HOSTNAME-")
-        self.repeat_until(f"HOSTNAME=old {probe}")
+        probe = shlex.join(probe).replace("/dev/shm/", "$PORT-").replace("8080", "$PORT")
+        self.repeat_until(f"PORT=8001; {probe}")
 
         # `visit` ends at the first error. One failed call is too few for the guard, so the test decides when the rollout stops.
         self.succeed('visit() { for n in $(seq 100); do printf "%s\\n" next fail-with-body "cookie visitor=$n"'
                      ' "url 127.0.0.1:8000"; done | tail -n +2 | curl --fail-early -sK -; }')
         self.start_pod(web, "new", "bad", 8002)
         self.repeat_until("! visit", "bad")
-        self.assertNotEqual(self.type(f"HOSTNAME=new {probe}")[0], 0)
+        self.assertNotEqual(self.type(f"PORT=8002; {probe}")[0], 0)
         self.repeat_until("qvtctl rollout status orders | grep 'new bad'", ", 1 failed")
         self.assertIn("ROLLED_BACK", self.succeed("qvtctl rollout freeze orders --why 'a call failed'"))
         self.repeat_until("visit", f"{OLD} " * 100)
 
         # Without the tracker, the old pod stays in the Service, and a new pod of the proxy sends visitors there.
         self.succeed("kill %1 %2; wait %1 %2")
-        self.succeed(f"HOSTNAME=old {probe}")
+        self.succeed(f"PORT=8001; {probe}")
         ready = self.start_pod(proxy, "next-proxy")["readinessProbe"]["httpGet"]
         self.repeat_until(f"curl -sf 127.0.0.1:{ready['port']}{ready['path']}")
         self.assertIn(f"{OLD} " * 100, self.succeed("visit"))
@@ -258,9 +259,9 @@ class Manifest(harness.TestCase):
 
     def setUp(self):
         super().setUp()
-        page = read("tasks/kubernetes.md", "reference/kubernetes.md")
+        page = read("tasks/kubernetes.md", "reference/kubernetes.md").replace("/qvt/qvtctl", "qvtctl")
         self.pod = next(yaml.safe_load_all(block(page, "yaml", "# orders.yaml")))["spec"]["template"]["spec"]
-        self.container = self.pod["containers"][0]
+        self.container = self.pod["containers"][0] | yaml.safe_load(block(page, "yaml", "preStop"))
         self.curl = re.search(r"`(curl -sf [^`]*\$HOSTNAME/ready\")`", page)[1]
         self.server = self.serve("--cache-ttl=100ms")
         self.environment = {"PATH": f"{harness.BIN_DIR}:{os.environ['PATH']}", "QVT_ENDPOINTS": self.server.grpc}
@@ -272,18 +273,19 @@ class Manifest(harness.TestCase):
         probe = [word.replace("/dev/shm", self.folder) for word in self.container["readinessProbe"]["exec"]["command"]]
         curl = ["sh", "-c", self.curl.replace("qvtd:7080", self.server.http)]
         before = self.container["lifecycle"]["preStop"]["exec"]["command"]
-        self.assertNotIn(0, (self.run_in("orders-x", probe), self.run_in("orders-x", curl)))
-        silo = subprocess.Popen([harness.BIN_DIR / "upgrade_silo", "orders-x", "2.0.0", "2"], env=self.environment,
+        pod = socket.gethostname()
+        self.assertNotIn(0, (self.run_in(pod, probe), self.run_in(pod, curl)))
+        silo = subprocess.Popen([harness.BIN_DIR / "upgrade_silo", pod, "2.0.0", "2"], env=self.environment,
                                 stdout=subprocess.PIPE, text=True)
         self.addCleanup(silo.communicate)
         self.addCleanup(silo.kill)
         self.assertEqual("ready\n", silo.stdout.readline())
-        self.assertEqual((0, 0), (self.run_in("orders-x", probe), self.run_in("orders-x", curl)))
+        self.assertEqual((0, 0), (self.run_in(pod, probe), self.run_in(pod, curl)))
         self.assertIn("sleep 10", before[-1])
-        self.assertEqual(0, self.run_in("orders-x", [*before[:-1], before[-1].replace("sleep 10", "sleep 0.1")]))
+        self.assertEqual(0, self.run_in(pod, [*before[:-1], before[-1].replace("sleep 10", "sleep 0.1")]))
         silo.terminate()
         self.assertEqual(0, silo.wait(harness.PATIENCE_S))
-        self.assertEqual("SILO_STATUS_DEAD", self.server.curl("GET", "/v1/silos/orders-x").json["silo"]["status"])
+        self.assertEqual("SILO_STATUS_DEAD", self.server.curl("GET", f"/v1/silos/{pod}").json["silo"]["status"])
 
 
 class BuildKeys(harness.TestCase):
