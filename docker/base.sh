@@ -21,10 +21,12 @@ make() {
     debootstrap --variant=minbase bookworm "$tree" ${QVT_DEBIAN_MIRROR:+"$QVT_DEBIAN_MIRROR"} >&2
     printf 'path-exclude %s\n' '/usr/share/doc/*' '/usr/share/man/*' '/usr/share/info/*' '/usr/share/locale/*' \
         >"$tree/etc/dpkg/dpkg.cfg.d/slim"
+    echo 'path-include /usr/share/doc/*/copyright' >>"$tree/etc/dpkg/dpkg.cfg.d/slim"
     if [ -z "${QVT_DEBIAN_MIRROR-}" ]; then
         echo 'deb http://deb.debian.org/debian-security bookworm-security main' >>"$tree/etc/apt/sources.list"
     fi
-    rm -rf "$tree"/usr/share/{doc,man,info,locale}/* "$tree"/var/lib/apt/lists/* "$tree"/var/cache/* "$tree"/var/log/*
+    find "$tree/usr/share/doc" -type f ! -name copyright -delete
+    rm -rf "$tree"/usr/share/{man,info,locale}/* "$tree"/var/lib/apt/lists/* "$tree"/var/cache/* "$tree"/var/log/*
     tar -C "$tree" --numeric-owner -c . | docker import --change 'CMD ["bash"]' - "$own" >&2
 }
 
