@@ -150,7 +150,12 @@ static enum exit_code skip_steps(struct release *release)
     request->build = release->build;
     request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
     release_say(release, "build %s is proven, so it takes no steps", release->build);
-    return release_write(release, &command_rollout_skip.rpc, &request->base);
+    const enum exit_code code = release_write(release, &command_rollout_skip.rpc, &request->base);
+    release->has_skipped = !release->waiting.is_away;
+    if (code == EXIT_REFUSED && release->platform->stop == NULL) {
+        return report(EXIT_DONE, "warning: so the build becomes current only when the later one is gone");
+    }
+    return code;
 }
 
 static enum exit_code start_rollout(struct release *release)
@@ -177,17 +182,17 @@ static enum exit_code ask_for_rollout(struct release *release, const struct buil
     if (own->record == NULL || own->silo_count == 0 || service->settling) {
         return EXIT_DONE;
     }
-    EXIT_TRY(losers_cancel_drains(release, own));
+    const bool stops = release->platform->stop != NULL;
+    EXIT_TRY(stops ? losers_cancel_drains(release, own) : EXIT_DONE);
     if (own->is_current || own->is_target || own->eligible == 0) {
         return EXIT_DONE;
     }
     if (own->record->standing == STANDING(PROVEN)) {
-        const bool has_asked = service->skip != NULL && strcmp(service->skip->build, release->build) == 0;
-        return has_asked ? EXIT_DONE : skip_steps(release);
+        return release->has_skipped ? EXIT_DONE : skip_steps(release);
     }
-    return own->record->left_at == NULL ? EXIT_DONE
-           : service->rollout == 0      ? start_rollout(release)
-                                        : report_later_rollout(release);
+    return !stops || own->record->left_at == NULL ? EXIT_DONE
+           : service->rollout == 0                ? start_rollout(release)
+                                                  : report_later_rollout(release);
 }
 
 /* ---- following the rollout ---- */
@@ -246,7 +251,7 @@ static enum exit_code follow(struct release *release)
         if (own.eligible > 0 && (own.is_target || own.record->standing != STANDING(PROVEN))) {
             waiting_show_progress(&release->waiting, &release->seen);
         }
-        EXIT_TRY(platform->stop != NULL ? ask_for_rollout(release, &own) : EXIT_DONE);
+        EXIT_TRY(ask_for_rollout(release, &own));
     }
 }
 

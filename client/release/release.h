@@ -20,7 +20,7 @@ struct platform {
     /* Whether somebody has deployed another build since `prepare`. The release asks every few seconds. */
     bool (*is_replaced)(struct release *release);
     void (*show_log)(struct release *release);
-    /* Stops a build that has drained. NULL: the platform replaces builds by itself, so the release only reads from the tracker. */
+    /* Stops a build that has drained. NULL: the platform replaces builds by itself. */
     enum exit_code (*stop)(struct release *release, const char *build);
     /* Does the rest, after the build has become current or was rolled back. */
     enum exit_code (*finish)(struct release *release, bool has_won);
@@ -39,6 +39,7 @@ struct release {
     protobuf_c_boolean keep;
 
     struct waiting waiting;
+    bool has_skipped;         /* the tracker has answered the request to skip the steps */
     int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
     /* These three are valid until the next release_look. */
     struct sighting seen;

@@ -77,8 +77,9 @@ class Stories:
     def test_a_revert_after_the_end_needs_no_steps(self):
         self.begin()
         self.expect_green(NEW)
+        self.set_steps(AT_THE_END)
         self.expect_green(OLD)
-        self.assertEqual(self.rollouts(), ["COMPLETED"])
+        self.assertEqual(self.rollouts(), ["COMPLETED", "COMPLETED"])
 
     def test_the_next_release_comes_in_the_last_step(self):
         self.begin(AT_THE_END)

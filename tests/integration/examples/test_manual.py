@@ -70,7 +70,7 @@ class Tours(Reader):
         page = read("tasks/keep-state.md")
         Path(self.folder, "chat.py").write_text(block(page, "python", "Flask"))
         self.succeed("export QVT_CACHE_TTL=100ms")
-        # The drain starts curl 2,048 times. A busy machine needs more than the default of 60 s for that.
+        # The drain makes 2,048 requests. A busy machine needs more than the default of 60 s for that.
         self.patience_s = 600
         self.follow(page.replace("--homed", "--homed --drain-timeout 10m"))
         self.assertEqual(self.succeed("curl -so /dev/null -w '%{http_code}' 127.0.0.1:8000/slots/7"), "404")
