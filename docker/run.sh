@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the images, or runs the tests of images, compose files, manifests and the chart. usage: run.sh build|test|soak
+# Builds the images, or runs the tests of images, compose files, manifests and the chart. usage: run.sh build|test|soak|soak-compose
 # soak runs the long stories of releases on Kubernetes. It needs no Docker, but qvtd and qvtctl in build/release.
 set -euo pipefail
 
@@ -84,8 +84,13 @@ soak)
     install_kubernetes
     run_tests tests/docker/kubernetes*_soak.py
     ;;
+soak-compose)
+    export QVT_TAG=test QVT_COMPOSE=$compose
+    build_all
+    /usr/bin/python3 -B tests/docker/test_release.py Slow
+    ;;
 *)
-    echo "usage: $0 build|test|soak" >&2
+    echo "usage: $0 build|test|soak|soak-compose" >&2
     exit 2
     ;;
 esac
