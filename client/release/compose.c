@@ -16,11 +16,14 @@
 
 #define NO_BUILD_YET "unknown"
 
+enum { GRACE_MS = 30000 };
+
 struct container {
     const char *id;
     const char *name;
     const char *build; /* "": it has no QVT_BUILD */
     bool runs;
+    bool goes; /* for remove_marked */
 };
 
 struct containers {
@@ -198,7 +201,7 @@ static enum exit_code list_containers(struct compose *self, struct containers *o
         if (strcmp(document_text(each, "once"), "True") != 0) {
             *(struct container *)request_append(inspect.memory, (void **)&out->items, &out->count, sizeof *out->items) =
                 (struct container){document_text(each, "id"), document_text(each, "name"), document_text(each, "build"),
-                                   strcmp(document_text(each, "runs"), "true") == 0};
+                                   strcmp(document_text(each, "runs"), "true") == 0, false};
         }
     }
     return EXIT_DONE;
@@ -218,6 +221,19 @@ static size_t count_build(const struct containers *all, const char *build, bool 
     return count;
 }
 
+static enum exit_code start_stopped(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    struct containers all;
+    EXIT_TRY(list_containers(self, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        const struct document_node *echo;
+        const bool starts = has_build(&all.items[i], self->build) && !all.items[i].runs;
+        EXIT_TRY(starts ? tool_read(&self->docker, WORDS("start", all.items[i].id), &echo) : EXIT_DONE);
+    }
+    return EXIT_DONE;
+}
+
 /* If the file has no scale, the service keeps as many containers as it has. */
 static size_t find_scale(const struct compose *self)
 {
@@ -234,23 +250,16 @@ static enum exit_code start(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     EXIT_TRY(list_containers(self, &self->before));
-    struct containers all = self->before;
     const service_message *service = release->seen.is_current ? NULL : release->seen.service;
     const size_t wanted = max_size(find_scale(self), service != NULL ? service->size : 0);
-    const size_t own = count_build(&all, self->build, false);
+    const size_t own = count_build(&self->before, self->build, false);
     if (own < wanted) {
         char scale[512];
-        (void)snprintf(scale, sizeof scale, "%s=%zu", self->name, all.count + wanted - own);
+        (void)snprintf(scale, sizeof scale, "%s=%zu", self->name, self->before.count + wanted - own);
         EXIT_TRY(tool_run(&self->compose, WORDS("up", "--no-start", "--no-deps", "--no-recreate", "--no-build",
                                                 "--scale", scale, self->name)));
-        EXIT_TRY(list_containers(self, &all));
     }
-    for (size_t i = 0; i < all.count; i++) {
-        const struct document_node *echo;
-        const bool starts = has_build(&all.items[i], self->build) && !all.items[i].runs;
-        EXIT_TRY(starts ? tool_read(&self->docker, WORDS("start", all.items[i].id), &echo) : EXIT_DONE);
-    }
-    return EXIT_DONE;
+    return start_stopped(release);
 }
 
 static void show_log(struct release *release)
@@ -265,26 +274,44 @@ static void show_log(struct release *release)
     }
 }
 
-/* The stop has no time limit here, because Docker kills the container after its stop_grace_period. Volumes stay. */
-static enum exit_code remove_container(struct compose *self, const struct container *container)
+/* Docker kills a container after `grace_s`, or after its stop_grace_period if that is 0. Volumes stay. */
+static enum exit_code remove_marked(const struct release *release, const struct containers *all, unsigned grace_s)
 {
+    struct tool stop = release_tool(release, "docker stop"), rm = release_tool(release, "docker rm");
     const struct document_node *echo;
-    struct tool patient = self->docker;
-    patient.timeout_ms = INT64_MAX;
-    release_say(&self->release, "removing %s", container->name);
-    EXIT_TRY(tool_read(&patient, WORDS("stop", container->id), &echo));
-    return tool_read(&self->docker, WORDS("rm", container->id), &echo);
+    char grace[16];
+    bool has_any = false;
+    (void)snprintf(grace, sizeof grace, "%u", grace_s);
+    stop.timeout_ms = grace_s != 0 ? stop.timeout_ms + grace_s * INT64_C(1000) : INT64_MAX;
+    tool_add(&stop, WORDS("docker", "stop"));
+    tool_add_flag(&stop, "-t", grace_s != 0 ? grace : NULL);
+    tool_add(&rm, WORDS("docker", "rm"));
+    for (size_t i = 0; i < all->count; i++) {
+        if (all->items[i].goes) {
+            release_say(release, "removing %s", all->items[i].name);
+            tool_add(&stop, WORDS(all->items[i].id));
+            tool_add(&rm, WORDS(all->items[i].id));
+            has_any = true;
+        }
+    }
+    EXIT_TRY(has_any ? tool_read(&stop, WORDS(NULL), &echo) : EXIT_DONE);
+    return has_any ? tool_read(&rm, WORDS(NULL), &echo) : EXIT_DONE;
+}
+
+/* The time for a program whose drain is over. The stop_grace_period is much longer, and a program that hangs would use it all. */
+static unsigned grace_after_drain_s(const struct release *release)
+{
+    return 1 + (command_milliseconds(release->drain_time, GRACE_MS) - 1) / 1000;
 }
 
 static enum exit_code stop(struct release *release, const char *build)
 {
-    struct compose *self = (struct compose *)release;
     struct containers all;
-    EXIT_TRY(list_containers(self, &all));
+    EXIT_TRY(list_containers((struct compose *)release, &all));
     for (size_t i = 0; i < all.count; i++) {
-        EXIT_TRY(has_build(&all.items[i], build) ? remove_container(self, &all.items[i]) : EXIT_DONE);
+        all.items[i].goes = has_build(&all.items[i], build);
     }
-    return EXIT_DONE;
+    return remove_marked(release, &all, grace_after_drain_s(release));
 }
 
 /* Whether the container is of an earlier build that has no silo. Without QVT_BUILD, its silo has drained with the losers. */
@@ -302,19 +329,25 @@ static enum exit_code finish(struct release *release, bool has_won)
     size_t own = 0;
     EXIT_TRY(has_won ? list_containers(self, &all) : EXIT_DONE);
     for (size_t i = 0; i < all.count; i++) {
-        const struct container *each = &all.items[i];
-        const bool goes = has_build(each, self->build) ? ++own > find_scale(self) : is_left_over(self, each);
-        EXIT_TRY(goes ? remove_container(self, each) : EXIT_DONE);
+        all.items[i].goes = !has_build(&all.items[i], self->build) && is_left_over(self, &all.items[i]);
     }
-    return EXIT_DONE;
+    EXIT_TRY(remove_marked(release, &all, grace_after_drain_s(release)));
+    for (size_t i = 0; i < all.count; i++) {
+        all.items[i].goes = has_build(&all.items[i], self->build) && ++own > find_scale(self);
+    }
+    return remove_marked(release, &all, 0); /* these drain when they get the signal */
 }
 
 /* ---- the command ---- */
 
 static enum exit_code run(const struct invocation *invocation)
 {
-    static const struct platform platform = {
-        .prepare = prepare, .start = start, .show_log = show_log, .stop = stop, .finish = finish};
+    static const struct platform platform = {.prepare = prepare,
+                                             .start = start,
+                                             .start_stopped = start_stopped,
+                                             .show_log = show_log,
+                                             .stop = stop,
+                                             .finish = finish};
     return release_run(invocation, &platform);
 }
 

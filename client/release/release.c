@@ -14,7 +14,7 @@
 #include "rules/build_key.h"
 #include "rules/validate.h"
 
-enum { START_TIMEOUT_MS = 5 * 60000, ASK_PLATFORM_EVERY = 6 /* looks */ };
+enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY = 6 /* looks */ };
 
 #define STATUS(name) QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_##name
 
@@ -226,9 +226,30 @@ static enum exit_code give_up(struct release *release, const char *lack)
                   release->build, release->service, is_over ? "--for" : "--start-timeout", lack);
 }
 
-static enum exit_code follow(struct release *release)
+static enum exit_code ask_platform(struct release *release, const struct build_state *own)
 {
     const struct platform *platform = release->platform;
+    if (platform->is_replaced != NULL && platform->is_replaced(release)) {
+        return report(EXIT_REPLACED, "a later release has replaced build %s", release->build);
+    }
+    return platform->start_stopped != NULL && own->is_current ? platform->start_stopped(release) : EXIT_DONE;
+}
+
+/* Silos need a moment to start, so a short lack of them is no news. */
+static void show_progress(struct release *release, const struct build_state *own, const char *lack)
+{
+    const bool lasts = lack != NULL && session_now_ms() - release->patient_since_ms >= QUIET_MS;
+    if (lasts && !release->has_told_of_lack) {
+        release_say(release, "the tracker waits for %s", lack);
+    }
+    release->has_told_of_lack = lasts;
+    if (lack == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
+        waiting_show_progress(&release->waiting, &release->seen);
+    }
+}
+
+static enum exit_code follow(struct release *release)
+{
     release->patient_since_ms = session_now_ms();
     for (unsigned looks = 1;; looks++, waiting_pause()) {
         EXIT_TRY(release_look(release));
@@ -240,17 +261,13 @@ static enum exit_code follow(struct release *release)
             (void)waiting_show_result(&release->waiting, &release->seen);
             return result;
         }
-        if (platform->is_replaced != NULL && looks % ASK_PLATFORM_EVERY == 0 && platform->is_replaced(release)) {
-            return report(EXIT_REPLACED, "a later release has replaced build %s", release->build);
-        }
+        EXIT_TRY(looks % ASK_PLATFORM_EVERY == 0 ? ask_platform(release, &own) : EXIT_DONE);
         if (lack == NULL) {
             release->patient_since_ms = session_now_ms();
         } else if (is_over || session_now_ms() - release->patient_since_ms >= start_timeout_ms(release)) {
             return give_up(release, lack);
         }
-        if (own.eligible > 0 && (own.is_target || own.record->standing != STANDING(PROVEN))) {
-            waiting_show_progress(&release->waiting, &release->seen);
-        }
+        show_progress(release, &own, lack);
         EXIT_TRY(ask_for_rollout(release, &own));
     }
 }
@@ -296,7 +313,8 @@ static enum exit_code run(struct session *session, const struct invocation *invo
     EXIT_TRY(release_look(release));
     /* A build that starts after this moment belongs to a later release. */
     struct losers others = losers_find_running(release);
-    release_say(release, "releasing build %s of %s", release->build, release->service);
+    release_say(release, "releasing build %s of %s%s", release->build, release->service,
+                release->seen.is_current ? ", which is current already" : "");
     EXIT_TRY(start(release));
     enum exit_code result = follow(release);
     if (result == EXIT_DONE) {

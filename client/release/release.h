@@ -17,6 +17,8 @@ struct platform {
     enum exit_code (*prepare)(struct release *release);
     /* Starts those silos of the build that do not run yet. */
     enum exit_code (*start)(struct release *release);
+    /* Runs every few seconds while the build is current and does not serve. Its silos may have been ending during `start`. */
+    enum exit_code (*start_stopped)(struct release *release);
     /* Whether somebody has deployed another build since `prepare`. The release asks every few seconds. */
     bool (*is_replaced)(struct release *release);
     void (*show_log)(struct release *release);
@@ -39,6 +41,7 @@ struct release {
     protobuf_c_boolean keep;
 
     struct waiting waiting;
+    bool has_told_of_lack;
     bool has_skipped;         /* the tracker has answered the request to skip the steps */
     int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
     /* These three are valid until the next release_look. */

@@ -16,7 +16,9 @@ from project import COMPOSE, ROOT, TAG, docker, run, until
 
 NAME = f"qvt-test-{os.getpid()}"
 SHOP = """#!/usr/bin/python3
-import http.server, os, uuid
+import http.server, os, signal, uuid
+if "DEAF" in os.environ:
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
 logins = set()
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
@@ -158,6 +160,18 @@ class Slow(Release):
             self.build_image(1, "rebuilt")
             self.release(0, "", "")
         self.assertEqual({"1", "rebuilt"}, set(answers))
+
+    def test_a_container_that_is_ending_starts_again_and_one_that_hangs_is_killed(self):
+        self.start_shop()
+        first = self.containers()
+        docker("kill", "--signal", "TERM", *first)
+        until(lambda: "DRAINING" in self.shell("./qvtctl silo list"), "the drain")
+        self.release(0, "", "")
+        until(lambda: Visitors(self.proxy).visit() == "1", "a visit")
+        self.shell("./qvtctl policy set shop --steps 50%:1h,100%")
+        with Visitors(self.proxy):
+            self.release(21, "QVT_SERVICE:", "BROKEN: x\n      DEAF: x\n      QVT_SERVICE:")
+        self.assertEqual(first, self.containers())
 
     def test_files_that_cannot_work_and_containers_from_a_plain_up(self):
         self.start = self.start.replace("./qvtctl release compose shop", f"{' '.join(COMPOSE)} up -d shop; echo is current")
