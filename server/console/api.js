@@ -13,12 +13,17 @@ export class Refusal extends Error {
   }
 }
 
+let tokenInUse = sessionStorage.getItem('qvt-token');
+
 /** Only this tab knows the token, and forgets it when it closes. */
 export const token = {
-  get: () => sessionStorage.getItem('qvt-token'),
-  /** @param {string} text */
+  get: () => tokenInUse,
+  /** @param {string} text for the next page; a refusal on this one would be lost in the reload */
   set: text => sessionStorage.setItem('qvt-token', text),
-  forget: () => sessionStorage.removeItem('qvt-token'),
+  forget() {
+    tokenInUse = null;
+    sessionStorage.removeItem('qvt-token');
+  },
 };
 
 /** @param {Query} query @returns {string} with its `?`, or empty */
