@@ -5,5 +5,5 @@ foreach(name IN ITEMS views rollout services types actions access)
         COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.js"
         LABELS integration)
 endforeach()
-# These two start first, so that fewer browsers run at the same time.
-set_tests_properties(integration_console_views integration_console_rollout PROPERTIES COST 100)
+# These start first, so that fewer browsers run at the same time.
+set_tests_properties(integration_console_views integration_console_rollout console_sources PROPERTIES COST 100)

@@ -7,7 +7,7 @@ if(TARGET hello_silo)
         LABELS integration)
     qvt_script_test(integration_examples_bad_releases
         COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_bad_releases.py"
-        LABELS integration slow)
+        LABELS integration soak)
     qvt_script_test(integration_examples_builds
         COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_builds.py"
         LABELS integration soak)

@@ -65,7 +65,7 @@ qvt_script_test(integration_libqvt_snapshot
     LABELS integration)
 qvt_script_test(integration_libqvt_snapshot_storm
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py" 5000
-    LABELS integration slow
+    LABELS integration soak
     TIMEOUT 900)
 qvt_script_test(integration_libqvt_snapshot_storm_long
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py" 200000

@@ -11,7 +11,7 @@ qvt_test(rules_finding_test SOURCES finding_test.c LINK test_support qvt_guard_r
 qvt_test(rules_verdict_silence_test SOURCES verdict_silence_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_quiet_test SOURCES verdict_quiet_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_pins_test SOURCES verdict_pins_test.c LINK test_support qvt_guard_rules)
-qvt_test(rules_verdict_worlds_test SOURCES verdict_worlds_test.c LINK test_support qvt_guard_rules LABELS slow)
+qvt_test(rules_verdict_worlds_test SOURCES verdict_worlds_test.c LINK test_support qvt_guard_rules LABELS soak)
 qvt_test(rules_guard_sites_test SOURCES guard_sites_test.c LINK test_support qvt_bench_player LABELS slow)
 
 target_link_libraries(rules_placement_walk_test PRIVATE test_alloc)
