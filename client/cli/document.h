@@ -37,10 +37,10 @@ bool document_read(FILE *file, struct arena *memory, struct document_node **out,
 /* Follows keys such as "spec template" from the node. NULL: the node is NULL, or has no such value. */
 const struct document_node *document_find(const struct document_node *node, const char *keys);
 
-/* The first item or member of the value that document_find returns; NULL: there is none. */
+/* Returns the first child of the list or map at these keys, or NULL if there is none. */
 const struct document_node *document_first(const struct document_node *node, const char *keys);
 
-/* The text of that value; "": it has none, or is null. */
+/* Returns the text at these keys, or "" if it is missing or null. */
 char *document_text(const struct document_node *node, const char *keys);
 
 #endif

@@ -153,7 +153,7 @@ static enum exit_code skip_steps(struct release *release)
     const enum exit_code code = release_write(release, &command_rollout_skip.rpc, &request->base);
     release->has_skipped = !release->waiting.is_away;
     if (code == EXIT_REFUSED && release->platform->stop == NULL) {
-        return report(EXIT_DONE, "warning: so the build becomes current only when the later one is gone");
+        return report(EXIT_DONE, "warning: the build will become current only when the later one is gone");
     }
     return code;
 }
@@ -235,7 +235,7 @@ static enum exit_code ask_platform(struct release *release, const struct build_s
     return platform->start_stopped != NULL && own->is_current ? platform->start_stopped(release) : EXIT_DONE;
 }
 
-/* Silos need a moment to start, so a short lack of them is no news. */
+/* Silos need a moment to start, so missing silos are reported only after QUIET_MS. */
 static void show_progress(struct release *release, const struct build_state *own, const char *lack)
 {
     const bool lasts = lack != NULL && session_now_ms() - release->patient_since_ms >= QUIET_MS;
@@ -281,7 +281,7 @@ static enum exit_code finish(struct release *release, struct losers *losers, boo
     return platform->finish != NULL ? platform->finish(release, has_won) : EXIT_DONE;
 }
 
-/* The exit code tells of the rollback, also if the build cannot be stopped. */
+/* Returns EXIT_ROLLED_BACK even if the build cannot be stopped. */
 static enum exit_code take_back(struct release *release)
 {
     struct losers own = {.count = 0};
