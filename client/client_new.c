@@ -60,8 +60,9 @@ static qvt_status open_link(qvt_client *client, qvt_error *error)
 
 qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, qvt_error *error)
 {
-    if (error != NULL) {
-        qvt_error_clear(error);
-    }
-    return client_new(out, options, open_link, error);
+    qvt_error why;
+    qvt_error_clear(&why);
+
+    const qvt_status status = client_new(out, options, open_link, &why);
+    return log_unless_taken(options, "client not made", status, &why, error);
 }

@@ -128,6 +128,8 @@ qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_op
         if (status != QVT_OK) {
             qvt_error_set(error, status, NULL, "the system refuses a thread");
         }
+    } else {
+        loop_run_jobs(&client->loop); /* a warning of a misspelt variable may explain the failure */
     }
     if (status != QVT_OK) {
         leave(client);

@@ -18,13 +18,17 @@ static bool take(struct loop *loop, struct job **out)
     return found;
 }
 
-static void on_wake(uv_async_t *wake)
+void loop_run_jobs(struct loop *loop)
 {
-    struct loop *loop = wake->data;
     struct job *job;
     while (take(loop, &job)) {
         job->run(job);
     }
+}
+
+static void on_wake(uv_async_t *wake)
+{
+    loop_run_jobs(wake->data);
 }
 
 qvt_status loop_init(struct loop *loop)

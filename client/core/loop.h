@@ -52,6 +52,9 @@ QVT_MUST_CHECK qvt_status loop_start(struct loop *loop);
 /* Hands over a job; jobs run in order. Any thread. */
 void loop_post(struct loop *loop, struct job *job);
 
+/* Runs the jobs that were posted. Loop thread, or the thread that made the loop if it does not start it. */
+void loop_run_jobs(struct loop *loop);
+
 /* Any thread. */
 bool loop_is_current(const struct loop *loop);
 

@@ -16,13 +16,16 @@ qvt_status options_read(void *known, size_t known_size, const void *given, const
     if (size < sizeof size || size > 4096) {
         return qvt_error_field(error, "size", "%s.size is %u; use the _INIT of the struct", name, (unsigned)size);
     }
+
+    /* The copy comes first, so that the refusal below can reach the on_log of these options. */
+    memcpy(known, given, size < known_size ? size : known_size);
+
     const unsigned char *bytes = given;
     for (size_t i = known_size; i < size; i++) {
         if (bytes[i] != 0) {
             return qvt_error_field(error, "size", "%s sets members that this library does not know", name);
         }
     }
-    memcpy(known, given, size < known_size ? size : known_size);
     return QVT_OK;
 }
 

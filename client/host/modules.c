@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "client/codec/silo_copy.h"
+#include "client/core/client.h"
 
 typedef const qvt_actor_declaration *const *entry_list;
 
@@ -226,11 +227,8 @@ static qvt_status copy_all(struct version_set **out, qvt_error *error)
     return status;
 }
 
-qvt_status qvt_declared_types_new(qvt_declared_types **out, qvt_error *error)
+static qvt_status new_declared_types(qvt_declared_types **out, qvt_error *error)
 {
-    if (error != NULL) {
-        qvt_error_clear(error);
-    }
     qvt_declared_types *types = malloc(sizeof *types);
     pthread_mutex_lock(&lock);
     qvt_status status = types == NULL ? QVT_NO_MEMORY : copy_all(&types->set, error);
@@ -242,6 +240,15 @@ qvt_status qvt_declared_types_new(qvt_declared_types **out, qvt_error *error)
     free(types);
     return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "no memory for the declared actor types")
                                    : status;
+}
+
+qvt_status qvt_declared_types_new(qvt_declared_types **out, qvt_error *error)
+{
+    qvt_error why;
+    qvt_error_clear(&why);
+
+    const qvt_status status = new_declared_types(out, &why);
+    return log_unless_taken(NULL, "actor types not collected", status, &why, error);
 }
 
 size_t qvt_declared_types_count(const qvt_declared_types *types)

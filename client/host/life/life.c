@@ -278,23 +278,42 @@ static qvt_status await_active(qvt_silo *silo, qvt_error *error)
     return found.status;
 }
 
-qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *given, qvt_error *error)
+/* Makes the silo and starts its threads. */
+static qvt_status launch_silo(qvt_silo **out, const qvt_life_options *options, qvt_error *error)
 {
-    qvt_life_options options = QVT_LIFE_OPTIONS_INIT;
-    if (error != NULL) {
-        qvt_error_clear(error);
-    }
-    QVT_TRY(options_read(&options, sizeof options, given, "qvt_life_options", error));
     qvt_silo *silo = new_silo();
     if (silo == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a silo");
     }
-    silo->options = options;
-    qvt_status status = prepare(silo, error);
+
+    silo->options = *options;
+    const qvt_status status = prepare(silo, error);
     if (status != QVT_OK) {
         release(silo);
         return status;
     }
+
+    *out = silo;
+    return QVT_OK;
+}
+
+qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *given, qvt_error *error)
+{
+    qvt_life_options options = QVT_LIFE_OPTIONS_INIT;
+    qvt_silo *silo = NULL;
+    qvt_error why;
+    qvt_error_clear(&why);
+
+    qvt_status status = options_read(&options, sizeof options, given, "qvt_life_options", &why);
+    if (status == QVT_OK) {
+        status = launch_silo(&silo, &options, &why);
+    }
+    (void)log_unless_taken(options.client, "silo not started", status, &why, error);
+    if (silo == NULL) {
+        return status;
+    }
+
+    /* If the tracker refuses the silo, the silo's thread logs that. */
     status = await_active(silo, error);
     if (status != QVT_OK) {
         qvt_silo_free(silo);

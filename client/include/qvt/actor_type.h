@@ -102,8 +102,8 @@ extern const qvt_actor_declaration *const __stop_qvt_actors[] __attribute__((wea
  * valid when a library is unloaded. */
 typedef struct qvt_declared_types qvt_declared_types;
 
-/* Collects the declarations. *out is freed by the caller. error may be NULL. ALREADY_EXISTS: two modules declare the
- * same type differently. NO_MEMORY. */
+/* Collects the declarations. *out is freed by the caller. If error is NULL, stderr says why the function failed.
+ * ALREADY_EXISTS: two modules declare the same type differently. NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_declared_types_new(qvt_declared_types **out, qvt_error *error);
 QVT_API size_t qvt_declared_types_count(const qvt_declared_types *types);
 

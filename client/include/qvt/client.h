@@ -68,7 +68,9 @@ typedef struct qvt_client_options {
     /* Called when the silo's state changed. why is the reason, or NULL. May be NULL. Background thread. */
     void (*on_silo_state)(void *data, qvt_silo_state state, const qvt_error *why);
     /* Receives one log line without its end. Background thread; it must not call the library. NULL: stderr gets a line
-     * when the silo is registered, loses its lease or its id, and when no tracker can be reached. */
+     * when the silo is registered, loses its lease or its id, and when no tracker can be reached.
+     * The calling thread logs where no background thread runs: if qvt_client_new or qvt_silo_start fails, and after a
+     * fork. */
     void (*on_log)(void *data, qvt_log_level level, const char *line);
     void *data;
     /* The lease is lost: no tracker confirmed it for a whole lease time, or a tracker says that it is over. From now
@@ -139,7 +141,7 @@ typedef struct qvt_call_options {
     }
 
 /* Makes a client and starts its thread. The client connects by itself, also if the tracker starts later. All options
- * are copied, *out is freed by the caller. error may be NULL.
+ * are copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
  *   INVALID_ARGUMENT for a bad endpoint, cluster or size, NO_MEMORY, UNAVAILABLE without threads. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, qvt_error *error);
 

@@ -104,8 +104,7 @@ typedef struct qvt_life_options {
 /* Starts the silo and waits until it is ACTIVE, at most start_timeout_ms. If no tracker answers in that time, or another
  * process with the silo id must stop first, this is no error: the silo becomes ACTIVE later. If a tracker refuses the
  * silo later, the silo ends, and the log says why. qvt_silo_phase tells whether it is ACTIVE.
- * Options are copied, *out is freed by the caller. error may be
- * NULL.
+ * Options are copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
  *   INVALID_ARGUMENT, ALREADY_EXISTS for types that are declared twice, ABORTED with reason SUPERSEDED,
  *   UNAUTHENTICATED and PERMISSION_DENIED if the tracker does not accept the caller,
  *   FAILED_PRECONDITION if another silo of this process handles signals, NO_MEMORY, UNAVAILABLE without threads. */

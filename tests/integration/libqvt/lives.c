@@ -267,6 +267,68 @@ static void thirty_two_threads_share_a_client(void)
     qvt_client_free(life.client);
 }
 
+/* --- failures at the start */
+
+struct errors {
+    unsigned count;
+    char last[512];
+};
+
+static void note_error(void *data, qvt_log_level level, const char *line)
+{
+    struct errors *errors = data;
+    if (level == QVT_LOG_ERROR) {
+        errors->count++;
+        snprintf(errors->last, sizeof errors->last, "%s", line);
+    }
+}
+
+static qvt_client_options noting(struct errors *errors)
+{
+    qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
+    options.on_log = note_error;
+    options.data = errors;
+    return options;
+}
+
+/* Whether exactly one error was logged since the last call, with these words. */
+static bool logged_once(struct errors *errors, const char *words)
+{
+    const bool is_so = errors->count == 1 && strstr(errors->last, words) != NULL;
+    errors->count = 0;
+    return is_so;
+}
+
+static void failure_that_the_caller_does_not_take_is_logged_once(void)
+{
+    struct errors errors = {0};
+    qvt_client_options options = noting(&errors);
+    qvt_silo_options silo_options = who("silo-1");
+    qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
+    qvt_silo *silo;
+    qvt_client *client;
+    qvt_error error;
+
+    life.client = &options;
+    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
+    CU_ASSERT(logged_once(&errors, "silo is missing"));
+
+    life.silo = &silo_options;
+    silo_options.port = 0;
+    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
+    CU_ASSERT(logged_once(&errors, "silo refused"));
+
+    options.token_file = "qvt_0123456789abcdef_5ec2e7";
+    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
+    CU_ASSERT(logged_once(&errors, "cannot read qvt_0123456789abcdef_***:"));
+    CU_ASSERT_EQUAL(qvt_client_new(&client, &options, NULL), QVT_INVALID_ARGUMENT);
+    CU_ASSERT(logged_once(&errors, "client not made"));
+
+    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &life, &error), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(qvt_client_new(&client, &options, &error), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(errors.count, 0);
+}
+
 /* --- fork */
 
 static bool is_refused(qvt_status status, const qvt_error *error)
@@ -403,5 +465,6 @@ static void forked_child_is_no_silo(void)
 }
 
 SUITE_MAIN("libqvt/lives", SUITE_CASE(a_thousand_lives_leave_nothing_behind),
-           SUITE_CASE(thirty_two_threads_share_a_client), SUITE_CASE(forked_child_is_refused_and_makes_its_own),
-           SUITE_CASE(forked_child_is_no_silo))
+           SUITE_CASE(thirty_two_threads_share_a_client),
+           SUITE_CASE(failure_that_the_caller_does_not_take_is_logged_once),
+           SUITE_CASE(forked_child_is_refused_and_makes_its_own), SUITE_CASE(forked_child_is_no_silo))

@@ -70,6 +70,9 @@ class FirstHour(harness.TestCase):
         silo = self.silo()
         self.reads(silo, "local_tracker", "QVT_ENDPOINTS names no tracker")
 
+    def test_it_names_a_misspelt_variable_also_if_the_start_fails(self):
+        self.reads(self.silo(QVT_ENDPOINTS="localhost", QVT_TOKENFILE="token"), "is ignored", "name=QVT_TOKENFILE")
+
     def test_tls_and_a_token_come_from_the_environment(self):
         authority = Authority(self.folder, "Test authority")
         files = authority.sign("server", dns=["localhost"], addresses=["127.0.0.1"])
