@@ -125,17 +125,24 @@ static qvt_silo *start_silo(const char *silo_id, const qvt_actor_version offered
     const qvt_homed_type type = {
         offered->actor_type, QVT_WITHOUT_LEASE_STOP, restore_actor, handle_message, save_actor, end_actor};
     qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
-    homes.types = &type, homes.type_count = 1;
+    homes.types = &type;
+    homes.type_count = 1;
 
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
-    who.silo_id = silo_id, who.address = "127.0.0.1", who.port = port;
-    who.versions = offered, who.version_count = offered[1].actor_type != NULL ? 2 : 1, who.hang_ms = HANG_MS;
+    who.silo_id = silo_id;
+    who.address = "127.0.0.1";
+    who.port = port;
+    who.versions = offered;
+    who.version_count = offered[1].actor_type != NULL ? 2 : 1;
+    who.hang_ms = HANG_MS;
 
     qvt_client_options client = QVT_CLIENT_OPTIONS_INIT;
     client.on_log = log_only_errors;
 
     qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
-    life.client = &client, life.silo = &who, life.homes = &homes;
+    life.client = &client;
+    life.silo = &who;
+    life.homes = &homes;
     life.ignores_signals = true; /* SIGTERM ends the process at once, also if its actors hang */
 
     qvt_silo *silo;

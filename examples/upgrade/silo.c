@@ -89,9 +89,15 @@ int main(int argc, char **argv)
     host.answer = build != NULL && build[0] != '\0' ? build : argv[2];
     long delay_ms = strtol(argv[3], NULL, 10);
     host.delay = (struct timespec){delay_ms / 1000, delay_ms % 1000 * 1000000};
-    who.silo_id = argv[1], who.address = "127.0.0.1", who.port = listen_somewhere(&host.listener);
-    who.versions = &orders, who.version_count = 1, who.lease_ttl_ms = LEASE_MS;
-    life.silo = &who, life.activity = host.activity, life.deactivate = deactivate;
+    who.silo_id = argv[1];
+    who.address = "127.0.0.1";
+    who.port = listen_somewhere(&host.listener);
+    who.versions = &orders;
+    who.version_count = 1;
+    who.lease_ttl_ms = LEASE_MS;
+    life.silo = &who;
+    life.activity = host.activity;
+    life.deactivate = deactivate;
     if (qvt_silo_start(&host.silo, &life, &error) != QVT_OK) {
         fprintf(stderr, "%s: %s\n", argv[1], error.message);
         return 1;
