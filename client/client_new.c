@@ -32,7 +32,7 @@ static qvt_status open_by_environment(qvt_client *client, const struct environme
     if (endpoints != NULL) {
         size_t count = text == NULL ? 0 : trim_list(text, endpoints, most);
         client->options.endpoint_count = count;
-        log_misspelt_variables(client);
+        log_misspelt_variables(client, cluster);
         shuffle(endpoints, count);
         status = count > 0                               ? channel_open(client, endpoints, count, environment, error)
                  : client->options.without_local_tracker ? qvt_error_field(error, "endpoints",

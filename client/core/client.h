@@ -99,8 +99,8 @@ void log_line(qvt_client *client, qvt_log_level level, const char *text);
  * runs. */
 void log_forget(qvt_client *client);
 
-/* Logs each variable that looks like one of libqvt, but is not. Any thread. */
-void log_misspelt_variables(qvt_client *client);
+/* Logs each variable that looks like one of libqvt, but is not. cluster: the one that the client joins. Any thread. */
+void log_misspelt_variables(qvt_client *client, const char *cluster);
 
 /* Logs that this process is alone, because nobody named a tracker. Loop thread. */
 void log_local_tracker(qvt_client *client);

@@ -73,6 +73,9 @@ class FirstHour(harness.TestCase):
     def test_it_names_a_misspelt_variable_also_if_the_start_fails(self):
         self.reads(self.silo(QVT_ENDPOINTS="localhost", QVT_TOKENFILE="token"), "is ignored", "name=QVT_TOKENFILE")
 
+    def test_it_names_the_cluster_that_it_joins_in_spite_of_the_variable(self):
+        self.reads(self.silo(QVT_CLUSTER="blue"), "is ignored", "name=QVT_CLUSTER", "cluster=default")
+
     def test_tls_and_a_token_come_from_the_environment(self):
         authority = Authority(self.folder, "Test authority")
         files = authority.sign("server", dns=["localhost"], addresses=["127.0.0.1"])
