@@ -328,18 +328,49 @@ qvt_client *qvt_silo_client(qvt_silo *silo)
     return silo->client;
 }
 
+/* Logs only once in each process. */
+static void log_fork(const qvt_silo *silo)
+{
+    static _Atomic(uint32_t) logged_forks;
+    if (atomic_exchange(&logged_forks, fork_count()) == fork_count()) {
+        return;
+    }
+
+    qvt_error error;
+    qvt_error_set(&error, QVT_FAILED_PRECONDITION, "FORKED",
+                  "the silo was started before this process was forked: call qvt_silo_start after fork or daemon");
+    log_failure(&silo->client->options, "silo does not run here", &error);
+}
+
+/* False in a process that was forked after the start. The log then says so. */
+static bool runs_here(const qvt_silo *silo)
+{
+    if (client_is_foreign(silo->client)) {
+        log_fork(silo);
+        return false;
+    }
+    return true;
+}
+
 qvt_phase qvt_silo_phase(const qvt_silo *silo)
 {
+    if (!runs_here(silo)) {
+        return QVT_PHASE_ENDED;
+    }
     return (qvt_phase)atomic_load_explicit(&silo->phase, memory_order_relaxed);
 }
 
 bool qvt_silo_may_deliver(const qvt_silo *silo)
 {
+    if (qvt_silo_phase(silo) == QVT_PHASE_ENDED) {
+        return false;
+    }
+
     bool is_held = silo->options.lease_lost == QVT_LEASE_LOST_CONTINUE ||
                    (!atomic_load_explicit(&silo->is_lease_lost, memory_order_acquire) &&
                     !lease_has_lapsed(&silo->client->registration.lease));
     return is_held && atomic_load_explicit(&silo->is_alone, memory_order_acquire) &&
-           !atomic_load_explicit(&silo->is_superseded, memory_order_acquire) && qvt_silo_phase(silo) != QVT_PHASE_ENDED;
+           !atomic_load_explicit(&silo->is_superseded, memory_order_acquire);
 }
 
 bool qvt_silo_may_activate(const qvt_silo *silo)
@@ -350,7 +381,7 @@ bool qvt_silo_may_activate(const qvt_silo *silo)
 
 qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id, qvt_slice bytes, void *context)
 {
-    if (client_is_foreign(silo->client)) {
+    if (!runs_here(silo)) {
         return QVT_FAILED_PRECONDITION;
     }
     return silo->homes == NULL ? QVT_NOT_FOUND : host_post(silo->homes->host, actor_type, actor_id, bytes, context);
@@ -358,7 +389,7 @@ qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *act
 
 void qvt_silo_work(qvt_silo *silo)
 {
-    if (silo->homes == NULL || client_is_foreign(silo->client)) {
+    if (silo->homes == NULL || !runs_here(silo)) {
         qvt_silo_wait(silo, NULL);
         return;
     }
@@ -368,7 +399,7 @@ void qvt_silo_work(qvt_silo *silo)
 qvt_status qvt_silo_read_homes(qvt_silo *silo, qvt_homes_report *out)
 {
     qvt_homes_report report = QVT_HOMES_REPORT_INIT;
-    if (client_is_foreign(silo->client)) {
+    if (!runs_here(silo)) {
         return QVT_FAILED_PRECONDITION;
     }
     if (silo->homes != NULL) {
@@ -380,9 +411,9 @@ qvt_status qvt_silo_read_homes(qvt_silo *silo, qvt_homes_report *out)
 
 void qvt_silo_wait(qvt_silo *silo, qvt_silo_report *report)
 {
-    if (client_is_foreign(silo->client)) {
+    if (!runs_here(silo)) {
         if (report != NULL) {
-            *report = (qvt_silo_report){.phase = qvt_silo_phase(silo)};
+            *report = (qvt_silo_report){.phase = QVT_PHASE_ENDED};
         }
         return;
     }

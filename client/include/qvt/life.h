@@ -16,7 +16,10 @@
  * The silo does not wait for a deactivate or on_warm_up that is unfinished at the deadline. on_end is then called on
  * another thread, and qvt_silo_wait and qvt_silo_free return, while the callback goes on. Its arguments, the silo and its
  * client stay valid until it has returned and, for deactivate, qvt_deactivation_done was called. What
- * qvt_life_options.data points to must stay valid as long, which is up to you. */
+ * qvt_life_options.data points to must stay valid as long, which is up to you.
+ *
+ * Start the silo after fork or daemon, because a child has none of its threads. In a child, the parent's silo is ENDED.
+ * The first function that reads its state or waits for it there logs why, also one that otherwise takes no lock. */
 #ifndef QVT_LIFE_H
 #define QVT_LIFE_H
 

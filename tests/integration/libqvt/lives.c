@@ -464,7 +464,46 @@ static void forked_child_is_no_silo(void)
     qvt_silo_free(silo);
 }
 
+static bool has_ended_here(qvt_silo *silo)
+{
+    qvt_silo_report report;
+    qvt_homes_report homes = QVT_HOMES_REPORT_INIT;
+    qvt_silo_work(silo);
+    qvt_silo_wait(silo, &report);
+
+    return report.phase == QVT_PHASE_ENDED && qvt_silo_phase(silo) == QVT_PHASE_ENDED && !qvt_silo_may_deliver(silo) &&
+           !qvt_silo_may_activate(silo) && qvt_silo_read_homes(silo, &homes) == QVT_FAILED_PRECONDITION &&
+           qvt_silo_post(silo, "Order", "1", qvt_slice_text(""), NULL) == QVT_FAILED_PRECONDITION;
+}
+
+static void silo_has_ended_in_a_child_and_says_why_once(void)
+{
+    struct errors errors = {0};
+    const qvt_client_options options = noting(&errors);
+    const qvt_silo_options silo_options = who("silo-1");
+    qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
+    qvt_silo *silo;
+    life.client = &options;
+    life.silo = &silo_options;
+    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+
+    const pid_t child = fork();
+    if (child == 0) {
+        alarm(TIMEOUT_S);
+        const bool has_ended = has_ended_here(silo);
+        qvt_silo_crash(silo);
+        qvt_silo_free(silo);
+        _exit(has_ended && logged_once(&errors, "after fork or daemon") ? 0 : 1);
+    }
+
+    CU_ASSERT_EQUAL(status_of(child), 0);
+    CU_ASSERT_TRUE(qvt_silo_may_activate(silo));
+    qvt_silo_free(silo);
+    CU_ASSERT_EQUAL(errors.count, 0);
+}
+
 SUITE_MAIN("libqvt/lives", SUITE_CASE(a_thousand_lives_leave_nothing_behind),
            SUITE_CASE(thirty_two_threads_share_a_client),
            SUITE_CASE(failure_that_the_caller_does_not_take_is_logged_once),
-           SUITE_CASE(forked_child_is_refused_and_makes_its_own), SUITE_CASE(forked_child_is_no_silo))
+           SUITE_CASE(forked_child_is_refused_and_makes_its_own),
+           SUITE_CASE(silo_has_ended_in_a_child_and_says_why_once), SUITE_CASE(forked_child_is_no_silo))
