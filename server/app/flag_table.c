@@ -95,7 +95,8 @@ const struct flag flag_table[] = {
            "whether clients show a certificate: off, request (they may) or require (they must)"),
     FLAG("store", FLAG_STORE, store, "STORE",
          "where the data is: memory, sqlite:PATH, or for several replicas redis://HOST:PORT/DB, "
-         "redis+sentinel://HOSTS/MASTER or redis+cluster://HOSTS, with rediss for TLS; if left out, SQLite in "
+         "redis+sentinel://HOSTS/MASTER or redis+cluster://HOSTS, with rediss for TLS; valkey and valkeys work too; if "
+         "left out, SQLite in "
          "$XDG_STATE_HOME/qvt or ~/.local/state/qvt",
          0, 0, NULL),
     TEXT("redis-password-file", redis_password_file, "FILE",

@@ -182,7 +182,7 @@ static qvt_status read_tls(struct redis_tls **out, const struct redis_url *url, 
     if (!url->tls) {
         return asked
                    ? qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                                   "--redis-tls-...: needs a --store that begins with rediss, which is Redis over TLS")
+                                   "--redis-tls-...: needs a --store that begins with rediss or valkeys, which use TLS")
                    : QVT_OK;
     }
     if ((tls->certificate_file == NULL) != (tls->key_file == NULL)) {

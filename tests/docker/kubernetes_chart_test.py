@@ -91,6 +91,11 @@ class Files(unittest.TestCase):
             for path in [f"{name}.{key}" for key in value] if is_group else [name]:
                 self.assertRegex(PAGE, rf"(?m)^\| [^|]*`{path}`")
 
+    def test_a_url_may_begin_with_valkey(self):
+        for url in ("valkey://store", "valkeys+sentinel://qvt:@a,b/master"):
+            workload = render({"store": "redis", "redis": {"url": url}})["Deployment"]
+            self.assertIn(f"--store={url}", container_of(workload)["args"])
+
     def test_bad_values_are_refused(self):
         def redis(**values):
             return {"store": "redis", "redis": values}

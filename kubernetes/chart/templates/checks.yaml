@@ -17,8 +17,8 @@
   {{- fail "redis.url and redis.urlKey are both set. Remove one of them" }}
 {{- else if $redis.urlKey }}
   {{- if not $redis.secret }}{{ fail "redis.urlKey needs redis.secret" }}{{ end }}
-{{- else if not (regexMatch `^rediss?(\+sentinel|\+cluster)?://\S+$` $redis.url) }}
-  {{- fail "redis.url must look like redis://HOST:PORT, redis+sentinel://HOSTS/MASTER or redis+cluster://HOSTS, with rediss for TLS" }}
+{{- else if not (regexMatch `^(redis|valkey)s?(\+sentinel|\+cluster)?://\S+$` $redis.url) }}
+  {{- fail "redis.url must look like redis://HOST:PORT, redis+sentinel://HOSTS/MASTER or redis+cluster://HOSTS, with rediss for TLS; valkey and valkeys work too" }}
 {{- else if and (contains "@" $redis.url) (not (regexMatch `^[^:]+://[^:@]*:@[^@]+$` $redis.url)) }}
   {{- fail "redis.url must have no password, because every reader of the pods would see it. Write USER:@HOST, and put the password into redis.secret" }}
 {{- end }}

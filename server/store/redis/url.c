@@ -7,12 +7,17 @@
 #include "base/check.h"
 #include "base/percent.h"
 #include "base/trim.h"
-#include "base/utf8.h"
 #include "qvt/slice.h"
 
 enum { REDIS_PORT = 6379, SENTINEL_PORT = 26379, DATABASE_MAX = 65535 };
 
-/* What follows redis, or rediss for TLS. */
+/* What a URL begins with. */
+static const struct protocol {
+    const char *name;
+    bool tls;
+} PROTOCOLS[] = {{"redis", false}, {"rediss", true}, {"valkey", false}, {"valkeys", true}};
+
+/* What follows the protocol's name. */
 static const struct scheme {
     const char *rest;
     enum redis_kind kind;
@@ -23,18 +28,21 @@ static const struct scheme {
     {"+cluster://", REDIS_CLUSTER, REDIS_PORT},
 };
 
-/* Of `redis` or `rediss`, which begins the text; 0: neither does. */
-static size_t name_len(const char *text)
+static const struct protocol *find_protocol(const char *text)
 {
-    size_t len = strncmp(text, "rediss", 6) == 0 ? 6 : 5;
-    return strncmp(text, "redis", 5) == 0 && (text[len] == ':' || text[len] == '+') ? len : 0;
+    const qvt_slice name = qvt_slice_make(text, strcspn(text, ":+"));
+    for (size_t i = 0; i < sizeof(PROTOCOLS) / sizeof(PROTOCOLS[0]); i++) {
+        if (qvt_slice_equal(name, qvt_slice_text(PROTOCOLS[i].name))) {
+            return &PROTOCOLS[i];
+        }
+    }
+    return NULL;
 }
 
-static const struct scheme *find_scheme(const char *text)
+static const struct scheme *find_scheme(const char *rest)
 {
-    size_t len = name_len(text);
-    for (size_t i = 0; len > 0 && i < sizeof(SCHEMES) / sizeof(SCHEMES[0]); i++) {
-        if (strncmp(text + len, SCHEMES[i].rest, strlen(SCHEMES[i].rest)) == 0) {
+    for (size_t i = 0; i < sizeof(SCHEMES) / sizeof(SCHEMES[0]); i++) {
+        if (strncmp(rest, SCHEMES[i].rest, strlen(SCHEMES[i].rest)) == 0) {
             return &SCHEMES[i];
         }
     }
@@ -43,7 +51,7 @@ static const struct scheme *find_scheme(const char *text)
 
 bool redis_url_matches(const char *text)
 {
-    return name_len(text) > 0;
+    return find_protocol(text) != NULL;
 }
 
 static qvt_status wrong(qvt_error *error, const char *rule)
@@ -195,30 +203,26 @@ static qvt_status parse_path(struct redis_url *out, qvt_slice path, bool has_pat
 
 qvt_status redis_url_parse(struct redis_url *out, const char *text, qvt_error *error)
 {
-    const struct scheme *scheme = find_scheme(text);
-    bool has_login = false;
-    bool has_path = false;
     memset(out, 0, sizeof(*out));
-    if (scheme == NULL) {
-        /* What stands before an @ may be a secret. */
-        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                             "\"%s\" begins with none of redis://, redis+sentinel:// and "
-                             "redis+cluster://, nor with rediss in the place of redis",
-                             UTF8_SHORT_TEXT(strchr(text, '@') == NULL ? text : "redis"));
+
+    const struct protocol *protocol = find_protocol(text);
+    const struct scheme *scheme = find_scheme(text + strcspn(text, ":+"));
+    if (protocol == NULL || scheme == NULL) {
+        return wrong(error, "the URL begins with none of redis://, redis+sentinel:// and redis+cluster://, "
+                            "nor with rediss, valkey or valkeys in the place of redis");
     }
     out->kind = scheme->kind;
-    out->tls = name_len(text) == strlen("rediss");
-    qvt_slice rest = qvt_slice_text(text + name_len(text) + strlen(scheme->rest));
-    const uint8_t *at = NULL;
-    for (size_t i = 0; i < rest.len; i++) {
-        at = rest.data[i] == '@' ? &rest.data[i] : at;
+    out->tls = protocol->tls;
+    text += strlen(protocol->name) + strlen(scheme->rest);
+
+    const char *at = strrchr(text, '@');
+    if (at != NULL) {
+        QVT_TRY(parse_login(out, qvt_slice_make(text, (size_t)(at - text)), error));
+        text = at + 1;
     }
-    has_login = at != NULL;
-    if (has_login) {
-        size_t len = (size_t)(at - rest.data);
-        QVT_TRY(parse_login(out, qvt_slice_make(rest.data, len), error));
-        rest = qvt_slice_make(at + 1, rest.len - len - 1);
-    }
+
+    bool has_path = false;
+    qvt_slice rest = qvt_slice_text(text);
     qvt_slice addresses = cut(&rest, '/', &has_path);
     QVT_TRY(parse_addresses(out, addresses, scheme->port, error));
     return parse_path(out, rest, has_path, error);

@@ -37,9 +37,8 @@ struct redis_url {
 bool redis_url_matches(const char *text);
 
 /* Reads redis://[user:pass@]host[:port][/db], redis+sentinel://[user:pass@]host[:port],…/master[/db] or
- * redis+cluster://[user:pass@]host[:port],…; with rediss in the place of redis, the same over TLS. User and password are
- * percent-decoded. INVALID_ARGUMENT; no error repeats
- * what may be a secret. */
+ * redis+cluster://[user:pass@]host[:port],…; with rediss in the place of redis, the same over TLS. valkey and valkeys
+ * mean redis and rediss. User and password are percent-decoded. INVALID_ARGUMENT; no error repeats what may be a secret. */
 QVT_MUST_CHECK qvt_status redis_url_parse(struct redis_url *out, const char *text, qvt_error *error);
 
 #endif

@@ -45,7 +45,7 @@ class Program(harness.TestCase):
 
     def test_a_bad_flag_is_one_line_and_exit_78(self):
         self.expect_refusal(run("--bogus"), "--bogus", code=78)
-        self.expect_refusal(run("--store", "redis:localhost"), "--store", "redis:localhost", code=78)
+        self.expect_refusal(run("--store", "redis:localhost"), "--store", "begins with none of redis://", code=78)
         self.expect_refusal(run("--lease-ttl", "soon"), "--lease-ttl", "soon", code=78)
         self.expect_refusal(run("--store=memory", "--grpc-listen", "nowhere"), "nowhere", code=78)
         self.expect_refusal(run("--store=memory", "--grpc-listen=127.0.0.1:0", "--http-listen", "1.2.3:x"), "1.2.3:x", code=78)

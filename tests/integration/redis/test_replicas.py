@@ -344,6 +344,8 @@ class TestReplicas(redis_harness.TestCase):
             "redis://user:secret@h1,h2": "one address",
             "redis+sentinel://:secret@h1": "MASTER",
             "redis+cluster://:secret@h1/3": "database",
+            "valkeys+sentinel://:secret@h1": "MASTER",
+            "valkey+cluster://:secret@h1/3": "database",
             "redis://:sec%zzret@h1": "hex",
             "redis+tls://:secret@h1": "begins with",
             "redistls://:secret@h1": "neither",
@@ -369,6 +371,11 @@ class TestLogin(redis_harness.TestCase):
         register(server)
         self.assertNotIn("pa@ss", server.log())
         self.assertNotIn("pa%40ss", server.log())
+
+    def test_valkey_is_another_name_for_redis(self):
+        redis = self.use(RedisServer())
+        register(self.replica(f"valkey://{redis.address}"))
+        self.assertIn("{qvt:default}:records", redis.cli("KEYS", "*"))
 
     def test_a_password_file_keeps_it_out_of_the_process_list(self):
         redis = self.use(RedisServer("--requirepass", "secret"))

@@ -86,6 +86,7 @@ class TestTls(redis_harness.TestCase):
         for url, flags, words in (
             ("redis://127.0.0.1:1", self.trust, "begins with rediss"),
             ("rediss://127.0.0.1:1", ("--redis-tls-cert", self.client.certificate), "need each other"),
+            ("valkeys://127.0.0.1:1", ("--redis-tls-ca", "/nowhere/ca.pem"), "/nowhere/ca.pem"),
             ("rediss://127.0.0.1:1", ("--redis-tls-ca", "/nowhere/ca.pem"), "/nowhere/ca.pem"),
         ):
             with self.assertRaisesRegex(RuntimeError, words):
