@@ -1,6 +1,7 @@
 #include "base/secrets.h"
 
 #include <string.h>
+#include <strings.h>
 
 static const char STARS[] = "***";
 
@@ -57,6 +58,35 @@ void secrets_mask(char *text)
     mask_tokens(text);
     mask_logins(text);
     mask_keys(text);
+}
+
+static bool begins_with_option(const char *text, const char *name)
+{
+    if (strncasecmp(text, name, strlen(name)) != 0) {
+        return false;
+    }
+
+    const char *rest = text + strlen(name);
+    return rest[strspn(rest, " \t")] == '=';
+}
+
+bool secrets_has_password_option(const char *text)
+{
+    static const char *const NAMES[] = {"password", "passwd", "pass", "pwd"};
+    for (const char *at = text; *at != '\0'; at++) {
+        for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
+            if (begins_with_option(at, NAMES[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool secrets_may_have_password(const char *text)
+{
+    const char *colon = strchr(text, ':');
+    return (colon != NULL && strchr(colon, '@') != NULL) || secrets_has_password_option(text);
 }
 
 void secrets_wipe(void *memory, size_t len)

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/environment.h"
+#include "base/secrets.h"
 #include "base/trim.h"
 #include "server/app/flag_table.h"
 #include "server/app/text_file.h"
@@ -22,6 +23,13 @@
 extern char **environ;
 
 enum { CONFIG_FILE_MAX = 1 << 20 };
+
+/* How much of an unknown word an error repeats. The word may be a misplaced value of --store, so the error stops where a
+ * password can begin. */
+static int shown_len(const char *word)
+{
+    return (int)strcspn(word, ":=");
+}
 
 /* ---- the file of --config ---- */
 
@@ -101,8 +109,8 @@ static qvt_status read_line(struct config *config, char *line)
     key = trim_value(key);
     const struct flag *flag = find_key(key);
     if (flag == NULL || strcmp(flag->name, "config") == 0) {
-        return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: unknown key \"%s\"; see qvtd --help",
-                             config->path, config->line, key);
+        return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: unknown key \"%.*s\"; see qvtd --help",
+                             config->path, config->line, shown_len(key), key);
     }
     return set_flag(config, flag, trim_value(equals + 1));
 }
@@ -254,13 +262,15 @@ static qvt_status read_flag(int argc, char *const *argv, int *at, bool *is_given
 {
     const char *word = argv[*at];
     if (strncmp(word, "--", 2) != 0) {
-        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "unexpected argument \"%s\"; see qvtd --help", word);
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "unexpected argument \"%.*s\"; see qvtd --help",
+                             shown_len(word), word);
     }
     const char *equals = strchr(word, '=');
     size_t len = equals == NULL ? strlen(word) : (size_t)(equals - word);
     const struct flag *flag = flag_find(word + 2, len - 2);
     if (flag == NULL) {
-        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "unknown flag %.*s; see qvtd --help", (int)len, word);
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "unknown flag %.*s; see qvtd --help", shown_len(word),
+                             word);
     }
     if (is_given[flag - flag_table]) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--%s is given twice", flag->name);

@@ -40,10 +40,10 @@ qvt_status open_store_check(const char *name, qvt_error *error)
         secrets_wipe(&url, sizeof url);
         return status;
     }
-    /* The text before an @ may be a password. */
-    size_t shown = strchr(name, '@') == NULL ? strlen(name) : strcspn(name, ":@");
+
+    /* The error does not repeat the value, because any part of it may be a password. */
     return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                         "\"%.*s\" is neither memory, sqlite:PATH nor a redis:// URL", (int)shown, name);
+                         "the value is neither memory, sqlite:PATH nor a redis:// URL");
 }
 
 /* Copies the path without the blanks and quotes around it. If something exists under the very name that was given, the name
@@ -103,18 +103,47 @@ static const char *find_slip(const char *path)
     return NULL;
 }
 
+/* The end of the path, from the first directory or file that does not exist. */
+static const char *find_missing_part(const char *path)
+{
+    const char *part = path;
+    for (const char *slash = strchr(path, '/'); slash != NULL; slash = strchr(part, '/')) {
+        char folder[PATH_CAP];
+        snprintf(folder, sizeof folder, "%.*s", (int)(slash + 1 - path), path);
+        if (access(folder, F_OK) != 0) {
+            break;
+        }
+        part = slash + 1;
+    }
+    return part;
+}
+
 /* A slip in the path must not create an empty database, because all data would seem to be gone. */
+static qvt_status check_new_path(const char *path, qvt_error *error)
+{
+    static const char ADVICE[] = "if you mean this very name, create an empty file with it";
+    if (secrets_may_have_password(find_missing_part(path))) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--store: the path seems to have a password; %s",
+                             ADVICE);
+    }
+
+    const char *slip = find_slip(path);
+    if (slip != NULL) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--store: the path \"%s\" %s; %s",
+                             UTF8_SHORT_TEXT(path), slip, ADVICE);
+    }
+    return QVT_OK;
+}
+
 static qvt_status open_sqlite(struct store **out, uv_loop_t *loop, const char *given, qvt_error *error)
 {
     char path[PATH_CAP];
     if (!copy_path(path, given) || path[0] == '\0') {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--store: the path is empty or too long");
     }
-    const char *slip = access(path, F_OK) == 0 ? NULL : find_slip(path);
-    if (slip != NULL) {
-        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                             "--store: the path \"%s\" %s; if you mean this very name, create an empty file with it",
-                             UTF8_SHORT_TEXT(path), slip);
+
+    if (access(path, F_OK) != 0) {
+        QVT_TRY(check_new_path(path, error));
     }
     return store_sqlite_new(out, loop, path, standstill_clock(), error);
 }

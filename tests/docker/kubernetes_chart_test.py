@@ -110,6 +110,7 @@ class Files(unittest.TestCase):
             (redis(), "Redis has no address"),
             (redis(url="redis:6379"), "redis.url must look like"),
             (redis(url="redis://qvt:hush@redis"), "redis.url must have no password"),
+            (redis(url="redis://redis?password=hush"), "redis.url takes no options"),
             (redis(url="redis://redis", urlKey="url"), "both set"),
             (redis(urlKey="url"), "redis.urlKey needs redis.secret"),
             ({"tls": {"secret": ""}}, "tls.secret is empty"),

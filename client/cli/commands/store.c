@@ -205,11 +205,10 @@ static enum exit_code connect_to_owner(const struct invocation *invocation, stru
     const struct store_redis *redis = invocation->options;
     struct server server = {"127.0.0.1", 6379};
     char key[STORE_REDIS_KEY_MAX];
-    if (redis->address != NULL && strchr(redis->address, '@') != NULL) {
+
+    /* The error does not repeat the address, because it may have a password. */
+    if (redis->address != NULL && (strpbrk(redis->address, "@=") != NULL || !read_server(&server, redis->address))) {
         return report(EXIT_USAGE, "--redis is HOST:PORT; the login is --redis-user and --redis-password-file");
-    }
-    if (redis->address != NULL && !read_server(&server, redis->address)) {
-        return report(EXIT_USAGE, "--redis: '%s' is not HOST:PORT", redis->address);
     }
     if (strlen(invocation->settings->cluster) > CLUSTER_MAX) {
         return report(EXIT_USAGE, "--cluster: longer than %d characters", CLUSTER_MAX);

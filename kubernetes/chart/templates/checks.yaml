@@ -19,6 +19,8 @@
   {{- if not $redis.secret }}{{ fail "redis.urlKey needs redis.secret" }}{{ end }}
 {{- else if not (regexMatch `^(redis|valkey)s?(\+sentinel|\+cluster)?://\S+$` $redis.url) }}
   {{- fail "redis.url must look like redis://HOST:PORT, redis+sentinel://HOSTS/MASTER or redis+cluster://HOSTS, with rediss for TLS; valkey and valkeys work too" }}
+{{- else if regexMatch `[,;?&#][^@]*=[^@]*$` $redis.url }}
+  {{- fail "redis.url takes no options such as NAME=VALUE. Put a password into redis.secret" }}
 {{- else if and (contains "@" $redis.url) (not (regexMatch `^[^:]+://[^:@]*:@[^@]+$` $redis.url)) }}
   {{- fail "redis.url must have no password, because every reader of the pods would see it. Write USER:@HOST, and put the password into redis.secret" }}
 {{- end }}

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/percent.h"
+#include "base/secrets.h"
 #include "base/trim.h"
 #include "qvt/slice.h"
 
@@ -201,6 +202,21 @@ static qvt_status parse_path(struct redis_url *out, qvt_slice path, bool has_pat
     return more ? parse_database(out, path, error) : QVT_OK;
 }
 
+/* Other clients take options, as in HOST,password=… and HOST?password=…. These must not become the name of a host or a
+ * master, because the log shows such names. */
+static bool has_options(const char *text)
+{
+    static const char SEPARATORS[] = ",;?&# ";
+    const char *at = strrchr(text, '@');
+    const char *hosts = at == NULL ? text : at;
+    if (strchr(hosts + strcspn(hosts, SEPARATORS), '=') != NULL || secrets_has_password_option(hosts)) {
+        return true;
+    }
+
+    /* If the password has an @, its option seems to be a part of the login. */
+    return secrets_has_password_option(text + strcspn(text, SEPARATORS));
+}
+
 qvt_status redis_url_parse(struct redis_url *out, const char *text, qvt_error *error)
 {
     memset(out, 0, sizeof(*out));
@@ -214,6 +230,11 @@ qvt_status redis_url_parse(struct redis_url *out, const char *text, qvt_error *e
     out->kind = scheme->kind;
     out->tls = protocol->tls;
     text += strlen(protocol->name) + strlen(scheme->rest);
+
+    if (has_options(text)) {
+        return wrong(error, "the URL takes no options such as NAME=VALUE; give a password with --redis-password-file, "
+                            "or percent-encoded before an @");
+    }
 
     const char *at = strrchr(text, '@');
     if (at != NULL) {

@@ -149,7 +149,7 @@ class Configuration(harness.TestCase):
             entry = origin.split(",")[0] if origin != "https://a,," else ""
             self.refused(f"http-allow-origin = {origin}\n", f'1: http-allow-origin: "{entry}" is not an origin as browsers send it, such as https://board.example or http://10.0.0.1:3000')
         self.refused("grpc-listen = nowhere\n", '1: grpc-listen: "nowhere" is not a numeric address or localhost, and a port, such as 127.0.0.1:7070 or 0.0.0.0:7070')
-        self.refused("store = disk\n", '1: store: "disk" is neither memory, sqlite:PATH nor a redis:// URL')
+        self.refused("store = disk\n", '1: store: the value is neither memory, sqlite:PATH nor a redis:// URL')
         self.refused("store = redis://a:b\n", "1: store: a port is a number from 1 to 65535")
         self.refused("store = 'memory\n", "1: store: a quote begins the value and does not end it")
         self.refused("store =\n", '1: "store" needs a value (STORE)')

@@ -51,6 +51,19 @@ class Program(harness.TestCase):
         self.expect_refusal(run("--store=memory", "--grpc-listen=127.0.0.1:0", "--http-listen", "1.2.3:x"), "1.2.3:x", code=78)
         self.expect_refusal(run(environment={"QVT_LOG_FORMAT": "xml"}), "QVT_LOG_FORMAT", "xml", code=78)
 
+    def test_no_refusal_of_a_store_shows_a_password(self):
+        host = f"127.0.0.1:{harness.free_port()}"
+        stores = (f"{host},password=hush,ssl=True", "hush", f"hush@{host}", f"me:hush@{host}", f"tcp://{host}?auth=hush",
+                  f"redis:{host},password=hush", "redis://localhost?auth=hush", f"redis://{host},password=a@hush",
+                  f"redis+cluster://{host},password=hush", f"valkey+sentinel://{host}/master?password=hush",
+                  f"sqlite:{self.folder}/{host},Password = hush", f"sqlite:{self.folder}/me:hush@{host}/0")
+        refusals = [run("--store", store) for store in stores]
+        refusals += [run(environment={"QVT_STORE": stores[0]}), run(stores[0]), run(f"--store me:hush@{host}")]
+        for done in refusals:
+            self.expect_refusal(done, code=78)
+            self.assertNotIn("hush", done.stderr)
+        self.assertEqual([], os.listdir(self.folder))
+
     def test_a_taken_port_is_one_line_and_exit_2(self):
         with socket.socket() as sock:
             sock.bind(("127.0.0.1", 0))

@@ -355,7 +355,7 @@ class TestReplicas(redis_harness.TestCase):
             self.assertEqual(ended.returncode, 78, url)
             self.assertIn(rule, ended.stderr)
             self.assertNotIn("sec", ended.stderr.replace("seconds", ""))
-        for address in ("redis://:secret@h1:1", ":secret@h1:1"):
+        for address in ("redis://:secret@h1:1", ":secret@h1:1", "h1:1,password=secret", "password=secret,h1:1"):
             command = [str(harness.BIN_DIR / "qvtctl"), "store", "inspect", "--redis", address]
             ended = subprocess.run(command, capture_output=True, text=True)
             self.assertEqual(ended.returncode, 2, ended.stderr)
