@@ -110,11 +110,26 @@ static bool read_own_lines(struct buf *lines, const char *path)
     return fault == NULL;
 }
 
+/* HAProxy ignores what stands between a CR and the next LF. */
+static void warn_of_lone_cr(qvt_slice lines, const char *path)
+{
+    for (size_t i = 0; i + 1 < lines.len; i++) {
+        if (lines.data[i] == '\r' && lines.data[i + 1] != '\n' && lines.data[i + 1] != '\r') {
+            (void)report(EXIT_DONE,
+                         "warning: --include: a line of %s ends in CR alone, so HAProxy ignores the next one; "
+                         "end the lines with LF",
+                         path);
+            return;
+        }
+    }
+}
+
 bool files_print_config(FILE *out, const struct haproxy_config *config)
 {
     struct buf lines = BUF_INIT;
     const bool is_read = config->include == NULL || read_own_lines(&lines, config->include);
     if (is_read) {
+        warn_of_lone_cr(buf_slice(&lines), config->include);
         haproxy_config_print(out, config, buf_slice(&lines));
     }
     buf_deinit(&lines);

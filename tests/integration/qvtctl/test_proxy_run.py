@@ -103,6 +103,16 @@ class Run(ProxyCase):
             proxy.terminate()
             self.assertEqual(DONE, proxy.wait(PATIENCE_S))
 
+    def test_included_lines_that_end_in_cr_alone_get_a_warning(self):
+        own = Path(self.folder, "own.cfg")
+        own.write_bytes(b"# mine\r\noption dontlognull\r\n")
+        proxy = self.run_proxy("--include=own.cfg")
+        self.assertNotIn("CR alone", self.said.read_text())
+
+        own.write_bytes(b"# mine\roption dontlognull\r")
+        proxy.send_signal(signal.SIGHUP)
+        until(lambda: "own.cfg ends in CR alone" in self.said.read_text())
+
     def test_wrong_files_end_the_command_at_once_also_without_a_tracker(self):
         self.server.kill()
         for flag, words in (("--include=/none", "--include: cannot read /none"), ("--access-log=/", "--access-log: cannot"),
