@@ -51,6 +51,20 @@ bool environment_is_variable(qvt_slice name)
     return is_one;
 }
 
+bool environment_is_service_link(const char *variable)
+{
+    static const char *const marks[] = {"_SERVICE_HOST=", "_SERVICE_PORT", "_PORT_", "_PORT=tcp://"};
+    const char *name_end = variable + strcspn(variable, "=");
+
+    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
+        const char *mark = strstr(variable, marks[i]);
+        if (mark != NULL && mark < name_end) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool environment_next_misspelt(size_t *cursor, qvt_slice *name)
 {
     static const char *const beginnings[] = {"QVT_END", "QVT_TOK", "QVT_CLI", "QVT_CLU"};
@@ -59,7 +73,8 @@ bool environment_next_misspelt(size_t *cursor, qvt_slice *name)
         *name = qvt_slice_make(variable, strcspn(variable, "="));
         bool is_read = environment_is_variable(*name) && !qvt_slice_equal(*name, qvt_slice_text(ENVIRONMENT_CLUSTER));
         for (size_t i = 0; i < sizeof beginnings / sizeof beginnings[0]; i++) {
-            if (qvt_slice_starts_with(*name, qvt_slice_text(beginnings[i])) && !is_read) {
+            if (qvt_slice_starts_with(*name, qvt_slice_text(beginnings[i])) && !is_read &&
+                !environment_is_service_link(variable)) {
                 return true;
             }
         }

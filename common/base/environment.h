@@ -41,6 +41,9 @@ QVT_MUST_CHECK qvt_status environment_append_build(struct arena *arena, const ch
 /* Whether a program reads a variable of this name when it calls a tracker. */
 bool environment_is_variable(qvt_slice name);
 
+/* Whether Kubernetes sets this NAME=VALUE in each pod beside a service, such as QVT_STABLE_SERVICE_HOST for qvt-stable. */
+bool environment_is_service_link(const char *variable);
+
 /* Finds the next variable that is set and looks like one of libqvt, but is not. Start with a cursor of 0. Other variables that
  * begin with QVT_ may be those of qvtd. The name is borrowed from the environment. */
 bool environment_next_misspelt(size_t *cursor, qvt_slice *name);

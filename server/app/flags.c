@@ -236,19 +236,12 @@ static bool is_known(qvt_slice name)
     return environment_is_variable(name);
 }
 
-/* Kubernetes sets these in each pod beside a service that is called qvt. */
-static bool is_link(qvt_slice name, const char *value)
-{
-    return qvt_slice_starts_with(name, qvt_slice_text("QVT_SERVICE_")) ||
-           qvt_slice_starts_with(name, qvt_slice_text("QVT_PORT_")) || strncmp(value, "=tcp://", 7) == 0;
-}
-
 void flags_warn(const struct log *log)
 {
     for (char **environment = environ; *environment != NULL; environment++) {
         qvt_slice name = qvt_slice_make(*environment, strcspn(*environment, "="));
         if (qvt_slice_starts_with(name, qvt_slice_text("QVT_")) && !is_known(name) &&
-            !is_link(name, *environment + name.len)) {
+            !environment_is_service_link(*environment)) {
             log_write(log, LOG_WARN, "unknown variable is ignored", log_slice("name", name));
         }
     }

@@ -162,8 +162,15 @@ static void collect(void *data, enum log_level level, qvt_slice line)
 static void an_unknown_variable_is_told(void)
 {
     const struct log log = {LOG_WARN, LOG_TEXT, collect, NULL, clock_system()};
-    static const char *const known[] = {"QVT_AUTH_FILE",     "QVT_ENDPOINTS",    "QVT_TOKEN",
-                                        "QVT_CLIENT_TLS_CA", "QVT_SERVICE_HOST", "QVT_PORT_7070_TCP"};
+    static const char *const known[] = {"QVT_AUTH_FILE",
+                                        "QVT_ENDPOINTS",
+                                        "QVT_TOKEN",
+                                        "QVT_CLIENT_TLS_CA",
+                                        "QVT_SERVICE_HOST",
+                                        "QVT_PORT_7070_TCP",
+                                        "QVT_STABLE_SERVICE_HOST",
+                                        "QVT_STABLE_SERVICE_PORT_GRPC",
+                                        "QVT_STABLE_PORT_7070_TCP_ADDR"};
     environ = (char *[]){NULL};
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         setenv(known[i], "x", 1);
