@@ -17,6 +17,11 @@ make_certificate() {
     openssl req -x509 -key "$1.key" -out "$1.crt" "${@:2}"
 }
 
+# $1: a service in the namespace qvt
+names_of() {
+    echo "DNS:$1.qvt.svc.cluster.local,DNS:$1.qvt.svc,DNS:$1.qvt,DNS:$1"
+}
+
 # $1: the name of the credential; the rest is for qvtctl
 make_token() {
     local made
@@ -37,7 +42,7 @@ print_secret() {
 
 [ -s ca.crt ] || make_certificate ca -days 3650 -subj '/CN=qvt authority'
 make_certificate tls -days 365 -subj /CN=qvtd -CA ca.crt -CAkey ca.key -addext basicConstraints=critical,CA:FALSE \
-    -addext subjectAltName=DNS:qvtd.qvt.svc.cluster.local,DNS:qvtd.qvt.svc,DNS:qvtd.qvt,DNS:qvtd,DNS:localhost,IP:127.0.0.1
+    -addext "subjectAltName=$(names_of qvtd),$(names_of qvtd-stable),DNS:localhost,IP:127.0.0.1"
 [ -s redis.password ] || openssl rand -hex 32 >redis.password
 make_token ops --role admin --cluster '*'
 make_token orders --role silo --cluster default --silos 'orders-*' --types OrderActor,CartActor --services orders

@@ -1,6 +1,6 @@
 # docs/tasks/kubernetes-trackers.md says how to install this chart. All secrets must be in the namespace of the release.
 
-name: "" # of the service and the other objects; if empty, the name of the release
+name: "" # of the objects, and with -stable of the service for clients; if empty, the name of the release
 
 image:
   repository: qvt

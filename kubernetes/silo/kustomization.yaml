@@ -10,7 +10,8 @@ images:
 configMapGenerator:
   - name: tracker # for libqvt and qvtctl
     literals:
-      - QVT_ENDPOINTS=dns:///qvtd.qvt.svc:7070
+      - QVT_ENDPOINTS=qvtd-stable.qvt.svc:7070
+      - QVT_CLIENT_TLS_SERVER_NAME=qvtd.qvt.svc # a certificate may have only this name
       - QVT_CLIENT_TLS_CA=/etc/qvt/ca.crt
       - QVT_TOKEN_FILE=/etc/qvt/token
   - name: deletion-cost

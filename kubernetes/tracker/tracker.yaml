@@ -43,7 +43,7 @@ spec:
         - {name: auth, secret: {secretName: qvtd-credentials, defaultMode: 0440}}
         - {name: redis, secret: {secretName: redis, defaultMode: 0440}}
 ---
-# Headless: clients get the address of every ready tracker, and go to the next one by themselves.
+# Headless: its name has the address of every ready tracker, and is unknown while none is ready.
 apiVersion: v1
 kind: Service
 metadata: {name: qvtd}
@@ -53,6 +53,16 @@ spec:
   ports:
     - {name: grpc, port: 7070}
     - {name: https, port: 7080}
+---
+# For clients. DNS knows this name also while no tracker is ready, so no cache keeps the answer that it is unknown.
+apiVersion: v1
+kind: Service
+metadata: {name: qvtd-stable}
+spec:
+  selector: {app: qvtd}
+  ports:
+    - {name: grpc, port: 7070}
+    - {name: https-api, port: 7080} # has another name than above, so that a ServiceMonitor finds each tracker once
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

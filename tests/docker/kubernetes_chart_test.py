@@ -37,6 +37,10 @@ def helm(*words, values):
                env=plane.environment)
 
 
+def by_kind_and_name(text):
+    return {(found["kind"], found["metadata"]["name"]): found for found in yaml.safe_load_all(text)}
+
+
 def render(values, *flags, release="qvtd"):
     return manifests(helm("template", release, CHART, *flags, values=values))
 
@@ -66,17 +70,21 @@ class Files(unittest.TestCase):
 
     def test_with_redis_it_makes_the_trackers_of_the_manifests(self):
         def comparable(objects):
-            template = objects["Deployment"]["spec"]["template"]
+            template = objects["Deployment", "qvtd"]["spec"]["template"]
             template["metadata"]["labels"] = {"app": template["metadata"]["labels"]["app"]}
             pod = template["spec"]
             for unordered in (pod["volumes"], pod["containers"][0]["volumeMounts"], pod["containers"][0]["args"]):
                 unordered.sort(key=lambda item: json.dumps(item, sort_keys=True))
-            return {kind: (found["apiVersion"], found["metadata"]["name"], found["spec"]) for kind, found in objects.items()}
+            return {key: (found["apiVersion"], found["spec"]) for key, found in objects.items() if key[1].startswith("qvtd")}
 
-        everything = yaml.safe_load_all(shell("kubectl kustomize kubernetes/tracker"))
-        trackers = {found["kind"]: found for found in everything if found["metadata"]["name"] == "qvtd"}
+        trackers = by_kind_and_name(shell("kubectl kustomize kubernetes/tracker"))
         user = {"podSecurityContext": {"runAsUser": 10070, "runAsGroup": 10070}}
-        self.assertEqual(comparable(render({**REDIS, **user})), comparable(trackers))
+        chart = by_kind_and_name(helm("template", "qvtd", CHART, values={**REDIS, **user}))
+        self.assertEqual(comparable(chart), comparable(trackers))
+
+    def test_the_longest_name_fits_both_services(self):
+        objects = by_kind_and_name(helm("template", "qvtd", CHART, values={"name": "q" * 52}))
+        self.assertEqual([len(name) <= 63 for kind, name in objects if kind == "Service"], [True, True])
 
     def test_the_chart_and_the_images_have_the_version_of_the_project(self):
         version = re.search(r"project\(qvt VERSION (\S+)", (harness.ROOT / "CMakeLists.txt").read_text())[1]
@@ -230,7 +238,7 @@ class Releases(harness.TestCase):
     def qvtctl(self, tracker, *words, token=True):
         more = [f"--token-file={self.secrets}/ops.token"] if token else []
         return run(harness.BIN_DIR / "qvtctl", *words, f"--endpoint={tracker.grpc}", f"--tls-ca={self.secrets}/ca.crt",
-                   "--tls-server-name=qvtd.qvt.svc.cluster.local", f"--timeout={PATIENCE_S}s", *more)
+                   "--tls-server-name=qvtd-stable.qvt.svc.cluster.local", f"--timeout={PATIENCE_S}s", *more)
 
     def write(self, tracker):
         self.assertRaisesRegex(AssertionError, "UNAUTHENTICATED", self.qvtctl, tracker, "status", token=False)
@@ -285,8 +293,9 @@ class Releases(harness.TestCase):
     def scrape(self, tracker):
         """Reads the metrics as the ServiceMonitor tells Prometheus to."""
         monitor = plane.ask("GET", f"{MONITORING}/servicemonitors/qvtd")["spec"]
-        service = plane.ask("GET", f"{CORE}/services/qvtd")
         (endpoint,) = monitor["endpoints"]
+        (service,) = [found for found in plane.ask("GET", f"{CORE}/services")["items"]
+                      if endpoint["port"] in [port["name"] for port in found["spec"]["ports"]]]
         self.assertLessEqual(monitor["selector"]["matchLabels"].items(), service["metadata"]["labels"].items())
         self.assertIn((endpoint["port"], 7080), [(port["name"], port["targetPort"]) for port in service["spec"]["ports"]])
         self.assertEqual(endpoint["relabelings"], [{"action": "replace", "targetLabel": "job", "replacement": "qvt"}])
@@ -310,6 +319,9 @@ class Releases(harness.TestCase):
                       "securityContext": {"readOnlyRootFilesystem": False}, "extraEnv": [variable],
                       "extraEnvFrom": [{"configMapRef": {"name": "more"}}], "extraVolumes": [volume],
                       "extraVolumeMounts": [{"name": "scratch", "mountPath": "/scratch"}]})
+        headless, stable = (plane.ask("GET", f"{CORE}/services/{name}")["spec"] for name in ("qvtd", "qvtd-stable"))
+        self.assertEqual((headless["clusterIP"], stable["selector"]), ("None", headless["selector"]))
+        self.assertRegex(stable["clusterIP"], r"^10\.96\.")
         pod = self.wait_for(1, "scratch")[0]["spec"]
         (container,) = pod["containers"]
         self.assertEqual({field: pod[field] for field in given}, given)

@@ -1,7 +1,7 @@
 """A real control plane of Kubernetes, whose pods run in Docker on a network without a way out.
 
 Node.sync() does the work of the kubelet: volumes, variables, probes, preStop and the time of grace. Docker's names
-stand in for headless services. Nothing enforces network policies.
+stand in for services. Nothing enforces network policies.
 """
 
 import base64

@@ -2,6 +2,11 @@
 {{ .Values.name | default .Release.Name }}
 {{- end }}
 
+{{- /* The service with a cluster IP. Its name fits into 63 characters, because checks.yaml allows 52 for qvt.name. */}}
+{{- define "qvt.stableName" -}}
+{{ include "qvt.name" . }}-stable
+{{- end }}
+
 {{- define "qvt.host" -}}
 {{ include "qvt.name" . }}.{{ .Release.Namespace }}.svc
 {{- end }}

@@ -108,7 +108,7 @@ metadata:
   annotations: {{ $account.annotations | default dict | toJson }}
 {{- end }}
 ---
-# Headless: clients get the address of every ready tracker, and go to the next one by themselves.
+# Headless: its name has the address of every ready tracker, and is unknown while none is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -119,6 +119,19 @@ spec:
   ports:
     - {name: grpc, port: 7070}
     - {name: {{ $http }}, port: 7080}
+---
+# For clients. DNS knows this name also while no tracker is ready, so no cache keeps the answer that it is unknown.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "qvt.stableName" . | quote }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{ include "qvt.labels" (list . dict) }}
+spec:
+  selector: {{ $selector }}
+  ports:
+    - {name: grpc, port: 7070}
+    - {name: {{ $http }}-api, port: 7080} # has another name than above, so that a ServiceMonitor finds each tracker once
 {{- if not $sqlite }}
 ---
 apiVersion: policy/v1
