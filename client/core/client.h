@@ -102,6 +102,9 @@ void log_forget(qvt_client *client);
 /* Logs each variable that looks like one of libqvt, but is not. cluster: the one that the client joins. Any thread. */
 void log_misspelt_variables(qvt_client *client, const char *cluster);
 
+/* Logs a warning if the name has blanks or quotes at its ends. service may be NULL. Any thread. */
+void log_odd_service(qvt_client *client, const char *service);
+
 /* Logs that this process is alone, because nobody named a tracker. Loop thread. */
 void log_local_tracker(qvt_client *client);
 

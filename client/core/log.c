@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "client/core/client.h"
 #include "client/core/options.h"
+#include "rules/validate.h"
 
 /* A line on its way to the loop thread. */
 struct log_line {
@@ -104,6 +105,15 @@ void log_misspelt_variables(qvt_client *client, const char *cluster)
             log_write(&log, LOG_WARN, EVENT, log_slice("name", name),
                       log_text("message", "libqvt reads QVT_ENDPOINTS, QVT_TOKEN, QVT_TOKEN_FILE and QVT_CLIENT_TLS*"));
         }
+    }
+}
+
+void log_odd_service(qvt_client *client, const char *service)
+{
+    const struct log log = log_of(client);
+    qvt_error doubt;
+    if (validate_doubts_service(qvt_slice_text(service), &doubt)) {
+        log_write(&log, LOG_WARN, "odd service name", log_text("message", doubt.message));
     }
 }
 

@@ -93,6 +93,7 @@ static qvt_status register_silo(qvt_client *client, const qvt_silo_options *silo
         silo_copy_free(write.silo);
         return call_finish_without_memory(&call, "no memory for a copy of the silo");
     }
+    log_odd_service(client, write.silo->options.service);
     version_set_complete(write.silo->versions, write.silo);
     return carry_out(&call, write, on_done, data);
 }

@@ -103,7 +103,6 @@ static qvt_status check_registration(const qvt_silo_info *silo, size_t bytes, qv
     QVT_TRY(validate_bare(qvt_slice_text(silo->zone_id), "silo.zone_id", error));
     if (silo->service[0] != '\0') {
         QVT_TRY(validate_service(qvt_slice_text(silo->service), "silo.service", error));
-        QVT_TRY(validate_bare(qvt_slice_text(silo->service), "silo.service", error));
         QVT_TRY(validate_build_id(qvt_slice_text(silo->build_id), "silo.build_id", error));
     }
     QVT_TRY(validate_address(qvt_slice_text(silo->address), "silo.address", error));

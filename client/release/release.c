@@ -338,5 +338,10 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
         (void)report_error(&error);
         return EXIT_USAGE;
     }
+
+    /* main.c has warned of the argument. */
+    if (release->service != invocation->argument) {
+        report_odd_service(release->service);
+    }
     return session_run(invocation, run);
 }

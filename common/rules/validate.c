@@ -120,6 +120,18 @@ qvt_status validate_bare(qvt_slice name, const char *field, qvt_error *error)
     return is_quoted ? qvt_error_field(error, field, "%s is in quotes: leave them out", UTF8_SHORT(name)) : QVT_OK;
 }
 
+bool validate_doubts_service(qvt_slice service, qvt_error *doubt)
+{
+    if (validate_bare(service, "service", NULL) == QVT_OK) {
+        return false;
+    }
+
+    qvt_error_field(doubt, "service",
+                    "the service \"%s\" has blanks or quotes at its ends, and they count as a part of its name",
+                    UTF8_SHORT(service));
+    return true;
+}
+
 qvt_status validate_address(qvt_slice address, const char *field, qvt_error *error)
 {
     if (trim_blanks(address).len == 0) {

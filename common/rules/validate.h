@@ -31,6 +31,10 @@ QVT_MUST_CHECK qvt_status validate_actor_type(qvt_slice actor_type, const char *
 /* As a silo id. */
 QVT_MUST_CHECK qvt_status validate_service(qvt_slice service, const char *field, qvt_error *error);
 
+/* Whether the name of a service has blanks or quotes at its ends. Such a name is valid, but probably a mistake. Then
+ * doubt->message is the warning. */
+bool validate_doubts_service(qvt_slice service, qvt_error *doubt);
+
 /* The build id of a silo with a service: at most 256 bytes of printable UTF-8. It may be empty. */
 QVT_MUST_CHECK qvt_status validate_build_id(qvt_slice build_id, const char *field, qvt_error *error);
 

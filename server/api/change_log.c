@@ -14,6 +14,7 @@
 #include "base/array.h"
 #include "base/utf8.h"
 #include "rules/finding.h"
+#include "rules/validate.h"
 #include "server/mirror/audit.h"
 #include "server/propose/rollout_draft.h"
 #include "server/record/silo_view.h"
@@ -255,10 +256,27 @@ static void write_change(const struct log *log, const char *cluster, const struc
     write_line(log, cluster, change, caller, key, NULL);
 }
 
+/* Not every client warns of such a name itself. */
+static void warn_of_odd_services(const struct log *log, const char *cluster, const struct change *change)
+{
+    qvt_error doubt;
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_SERVICE &&
+            validate_doubts_service(image_key(change->puts[i]), &doubt)) {
+            log_write(log, LOG_WARN, "odd service name", log_text("cluster", cluster),
+                      log_text("message", doubt.message));
+        }
+    }
+}
+
 /* ---- waiting for the outcome of the write ---- */
 
 void change_log_add(struct change_log *changes, const struct log *log, const char *cluster, struct change *change)
 {
+    if (change->event == CHANGE_EVENT_SILO_REGISTERED) {
+        warn_of_odd_services(log, cluster, change);
+    }
+
     if (log == NULL || !is_logged(log, change)) {
         return;
     }

@@ -112,6 +112,8 @@ static enum exit_code run_register(const struct invocation *invocation)
     enum exit_code code = silo_split_address(invocation, request->silo);
     code = code == EXIT_DONE ? silo_complete_types(invocation, request->silo) : code;
     if (request->silo->service[0] != '\0') {
+        report_odd_service(request->silo->service);
+
         const char *build_id = request->silo->build_id;
         end_unless_ok(environment_append_build(invocation->memory, &build_id, BUILD_ID_SEPARATOR));
         request->silo->build_id = (char *)(uintptr_t)build_id;

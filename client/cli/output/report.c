@@ -7,6 +7,7 @@
 
 #include "base/secrets.h"
 #include "client/cli/output/output.h"
+#include "rules/validate.h"
 
 static enum exit_code code_of(qvt_status status)
 {
@@ -76,6 +77,14 @@ void report_hint(const char *text)
     if (output_is_terminal()) {
         fflush(stdout);
         (void)report(EXIT_DONE, "%s", text);
+    }
+}
+
+void report_odd_service(const char *service)
+{
+    qvt_error doubt;
+    if (validate_doubts_service(qvt_slice_text(service), &doubt)) {
+        (void)report(EXIT_DONE, "warning: %s", doubt.message);
     }
 }
 

@@ -15,6 +15,9 @@ enum exit_code report_error(const qvt_error *error);
 /* Prints advice on stderr if a person reads the output. */
 void report_hint(const char *text);
 
+/* Prints a warning on stderr if the name has blanks or quotes at its ends. */
+void report_odd_service(const char *service);
+
 /* Prints the warnings of the tracker's answer on stderr. */
 void report_warnings(char *const *warnings, size_t count);
 

@@ -196,6 +196,16 @@ class Lists(QvtctlTestCase):
         self.assertRegex(self.on_terminal(80, *words), r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ change ")
 
 
+class ServiceNames(QvtctlTestCase):
+    def test_blanks_around_a_name_get_a_warning_and_stay(self):
+        warning = "has blanks or quotes at its ends"
+        flags = ["--service", "shop ", "--build=1", "--type=Order=1.0.0", f"--endpoint={self.server.grpc}"]
+        code, _, err = qvtctl("silo", "register", "a", "--address=a:1", *flags)
+        self.assertEqual((DONE, 1), (code, err.count(warning)), err)
+        self.assertEqual("shop ", self.run_json("silo", "get", "a")["silo"]["service"])
+        harness.until(lambda: warning in self.server.log())
+
+
 class Clusters(QvtctlTestCase):
     def run_in(self, cluster, words):
         return qvtctl(*words.split(), environment={"QVT_ENDPOINTS": self.server.grpc, "QVT_CLUSTER": cluster})

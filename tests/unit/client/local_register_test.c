@@ -1,5 +1,6 @@
 /* What the local tracker makes of registrations. */
 #include <stdlib.h>
+#include <string.h>
 
 #include <CUnit/CUnit.h>
 
@@ -140,7 +141,42 @@ static void only_a_silo_with_a_service_may_leave_out_a_version(void)
     qvt_client_free(client);
 }
 
+static void count_odd_names(void *data, qvt_log_level level, const char *line)
+{
+    unsigned *count = data;
+    if (level == QVT_LOG_WARN && strstr(line, "odd service name") != NULL) {
+        ++*count;
+    }
+}
+
+static unsigned warnings_for_service(const char *service)
+{
+    unsigned count = 0;
+    qvt_client *client;
+    qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
+    options.on_log = count_odd_names;
+    options.data = &count;
+    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+
+    qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
+    who.silo_id = "a";
+    who.address = "a";
+    who.port = 1;
+    who.service = service;
+    CU_ASSERT_EQUAL(qvt_client_register(client, &who, NULL), QVT_OK);
+
+    qvt_client_free(client);
+    return count;
+}
+
+static void blanks_around_a_service_get_a_warning(void)
+{
+    CU_ASSERT_EQUAL(warnings_for_service("my shop"), 0);
+    CU_ASSERT_EQUAL(warnings_for_service(" shop"), 1);
+}
+
 SUITE_MAIN("client/local_register", SUITE_CASE(the_variables_name_the_service_and_extend_the_build),
+           SUITE_CASE(blanks_around_a_service_get_a_warning),
            SUITE_CASE(only_a_silo_with_a_service_may_leave_out_a_version),
            SUITE_CASE(the_incarnation_of_another_silo_is_never_shared),
            SUITE_CASE(a_newcomer_displaces_the_silo_at_its_address_until_that_is_heard))
