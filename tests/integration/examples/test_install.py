@@ -116,6 +116,11 @@ class Install(harness.TestCase):
         self.assertEqual(0, leaving.wait(harness.PATIENCE_S))
         self.assertEqual("apple is 2", count_apple()[1])
 
+    def test_static_link_of_the_manual_works(self):
+        command = re.search(r"^cc .*pkg-config --static.*", (harness.ROOT / "docs/reference/install.md").read_text(), re.M)[0]
+        run("sh", "-c", " ".join([command, *self.flags()]), cwd=self.source, env={**os.environ, **self.at_prefix()[1]})
+        self.check(self.source / "hello_silo", is_static=True)
+
     def check(self, program, is_static):
         """It runs, and needs the shared library or not."""
         needed = re.findall(r"NEEDED.*\[(.*?)\]", run("readelf", "-d", program))
