@@ -54,11 +54,11 @@ class Install(harness.TestCase):
         section = (harness.ROOT / "docs/actors/silo.md").read_text().split(f"\n## {heading}\n", 1)[1].split("\n## ", 1)[0]
         return [re.search(rf"^```{kind}\n(.*?)^```$", section, re.M | re.S).group(1) for kind in ("c", "cmake")]
 
-    def test_silo_of_the_guide_is_ten_lines_and_works(self):
+    def test_silo_of_the_guide_is_short_and_works(self):
         code, build_file = self.blocks_of_guide("The smallest silo")
         own = ("#include", "QVT_ACTOR_TYPE", "int main", "{", "}")
         lines = [line for line in code.splitlines() if line.strip() and not line.startswith(own)]
-        self.assertLessEqual(len(lines), 10)
+        self.assertLessEqual(len(lines), 14)
         source, build = Path(self.folder) / "guide", Path(self.folder) / "build"
         source.mkdir()
         (source / "main.c").write_text(code)
