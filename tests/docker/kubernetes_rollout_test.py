@@ -216,7 +216,7 @@ class Manifests(harness.TestCase):
         apply = manual.block(page, "sh", "kubectl apply").splitlines()[0]
         kubelet = Kubelet(plane, self.folder, self.serve())
         kubelet.starts_pods = False
-        kubelet.shell(f"{install}{apply} --validate=strict\nkubectl get service/qvtd statefulset/qvtd")
+        kubelet.shell(f"{install}{apply} --validate=strict\nkubectl get service/qvtd-stable statefulset/qvtd")
 
         web, other = (manifests(text)["Deployment"]["spec"] for text in
                       (manual.block(page, "yaml", "# web.yaml"), block("yaml", "# orders.yaml")))

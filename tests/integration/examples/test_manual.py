@@ -210,7 +210,7 @@ class Tasks(Reader):
         command = shlex.join([f"PORT={port}", *map("=".join, variables.items()), *container["command"]])
         command = command.replace("--port=8080", f"--port={port}")
         command = command.replace("/var/lib/qvt/", f"{name}-").replace("orders:80", "127.0.0.1:8001")
-        self.succeed(f"env {re.sub('qvtd:|0.0.0.0:', '127.0.0.1:', command)} &>{name}.log &")
+        self.succeed(f"env {re.sub('qvtd-stable:|0.0.0.0:', '127.0.0.1:', command)} &>{name}.log &")
         return container
 
     def test_the_pods_of_a_web_service_get_a_guarded_release(self):
@@ -271,7 +271,7 @@ class Manifest(harness.TestCase):
 
     def test_a_pod_becomes_ready_and_leaves_in_good_order(self):
         probe = [word.replace("/dev/shm", self.folder) for word in self.container["readinessProbe"]["exec"]["command"]]
-        curl = ["sh", "-c", self.curl.replace("qvtd:7080", self.server.http)]
+        curl = ["sh", "-c", self.curl.replace("qvtd-stable:7080", self.server.http)]
         before = self.container["lifecycle"]["preStop"]["exec"]["command"]
         pod = socket.gethostname()
         self.assertNotIn(0, (self.run_in(pod, probe), self.run_in(pod, curl)))
