@@ -5,6 +5,7 @@
 
 #include "client/cli/output/report.h"
 #include "client/cli/session.h"
+#include "rpc/net/lookup.h"
 #include "rules/address.h"
 
 enum { PATIENCE_MS = 2000, REFRESH_MS = 30000, RETRY_MS = 2000 };
@@ -12,10 +13,9 @@ enum { PATIENCE_MS = 2000, REFRESH_MS = 30000, RETRY_MS = 2000 };
 struct host_name {
     struct list node;
     struct hosts *hosts;
-    uv_getaddrinfo_t request;
+    struct net_lookup *lookup; /* NULL: none is under way */
     uint64_t incarnation;
     int64_t asked_ms;
-    bool is_asking;
     bool has_failed;
     bool is_used;
     char ip[INET6_ADDRSTRLEN]; /* "": none yet */
@@ -23,53 +23,54 @@ struct host_name {
 };
 
 /* Keeps the address that the name has, as long as it is among the answers, because name servers rotate them. */
-static void choose_ip(struct host_name *host, const struct addrinfo *answers)
+static void choose_ip(struct host_name *host, const struct net_answer *answer)
 {
     char best[INET6_ADDRSTRLEN] = "", ip[INET6_ADDRSTRLEN];
-    for (const struct addrinfo *each = answers; each != NULL; each = each->ai_next) {
-        if (uv_ip_name(each->ai_addr, ip, sizeof ip) != 0) {
+    for (size_t i = 0; i < answer->count; i++) {
+        const struct sockaddr_storage *address = &answer->addresses[i];
+        if (uv_ip_name((const struct sockaddr *)address, ip, sizeof ip) != 0) {
             continue;
         }
         if (strcmp(ip, host->ip) == 0) {
             return;
         }
-        if (best[0] == '\0' || (each->ai_family == AF_INET && strchr(best, ':') != NULL)) {
+        if (best[0] == '\0' || (address->ss_family == AF_INET && strchr(best, ':') != NULL)) {
             memcpy(best, ip, sizeof best);
         }
     }
     memcpy(host->ip, best, sizeof best);
 }
 
-static void note_failure(struct host_name *host, int status)
+static void note_failure(struct host_name *host, const char *why)
 {
     if (!host->has_failed) {
-        (void)report(EXIT_DONE, "warning: cannot look up the address \"%s\": %s", host->name, uv_strerror(status));
+        (void)report(EXIT_DONE, "warning: cannot look up the address \"%s\": %s", host->name, why);
     }
     host->has_failed = true;
 }
 
-static void on_answers(uv_getaddrinfo_t *request, int status, struct addrinfo *answers)
+/* An earlier answer is not used, because a new incarnation often has a new address. */
+static void on_answer(void *data, const struct net_answer *answer)
 {
-    struct host_name *host = request->data;
-    host->is_asking = false;
-    if (status == 0) {
-        choose_ip(host, answers);
-    } else {
-        note_failure(host, status);
+    struct host_name *host = data;
+    if (!answer->is_final) {
+        return;
     }
-    uv_freeaddrinfo(answers);
+
+    host->lookup = NULL;
+    if (answer->failure == NULL) {
+        choose_ip(host, answer);
+    } else {
+        note_failure(host, answer->failure);
+    }
     host->hosts->on_looked_up(host->hosts->data);
 }
 
 static void look_up(struct host_name *host)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    host->request.data = host;
     host->asked_ms = session_now_ms();
-    const int status = uv_getaddrinfo(host->hosts->loop, &host->request, on_answers, host->name, NULL, &hints);
-    host->is_asking = status == 0;
-    if (status != 0) {
-        note_failure(host, status);
+    if (net_lookup_start(&host->lookup, host->hosts->loop, host->name, 0, on_answer, host) != QVT_OK) {
+        command_end_without_memory();
     }
 }
 
@@ -109,7 +110,7 @@ enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool
     const bool is_known = host->ip[0] != '\0';
     const int64_t age_ms = session_now_ms() - host->asked_ms;
     host->is_used = true;
-    if (!host->is_asking && age_ms >= (is_known && !is_failing ? REFRESH_MS : RETRY_MS)) {
+    if (host->lookup == NULL && age_ms >= (is_known && !is_failing ? REFRESH_MS : RETRY_MS)) {
         look_up(host);
     }
     memcpy(ip, host->ip, sizeof host->ip);
@@ -121,7 +122,7 @@ void hosts_forget_unused(struct hosts *hosts)
     for (struct list *node = hosts->names.next, *next; node != &hosts->names; node = next) {
         struct host_name *host = LIST_ENTRY(node, struct host_name, node);
         next = node->next;
-        if (host->is_used || host->is_asking) {
+        if (host->is_used || host->lookup != NULL) {
             host->is_used = false;
         } else {
             list_remove(node);
@@ -133,7 +134,9 @@ void hosts_forget_unused(struct hosts *hosts)
 void hosts_deinit(struct hosts *hosts)
 {
     for (struct list *node = hosts->names.next, *next; node != &hosts->names; node = next) {
+        struct host_name *host = LIST_ENTRY(node, struct host_name, node);
         next = node->next;
-        free(LIST_ENTRY(node, struct host_name, node));
+        net_lookup_cancel(host->lookup);
+        free(host);
     }
 }

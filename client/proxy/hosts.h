@@ -28,7 +28,7 @@ enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool
 /* Forgets the names that nobody has asked for since the last call. Names that are being looked up stay. */
 void hosts_forget_unused(struct hosts *hosts);
 
-/* Call this after the loop has ended. */
+/* Cancels the look-ups. The loop must turn once more to free them. */
 void hosts_deinit(struct hosts *hosts);
 
 #endif

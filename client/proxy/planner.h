@@ -28,7 +28,7 @@ struct planner_proxy {
 /* Reads the saved routes, unless the path is NULL. Any result but EXIT_DONE was reported. */
 enum exit_code planner_start(struct planner *planner, const char *path, const char *cluster);
 
-/* Call this after planner_start, when the handles of the loop are closed. */
+/* Call this after planner_start, before the handles of the loop are closed. */
 void planner_deinit(struct planner *planner);
 
 /* Makes a plan, and saves the routes. Returns NULL if the proxy should keep what it has until the next plan is due. */

@@ -83,6 +83,7 @@ static enum exit_code check_tracker_in_time(const struct router *router, struct 
         timeout.nanos = 0;
     }
     settings.timeout = &timeout;
+    settings.has_timeout = true;
     invocation.settings = &settings;
     return session_run(&invocation, check_tracker);
 }
@@ -374,16 +375,17 @@ static void open_loop(struct router *router)
 static void close_handle(uv_handle_t *handle, void *data)
 {
     (void)data;
-    uv_close(handle, NULL);
+    if (!uv_is_closing(handle)) {
+        uv_close(handle, NULL);
+    }
 }
 
-/* Waits for the look-ups that still run. */
 static void close_loop(struct router *router)
 {
+    planner_deinit(&router->planner);
     uv_walk(&router->loop, close_handle, NULL);
     (void)uv_run(&router->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&router->loop);
-    planner_deinit(&router->planner);
 }
 
 static enum exit_code follow_until_signal(struct router *router, qvt_client_options *options)

@@ -5,14 +5,13 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sendfile.h>
 #include <unistd.h>
-
-#include "client/wrapper/port.h"
 
 enum { LINE_BYTES = 256, MALFORMED = -1, UNTIL_CLOSE = -2, CHUNKED = -3 };
 
@@ -23,13 +22,24 @@ static bool await_socket(const struct http_call *call, short event)
     return poll(sources, 2, -1) > 0 && sources[1].revents == 0;
 }
 
+/* Returns the result of getaddrinfo. The host may be in brackets. An empty host is ::1 and 127.0.0.1. */
+static int resolve_host(struct addrinfo **out, qvt_slice host, uint32_t port)
+{
+    const struct addrinfo wanted = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+    const int bracket = host.len >= 2 && host.data[0] == '[' ? 1 : 0;
+    char name[300], service[12];
+    snprintf(name, sizeof name, "%.*s", (int)host.len - 2 * bracket, (const char *)host.data + bracket);
+    snprintf(service, sizeof service, "%u", (unsigned)port);
+    return getaddrinfo(host.len == 0 ? NULL : name, service, &wanted, out);
+}
+
 /* Returns NULL, or why the last of the host's addresses has failed. An image may lack localhost in /etc/hosts. */
 static const char *connect_to_server(struct http_call *call)
 {
     const struct host_port *server = &call->url.server;
     const bool is_local = qvt_slice_equal(server->host, qvt_slice_text("localhost"));
     struct addrinfo *addresses;
-    int failure = port_resolve(&addresses, is_local ? qvt_slice_text("") : server->host, server->port);
+    int failure = resolve_host(&addresses, is_local ? qvt_slice_text("") : server->host, server->port);
     if (failure != 0) {
         return gai_strerror(failure);
     }

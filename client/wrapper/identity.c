@@ -1,14 +1,12 @@
 #include "client/wrapper/identity.h"
 
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "client/cli/request.h"
-#include "client/wrapper/port.h"
-#include "rpc/call/channel.h"
+#include "rpc/call/endpoint.h"
 
 /* Docker mounts /etc/hostname from a folder that has the container's id as its name. Writes the short id, or "". */
 static void read_container_id(char out[13])
@@ -47,47 +45,53 @@ char *identity_find_id(struct arena *memory, uint32_t port)
 enum route { ROUTE_NONE, ROUTE_LOOPBACK, ROUTE_IPV6, ROUTE_IPV4 };
 
 /* A UDP socket gets its source address when it connects, and sends nothing. */
-static enum route find_source(struct sockaddr_storage *source, const struct addrinfo *tracker)
+static enum route find_source(struct sockaddr_storage *source, const struct sockaddr_storage *tracker)
 {
     socklen_t size = sizeof *source;
-    const int probe = socket(tracker->ai_family, SOCK_DGRAM, 0);
+    const int probe = socket(tracker->ss_family, SOCK_DGRAM, 0);
     if (probe < 0) {
         return ROUTE_NONE;
     }
-    const bool has_route = connect(probe, tracker->ai_addr, tracker->ai_addrlen) == 0 &&
+    const bool has_route = connect(probe, (const struct sockaddr *)tracker, sizeof *tracker) == 0 &&
                            getsockname(probe, (struct sockaddr *)source, &size) == 0;
     (void)close(probe);
-    return !has_route                        ? ROUTE_NONE
-           : net_address_is_loopback(source) ? ROUTE_LOOPBACK
-           : tracker->ai_family == AF_INET   ? ROUTE_IPV4
-                                             : ROUTE_IPV6;
+
+    if (!has_route) {
+        return ROUTE_NONE;
+    }
+    if (net_address_is_loopback(source)) {
+        return ROUTE_LOOPBACK;
+    }
+    return tracker->ss_family == AF_INET ? ROUTE_IPV4 : ROUTE_IPV6;
 }
 
 bool identity_find_address(char out[NET_ADDRESS_TEXT_MAX], const qvt_client_options *client)
 {
     enum route best = ROUTE_NONE;
+    bool lacks_answer = false;
+
     for (size_t i = 0; i < client->endpoint_count && best != ROUTE_IPV4; i++) {
         struct channel_endpoint endpoint;
-        qvt_error error;
-        uint16_t port;
-        struct addrinfo *trackers;
-        if (channel_endpoint_parse(&endpoint, client->endpoints[i], &error) != QVT_OK ||
-            !net_address_parse_port(endpoint.port, &port) ||
-            port_resolve(&trackers, qvt_slice_text(endpoint.host), port) != 0) {
+        struct net_answer trackers;
+        if (channel_endpoint_parse(&endpoint, client->endpoints[i], NULL) != QVT_OK) {
             continue;
         }
-        for (const struct addrinfo *tracker = trackers; tracker != NULL; tracker = tracker->ai_next) {
+
+        net_lookup_briefly(&trackers, endpoint.host, endpoint.port);
+        lacks_answer |= net_answer_is_missing(&trackers);
+        for (size_t j = 0; j < trackers.count; j++) {
             struct sockaddr_storage source;
-            const enum route route = find_source(&source, tracker);
-            if (route > best && getnameinfo((struct sockaddr *)&source, tracker->ai_addrlen, out, NET_ADDRESS_TEXT_MAX,
-                                            NULL, 0, NI_NUMERICHOST) == 0) {
+            const enum route route = find_source(&source, &trackers.addresses[j]);
+            if (route > best && uv_ip_name((struct sockaddr *)&source, out, NET_ADDRESS_TEXT_MAX) == 0) {
                 best = route;
             }
         }
-        freeaddrinfo(trackers);
     }
+
     if (best == ROUTE_LOOPBACK) {
+        /* A name without an answer may be on another machine. Proxies there could not reach a loopback address. */
         snprintf(out, NET_ADDRESS_TEXT_MAX, "127.0.0.1");
+        return !lacks_answer;
     }
     return best != ROUTE_NONE;
 }

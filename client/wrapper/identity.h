@@ -11,7 +11,7 @@
 char *identity_find_id(struct arena *memory, uint32_t port);
 
 /* Writes the address from which this machine reaches the client's trackers, because proxies are on that network too. The trackers
- * need not run. Blocks while names are looked up. False: no tracker's name resolves to an address with a route. */
+ * need not run. It does not wait for slow look-ups. False: no tracker has an address with a route yet, so ask again later. */
 bool identity_find_address(char out[NET_ADDRESS_TEXT_MAX], const qvt_client_options *client);
 
 #endif

@@ -9,43 +9,42 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "rpc/net/lookup.h"
+#include "rules/address.h"
+
 /* The address is that of this machine, so an answer comes at once or never. On Linux, SO_SNDTIMEO limits connect too. */
-static enum port_state try_address(const struct addrinfo *address)
+static enum port_state try_address(const struct sockaddr_storage *address)
 {
     const struct timeval timeout = {.tv_usec = 200000};
-    const int probe = socket(address->ai_family, SOCK_STREAM, 0);
+    const int probe = socket(address->ss_family, SOCK_STREAM, 0);
     if (probe < 0) {
         return PORT_UNKNOWN;
     }
     const bool is_open = setsockopt(probe, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) == 0 &&
-                         connect(probe, address->ai_addr, address->ai_addrlen) == 0;
+                         connect(probe, (const struct sockaddr *)address, sizeof *address) == 0;
     const enum port_state state = is_open ? PORT_OPEN : errno == ECONNREFUSED ? PORT_CLOSED : PORT_UNKNOWN;
     (void)close(probe);
     return state;
 }
 
-int port_resolve(struct addrinfo **out, qvt_slice host, uint32_t port)
-{
-    const struct addrinfo wanted = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    const int bracket = host.len >= 2 && host.data[0] == '[' ? 1 : 0;
-    char name[300], service[12];
-    snprintf(name, sizeof name, "%.*s", (int)host.len - 2 * bracket, (const char *)host.data + bracket);
-    snprintf(service, sizeof service, "%u", (unsigned)port);
-    return getaddrinfo(host.len == 0 ? NULL : name, service, &wanted, out);
-}
-
 enum port_state port_probe(const char *host, uint32_t port)
 {
-    struct addrinfo *addresses;
-    enum port_state best = PORT_CLOSED;
-    if (port_resolve(&addresses, qvt_slice_text(host), port) != 0) {
+    char name[ADDRESS_TEXT_MAX + 1];
+    struct net_answer answer;
+
+    name[address_normalize(qvt_slice_text(host), name)] = '\0';
+    net_lookup_briefly(&answer, name, (uint16_t)port);
+    if (answer.count == 0) {
         return PORT_UNKNOWN;
     }
-    for (const struct addrinfo *address = addresses; address != NULL && best != PORT_OPEN; address = address->ai_next) {
-        const enum port_state state = try_address(address);
-        best = state > best ? state : best;
+
+    enum port_state best = PORT_CLOSED;
+    for (size_t i = 0; i < answer.count && best != PORT_OPEN; i++) {
+        const enum port_state state = try_address(&answer.addresses[i]);
+        if (state > best) {
+            best = state;
+        }
     }
-    freeaddrinfo(addresses);
     return best;
 }
 

@@ -2,13 +2,7 @@
 #ifndef QVT_CLIENT_WRAPPER_PORT_H
 #define QVT_CLIENT_WRAPPER_PORT_H
 
-#include <netdb.h>
 #include <stdint.h>
-
-#include "qvt/slice.h"
-
-/* Calls getaddrinfo for TCP, and returns its result. The host may be in brackets. An empty host is ::1 and 127.0.0.1. */
-int port_resolve(struct addrinfo **out, qvt_slice host, uint32_t port);
 
 enum port_state {
     PORT_CLOSED,  /* all addresses of the host refuse a TCP connection */
@@ -16,7 +10,7 @@ enum port_state {
     PORT_OPEN     /* one address takes the connection at once */
 };
 
-/* The host may be in brackets. Blocks while a name is looked up. */
+/* The host may be in brackets. If the first look-up of its name is slow, the state is PORT_UNKNOWN. */
 enum port_state port_probe(const char *host, uint32_t port);
 
 enum { PORT_CLIENT_WORDS = 65536 / 64 };

@@ -23,6 +23,7 @@ qvt_library(qvt_rpc
         net/conn_timeout.c
         net/conn_tls.c
         net/listener.c
+        net/lookup.c
         net/loop.c
         net/socket.c
         net/timer.c
@@ -35,6 +36,7 @@ qvt_library(qvt_rpc
         call/channel.c
         call/client_call.c
         call/client_response.c
+        call/endpoint.c
         call/runtime.c
         call/server.c
         call/server_call.c
@@ -44,7 +46,8 @@ qvt_library(qvt_rpc
 
 # Small, because these run once a connection or less.
 set_source_files_properties(wire/details.c net/address.c net/address_counts.c net/conn_timeout.c net/conn_tls.c
-    net/socket.c net/tls_credentials.c net/tls_names.c net/tls_trial.c net/tls_verify.c call/channel.c call/runtime.c
+    net/lookup.c net/socket.c net/tls_credentials.c net/tls_names.c net/tls_trial.c net/tls_verify.c
+    call/channel.c call/endpoint.c call/runtime.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")
 
 add_subdirectory(codec)

@@ -45,6 +45,8 @@ function(qvt_shared name)
     target_link_options(${target} PRIVATE "LINKER:--version-script=${script}")
     # What no exported function reaches stays out.
     target_link_options(${target} PRIVATE "LINKER:--gc-sections")
+    # dlclose must not unmap the library, because a thread that looks a name up may outlive its client.
+    target_link_options(${target} PRIVATE "LINKER:-z,nodelete")
     # The sanitizers' run time is linked to programs only and leaves names open in a library.
     if(NOT QVT_SANITIZE)
         target_link_options(${target} PRIVATE "LINKER:-z,defs")

@@ -1,16 +1,17 @@
 /* A channel: the connection of a client to one of several endpoints. channel.h has its states.
  *
- * The first call begins a round. The round resolves each endpoint in turn, and tries each address until a server
- * sends its SETTINGS. The waiting calls then start. After a GOAWAY or a lost connection, the next call begins a new
- * round.
+ * The first call begins a round. The round looks all names up at once. It then tries each address of each endpoint,
+ * until a server sends its SETTINGS, and the waiting calls start. After a GOAWAY or a lost connection, the next call
+ * begins a new round. Within an endpoint, the address that was used last is tried last.
+ *
+ * If a look-up is slow, the round goes on with the addresses that the name had before, and with the other endpoints.
+ * The answer is used when it comes.
  *
  * If all addresses fail, the channel pauses, and the pause grows with each failed round. Meanwhile calls fail with
  * UNAVAILABLE, unless they have wait_for_ready. */
 #include "rpc/call/channel.h"
 
-#include <netdb.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,139 +19,7 @@
 #include "base/entropy.h"
 #include "base/utf8.h"
 #include "rpc/call/client_call.h"
-#include "rpc/net/address.h"
 #include "rpc/net/tls_credentials.h"
-
-/* ---- endpoints and their addresses ---- */
-
-static const char name_characters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._";
-static const char ipv6_characters[] = "0123456789abcdefABCDEF:.";
-
-static bool is_made_of(const char *text, size_t len, const char *characters)
-{
-    return len > 0 && strspn(text, characters) >= len;
-}
-
-/* The host inside the brackets, or all that stands before the last colon. */
-static bool split_host(const char *text, const char *colon, const char **host, size_t *len)
-{
-    size_t all = (size_t)(colon - text);
-    if (text[0] == '[') {
-        *host = text + 1;
-        *len = all < 2 ? 0 : all - 2;
-        return all > 2 && text[all - 1] == ']' && is_made_of(*host, *len, ipv6_characters);
-    }
-    *host = text;
-    *len = all;
-    return is_made_of(text, all, name_characters);
-}
-
-/* Users know the prefixes http:// and dns:/// from other gRPC programs. */
-static const char *skip_scheme(const char *text, const char *scheme)
-{
-    return strncmp(text, scheme, strlen(scheme)) == 0 ? text + strlen(scheme) : text;
-}
-
-qvt_status channel_endpoint_parse(struct channel_endpoint *out, const char *given, qvt_error *error)
-{
-    char text[CHANNEL_ENDPOINT_MAX];
-    const char *behind_dns = skip_scheme(given, "dns:///");
-    const char *begin = skip_scheme(behind_dns, "http://");
-    size_t text_len = strlen(begin);
-    text_len -= begin > behind_dns && text_len > 0 && begin[text_len - 1] == '/' ? 1 : 0;
-    if (text_len >= sizeof(text)) {
-        return qvt_error_field(error, "endpoint", "endpoint \"%s\" is too long", given);
-    }
-    memcpy(text, begin, text_len);
-    text[text_len] = '\0';
-    const char *colon = strrchr(text, ':');
-    const char *host = NULL;
-    size_t host_len = 0;
-    uint16_t port = 0;
-    if (strstr(text, "://") != NULL) {
-        return qvt_error_field(error, "endpoint", "endpoint \"%s\" is a URL: write HOST:PORT only", text);
-    }
-    if (text[strcspn(text, " \t\r\n,\"'")] != '\0') {
-        return qvt_error_field(error, "endpoint", "endpoint \"%s\" has a blank, comma or quote in it", text);
-    }
-    if (colon == NULL || !net_address_parse_port(colon + 1, &port) || port == 0) {
-        return qvt_error_field(error, "endpoint", "endpoint \"%s\" has no port from 1 to 65535: write HOST:PORT", text);
-    }
-    if (!split_host(text, colon, &host, &host_len) || host_len >= sizeof(out->host)) {
-        return qvt_error_field(error, "endpoint", "endpoint \"%s\" has no name or address before the port", text);
-    }
-    memset(out, 0, sizeof(*out));
-    out->spreads = behind_dns > given;
-    memcpy(out->text, text, text_len);
-    memcpy(out->host, host, host_len);
-    memcpy(out->port, colon + 1, strlen(colon + 1));
-    return QVT_OK;
-}
-
-/* One name may stand for all trackers. Each client starts at a random address, so that the load is spread. */
-static void spread(struct channel_round *round)
-{
-    struct sockaddr_storage before[CHANNEL_ADDRESSES_MAX];
-    size_t first = (size_t)(entropy_u64(entropy_system()) % round->address_count);
-    memcpy(before, round->addresses, sizeof(before));
-    for (size_t i = 0; i < round->address_count; i++) {
-        round->addresses[i] = before[(first + i) % round->address_count];
-    }
-}
-
-static void channel_attempt_failed(qvt_rpc_channel *channel, const char *why);
-
-static void channel_step_soon(qvt_rpc_channel *channel);
-
-static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
-{
-    qvt_rpc_channel *channel = request->data;
-    struct channel_round *round = &channel->round;
-    bool stale = channel->is_resolve_stale;
-    channel->is_resolving = false;
-    channel->is_resolve_stale = false;
-    if (!stale && status != 0) {
-        channel_attempt_failed(channel, uv_strerror(status));
-    } else {
-        for (const struct addrinfo *each = stale ? NULL : found;
-             each != NULL && round->address_count < CHANNEL_ADDRESSES_MAX; each = each->ai_next) {
-            memcpy(&round->addresses[round->address_count++], each->ai_addr, each->ai_addrlen);
-        }
-        if (round->address_count > 1 && channel->endpoints[channel->endpoint].spreads) {
-            spread(round);
-        }
-        channel_step_soon(channel);
-    }
-    uv_freeaddrinfo(found);
-}
-
-/* Fills round.addresses for the current endpoint, now or later; ends in a step or a failed attempt. While an
- * abandoned lookup is under way, its end repeats the step. */
-static void channel_resolve(qvt_rpc_channel *channel)
-{
-    const struct channel_endpoint *endpoint = &channel->endpoints[channel->endpoint];
-    if (net_address_parse(&channel->round.addresses[0], endpoint->text) == QVT_OK) {
-        channel->round.address_count = 1;
-        channel_step_soon(channel);
-        return;
-    }
-    if (channel->is_resolving) {
-        channel->round.resolved = false;
-        return;
-    }
-    struct addrinfo hints;
-    memset(&hints, 0, sizeof(hints));
-    hints.ai_family = AF_UNSPEC;
-    hints.ai_socktype = SOCK_STREAM;
-    channel->resolving.data = channel;
-    int result =
-        uv_getaddrinfo(channel->runtime->uv, &channel->resolving, on_resolved, endpoint->host, endpoint->port, &hints);
-    if (result != 0) {
-        channel_attempt_failed(channel, uv_strerror(result));
-        return;
-    }
-    channel->is_resolving = true;
-}
 
 /* ---- one connection ---- */
 
@@ -166,6 +35,7 @@ static struct channel_conn *conn_of(void *net)
 }
 
 static void channel_set_state(qvt_rpc_channel *channel, qvt_rpc_channel_state state);
+static void channel_attempt_failed(qvt_rpc_channel *channel, const char *why);
 
 /* The connection is no longer the channel's. */
 static void detach(struct channel_conn *conn, const char *why)
@@ -198,14 +68,24 @@ static void close_conn(struct channel_conn *conn)
     }
 }
 
-/* The connection is lost. */
+static void go_to_next_endpoint(qvt_rpc_channel *channel)
+{
+    channel->endpoint = (channel->endpoint + 1) % channel->endpoint_count;
+}
+
+/* The connection is lost. If calls were open, the next endpoint comes first, because this one may drop every call. */
 static void give_up(struct channel_conn *conn, const char *why)
 {
-    if (!conn->closed) {
-        conn->lost = why;
-        detach(conn, why);
-        close_conn(conn);
+    if (conn->closed) {
+        return;
     }
+    if (conn->channel->current == conn && conn->streams > 0) {
+        go_to_next_endpoint(conn->channel);
+    }
+
+    conn->lost = why;
+    detach(conn, why);
+    close_conn(conn);
 }
 
 static void on_keepalive_due(struct net_timer *timer)
@@ -259,7 +139,7 @@ static void on_goaway(void *data, int32_t last_id, uint32_t code, qvt_slice debu
         *keepalive_ms = *keepalive_ms > UINT32_MAX / 2 ? UINT32_MAX : *keepalive_ms * 2;
     }
     log_write(&conn->channel->runtime->log, is_calmed ? LOG_WARN : LOG_INFO, "goaway received",
-              log_text("endpoint", conn->endpoint), log_text("code", mapping_http2_name(code)),
+              log_text("endpoint", conn->endpoint->text), log_text("code", mapping_http2_name(code)),
               log_slice("debug", debug));
     channel_conn_retire(conn);
 }
@@ -323,9 +203,10 @@ static qvt_status channel_conn_open(qvt_rpc_channel *channel, const struct socka
         return QVT_NO_MEMORY;
     }
     conn->channel = channel;
-    (void)snprintf(conn->endpoint, sizeof(conn->endpoint), "%s", channel->endpoints[channel->endpoint].text);
+    conn->endpoint = &channel->endpoints[channel->endpoint];
+    conn->address = *address;
     tls_credentials_renew(&channel->setup.tls, &channel->runtime->log);
-    channel->setup.tls_host = channel->endpoints[channel->endpoint].host;
+    channel->setup.tls_host = conn->endpoint->host;
     qvt_status status = net_conn_connect(&conn->net, &channel->setup, address);
     if (status != QVT_OK) {
         free(conn);
@@ -368,28 +249,47 @@ static void stop_timer(qvt_rpc_channel *channel)
     net_timer_stop(&channel->runtime->loop->timers, &channel->timer);
 }
 
-static void forget_addresses(qvt_rpc_channel *channel)
+static struct endpoint_address *untried_address(struct channel_endpoint *endpoint)
 {
-    channel->round.address_count = 0;
-    channel->round.address = 0;
-    channel->round.resolved = false;
+    return channel_endpoint_next_address(endpoint, endpoint->channel->round.attempts_before);
 }
 
-static void abandon_lookup(qvt_rpc_channel *channel)
+bool channel_has_untried_address(const qvt_rpc_channel *channel)
 {
-    if (channel->is_resolving) {
-        channel->is_resolve_stale = true;
-        (void)uv_cancel((uv_req_t *)&channel->resolving);
+    for (size_t i = 0; i < channel->endpoint_count; i++) {
+        if (untried_address(&channel->endpoints[i]) != NULL) {
+            return true;
+        }
     }
+    return false;
 }
 
-/* Stops the round and frees its addresses. */
+size_t channel_address_count(const qvt_rpc_channel *channel)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < channel->endpoint_count; i++) {
+        count += channel->endpoints[i].address_count;
+    }
+    return count;
+}
+
+bool channel_awaits_lookup(const qvt_rpc_channel *channel)
+{
+    if (channel->state != QVT_RPC_CHANNEL_CONNECTING || channel->current != NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < channel->endpoint_count; i++) {
+        if (channel->endpoints[i].state == ENDPOINT_UNANSWERED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void channel_abandon_round(qvt_rpc_channel *channel)
 {
     stop_timer(channel);
-    forget_addresses(channel);
     channel->step_due = false;
-    abandon_lookup(channel);
 }
 
 /* A step follows from `soon`. */
@@ -402,12 +302,15 @@ static void channel_step_soon(qvt_rpc_channel *channel)
 /* The attempt has failed, and channel->current is NULL. Keeps the reason; a step follows. */
 static void channel_attempt_failed(qvt_rpc_channel *channel, const char *why)
 {
-    (void)utf8_format(channel->failure, sizeof(channel->failure), "cannot connect to %s: %s",
-                      channel->endpoints[channel->endpoint].text, why);
+    struct channel_endpoint *endpoint = &channel->endpoints[channel->endpoint];
+    (void)utf8_format(channel->failure, sizeof(channel->failure), "cannot connect to %s: %s", endpoint->text, why);
+
     /* A server often listens on only one address of its name, such as localhost without IPv6. */
-    const bool is_ordinary = channel->round.address < channel->round.address_count && strcmp(why, CHANNEL_REFUSED) == 0;
+    const bool is_ordinary = endpoint->state == ENDPOINT_UNANSWERED ||
+                             (untried_address(endpoint) != NULL && strcmp(why, CHANNEL_REFUSED) == 0);
     log_write(&channel->runtime->log, is_ordinary ? LOG_DEBUG : LOG_WARN, "connection attempt failed",
-              log_text("endpoint", channel->endpoints[channel->endpoint].text), log_text("reason", why));
+              log_text("endpoint", endpoint->text), log_text("reason", why));
+
     stop_timer(channel);
     channel_step_soon(channel);
 }
@@ -439,31 +342,84 @@ uint32_t channel_backoff(uint32_t *next_ms, uint32_t max_ms, const struct entrop
     return varied_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)varied_ms;
 }
 
+static void on_lookup_answer(void *data, const struct net_answer *answer)
+{
+    struct channel_endpoint *endpoint = data;
+    qvt_rpc_channel *channel = endpoint->channel;
+    if (answer->is_final) {
+        endpoint->lookup = NULL;
+    }
+
+    channel_endpoint_set_addresses(endpoint, answer);
+    if (net_answer_is_missing(answer)) {
+        endpoint->state = ENDPOINT_UNANSWERED;
+        endpoint->failure = NET_LOOKUP_UNANSWERED;
+    } else {
+        endpoint->state = ENDPOINT_KNOWN;
+        endpoint->failure = answer->count == 0 ? answer->failure : NULL;
+    }
+
+    /* The channel has used an earlier answer. That address may belong to somebody else by now. */
+    struct channel_conn *conn = channel->current;
+    if (conn != NULL && conn->endpoint == endpoint && answer->count > 0 && !net_answer_has(answer, &conn->address)) {
+        give_up(conn, "its name has other addresses now");
+    }
+
+    if (channel->state == QVT_RPC_CHANNEL_TRANSIENT_FAILURE && untried_address(endpoint) != NULL) {
+        qvt_rpc_channel_connect(channel);
+    }
+    channel_step_soon(channel);
+}
+
+static void look_up(struct channel_endpoint *endpoint)
+{
+    if (endpoint->is_numeric || endpoint->lookup != NULL) {
+        return;
+    }
+
+    uv_loop_t *loop = endpoint->channel->runtime->uv;
+    if (net_lookup_start(&endpoint->lookup, loop, endpoint->host, endpoint->port, on_lookup_answer, endpoint) ==
+        QVT_OK) {
+        endpoint->state = ENDPOINT_LOOKING_UP;
+    } else {
+        endpoint->failure = qvt_status_text(QVT_NO_MEMORY);
+    }
+}
+
+/* The round begins at the current endpoint. */
+static void begin_round(qvt_rpc_channel *channel)
+{
+    channel->round = (struct channel_round){.attempts_before = channel->attempts, .started_ms = net_timer_now_ms()};
+    for (size_t i = 0; i < channel->endpoint_count; i++) {
+        look_up(&channel->endpoints[i]);
+    }
+    channel_step_soon(channel);
+}
+
 static void on_backoff_over(struct net_timer *timer)
 {
     qvt_rpc_channel *channel = LIST_ENTRY(timer, qvt_rpc_channel, timer);
+    if (channel->state == QVT_RPC_CHANNEL_CONNECTING) {
+        begin_round(channel);
+        return;
+    }
+
     channel_set_state(channel, QVT_RPC_CHANNEL_IDLE);
     channel_soon(channel);
 }
 
-/* The delay counts from the round's beginning, so that slow failures do not add to it. */
+/* The delay counts from the round's beginning, so that slow failures do not add to it. While a name has had no answer,
+ * the channel stays CONNECTING, so that calls wait for it. */
 static void give_round_up(qvt_rpc_channel *channel)
 {
     uint64_t delay = channel_backoff(&channel->backoff_ms, channel->options.backoff_max_ms, entropy_system());
     uint64_t elapsed = net_timer_now_ms() - channel->round.started_ms;
-    channel_abandon_round(channel);
-    start_timer(channel, delay > elapsed ? delay - elapsed : 0, on_backoff_over);
-    channel_set_state(channel, QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
-}
 
-static void next_endpoint(qvt_rpc_channel *channel)
-{
-    forget_addresses(channel);
-    channel->endpoint = (channel->endpoint + 1) % channel->endpoint_count;
-    if (--channel->round.endpoints_left == 0) {
-        give_round_up(channel);
-    } else {
-        channel_step_soon(channel);
+    channel_abandon_round(channel);
+    go_to_next_endpoint(channel);
+    start_timer(channel, delay > elapsed ? delay - elapsed : 0, on_backoff_over);
+    if (!channel_awaits_lookup(channel)) {
+        channel_set_state(channel, QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
     }
 }
 
@@ -477,30 +433,46 @@ static void on_attempt_timeout(struct net_timer *timer)
     channel_attempt_failed(channel, conn->lost);
 }
 
-static void next_address(qvt_rpc_channel *channel)
+static void try_address(qvt_rpc_channel *channel, struct endpoint_address *address)
 {
-    const struct sockaddr_storage *address = &channel->round.addresses[channel->round.address++];
+    address->attempt = ++channel->attempts;
     start_timer(channel, channel->options.connect_timeout_ms, on_attempt_timeout);
-    qvt_status status = channel_conn_open(channel, address);
+    qvt_status status = channel_conn_open(channel, &address->socket);
     if (status != QVT_OK) {
         channel_attempt_failed(channel, status == QVT_UNAVAILABLE ? "unreachable" : qvt_status_text(status));
     }
 }
 
-/* One step of the round: resolve, or try the next address, or give the round up. */
+/* One step of the round: wait for a look-up, report its failure, try the next address, or give the round up. */
 static void channel_step(qvt_rpc_channel *channel)
 {
     if (channel->state != QVT_RPC_CHANNEL_CONNECTING || channel->current != NULL) {
         return;
     }
-    if (channel->round.address < channel->round.address_count) {
-        next_address(channel);
-    } else if (!channel->round.resolved) {
-        channel->round.resolved = true;
-        channel_resolve(channel);
-    } else {
-        next_endpoint(channel);
+
+    for (size_t i = 0; i < channel->endpoint_count; i++) {
+        const size_t index = (channel->endpoint + i) % channel->endpoint_count;
+        struct channel_endpoint *endpoint = &channel->endpoints[index];
+        if (endpoint->state == ENDPOINT_LOOKING_UP) {
+            return;
+        }
+
+        if (endpoint->failure != NULL) {
+            channel->endpoint = index;
+            channel_attempt_failed(channel, endpoint->failure);
+            endpoint->failure = NULL;
+            return;
+        }
+
+        struct endpoint_address *address = untried_address(endpoint);
+        if (address != NULL) {
+            channel->endpoint = index;
+            try_address(channel, address);
+            return;
+        }
     }
+
+    give_round_up(channel);
 }
 
 /* Begins a round from the current endpoint when IDLE. */
@@ -509,9 +481,7 @@ static void channel_want_connection(qvt_rpc_channel *channel)
     if (channel->state != QVT_RPC_CHANNEL_IDLE || channel->closing) {
         return;
     }
-    channel->round =
-        (struct channel_round){.endpoints_left = channel->endpoint_count, .started_ms = net_timer_now_ms()};
-    channel_step_soon(channel);
+    begin_round(channel);
     channel_set_state(channel, QVT_RPC_CHANNEL_CONNECTING);
 }
 
@@ -524,29 +494,18 @@ void qvt_rpc_channel_connect(qvt_rpc_channel *channel)
     channel_want_connection(channel);
 }
 
-/* Gives up the attempt, and with it the rest of the endpoint. */
-static void leave_endpoint(qvt_rpc_channel *channel)
-{
-    abandon_lookup(channel);
-    channel->round.resolved = true;
-    channel->round.address = channel->round.address_count;
-    if (channel->current != NULL) {
-        channel_conn_retire(channel->current);
-    } else {
-        channel_attempt_failed(channel, "left for the next one");
-    }
-}
-
 void qvt_rpc_channel_try_next(qvt_rpc_channel *channel)
 {
-    if (channel->closing) {
+    /* The last attempt of a round keeps its whole time, because its server may only be slow. */
+    const bool is_attempting = channel->state == QVT_RPC_CHANNEL_CONNECTING && channel->current != NULL;
+    if (channel->closing || (is_attempting && !channel_has_untried_address(channel))) {
         return;
     }
-    if (channel->state == QVT_RPC_CHANNEL_CONNECTING) {
-        leave_endpoint(channel);
-        return;
+
+    if (is_attempting) {
+        detach(channel->current, "no answer in time");
     }
-    channel->endpoint = (channel->endpoint + 1) % channel->endpoint_count;
+    go_to_next_endpoint(channel);
     if (channel->current != NULL) {
         channel_conn_retire(channel->current);
     }
@@ -676,6 +635,7 @@ static qvt_status parse_endpoints(qvt_rpc_channel *channel, const char *const *e
         if (status != QVT_OK) {
             return status;
         }
+        channel->endpoints[i].channel = channel;
     }
     channel->endpoint_count = count;
     return QVT_OK;
@@ -754,8 +714,12 @@ void qvt_rpc_channel_close(qvt_rpc_channel *channel, void (*on_closed)(void *dat
     channel->closed_data = data;
     channel->state = QVT_RPC_CHANNEL_SHUTDOWN;
     channel->closing = true;
-    net_timer_stop(&channel->runtime->loop->timers, &channel->timer);
+
     channel_abandon_round(channel);
+    for (size_t i = 0; i < channel->endpoint_count; i++) {
+        net_lookup_cancel(channel->endpoints[i].lookup);
+    }
+
     for (struct list *node = channel->calls.next; node != &channel->calls; node = node->next) {
         client_call_fail(LIST_ENTRY(node, qvt_rpc_client_call, sibling), QVT_CANCELLED, "the channel was closed");
     }
@@ -775,8 +739,8 @@ static void on_soon_closed(uv_handle_t *handle)
 
 static void finish_close(qvt_rpc_channel *channel)
 {
-    if (channel->closing && !channel->is_resolving && list_is_empty(&channel->conns) &&
-        list_is_empty(&channel->calls) && !uv_is_closing((uv_handle_t *)&channel->soon)) {
+    if (channel->closing && list_is_empty(&channel->conns) && list_is_empty(&channel->calls) &&
+        !uv_is_closing((uv_handle_t *)&channel->soon)) {
         uv_close((uv_handle_t *)&channel->soon, on_soon_closed);
     }
 }

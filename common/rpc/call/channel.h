@@ -17,6 +17,7 @@
 #include "base/entropy.h"
 #include "base/list.h"
 #include "qvt/rpc/client.h"
+#include "rpc/call/endpoint.h"
 #include "rpc/call/runtime.h"
 #include "rpc/http2/session.h"
 #include "rpc/net/conn.h"
@@ -25,16 +26,6 @@
 
 /* Why an attempt failed if nothing listens at the address. */
 #define CHANNEL_REFUSED "refused or unreachable"
-
-enum { CHANNEL_HOST_MAX = 254, CHANNEL_ENDPOINT_MAX = 264, CHANNEL_ADDRESSES_MAX = 16 };
-
-/* "HOST:PORT" with a name, an IPv4 address, or an IPv6 address in brackets. */
-struct channel_endpoint {
-    char text[CHANNEL_ENDPOINT_MAX]; /* HOST:PORT as given: what `:authority` says */
-    char host[CHANNEL_HOST_MAX];     /* without brackets */
-    char port[6];
-    bool spreads; /* over the addresses of its name, instead of trying them in the resolver's order */
-};
 
 /* One connection. Invariants: it is in channel->conns until on_closed; it is channel->current while it is neither
  * retired nor lost. */
@@ -47,21 +38,18 @@ struct channel_conn {
     bool closed;      /* net_conn_close was called */
     const char *lost; /* why the transport ended; static; NULL while it lives */
     struct net_timer keepalive;
-    char endpoint[CHANNEL_ENDPOINT_MAX];
+    const struct channel_endpoint *endpoint;
+    struct sockaddr_storage address;
 };
 
-/* One round through the endpoints. */
+/* One round, which tries each address of each endpoint once. */
 struct channel_round {
-    size_t endpoints_left;
-    struct sockaddr_storage addresses[CHANNEL_ADDRESSES_MAX]; /* of channel->endpoint */
-    size_t address_count;
-    size_t address; /* the next to try */
-    bool resolved;  /* addresses are those of the endpoint, or being looked up */
+    uint64_t attempts_before; /* channel->attempts when it began */
     uint64_t started_ms;
 };
 
 /* Invariants: each call is in `waiting` or has its stream open or is over; `timer` runs for the attempt that current
- * makes while CONNECTING, and for the back-off while in TRANSIENT_FAILURE. */
+ * makes while CONNECTING, and for the pause between two rounds. */
 struct qvt_rpc_channel {
     qvt_rpc_runtime *runtime;
     qvt_rpc_channel_options options;
@@ -80,10 +68,8 @@ struct qvt_rpc_channel {
     uv_idle_t soon;      /* active while there is something to do; runs before the turn's output is sent */
     struct net_timer timer;
     struct channel_round round;
-    uv_getaddrinfo_t resolving;
-    bool is_resolving;
-    bool is_resolve_stale; /* its answer is not for this round */
-    bool step_due;         /* the next address or endpoint is to be tried */
+    uint64_t attempts; /* how often it has begun to connect to an address */
+    bool step_due;     /* the next address or endpoint is to be tried */
     bool closing;
     uint32_t backoff_ms;   /* the next pause between rounds */
     uint32_t keepalive_ms; /* the options', doubled for each server that found it too often */
@@ -105,8 +91,14 @@ static inline bool channel_is_ready(const qvt_rpc_channel *channel)
 /* The pause after a round has failed: *next_ms ± 20 %. *next_ms grows by 8/5, up to max_ms (grpc connection-backoff). */
 uint32_t channel_backoff(uint32_t *next_ms, uint32_t max_ms, const struct entropy *entropy);
 
-/* INVALID_ARGUMENT when text is not an endpoint with a port from 1 to 65535; error (may be NULL) says why. */
-QVT_MUST_CHECK qvt_status channel_endpoint_parse(struct channel_endpoint *out, const char *text, qvt_error *error);
+/* Whether the channel can try no address, and waits for a slow look-up. */
+bool channel_awaits_lookup(const qvt_rpc_channel *channel);
+
+/* Whether the last round has left an address untried. qvt_rpc_channel_try_next then leads to another address. */
+bool channel_has_untried_address(const qvt_rpc_channel *channel);
+
+/* How many addresses the endpoints had at their last look-up. */
+size_t channel_address_count(const qvt_rpc_channel *channel);
 
 /* A call begins on the connection. If the server has been silent for long, it is asked at once whether it lives. */
 void channel_conn_begin_call(struct channel_conn *conn);

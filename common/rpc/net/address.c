@@ -68,6 +68,15 @@ void net_address_format(char out[NET_ADDRESS_TEXT_MAX], const struct sockaddr_st
     }
 }
 
+bool net_address_equal(const struct sockaddr_storage *one, const struct sockaddr_storage *other)
+{
+    char one_text[NET_ADDRESS_TEXT_MAX];
+    char other_text[NET_ADDRESS_TEXT_MAX];
+    net_address_format(one_text, one);
+    net_address_format(other_text, other);
+    return strcmp(one_text, other_text) == 0;
+}
+
 bool net_address_is_loopback(const struct sockaddr_storage *address)
 {
     enum { LOOPBACK_NET = 127, FIRST_OF_IPV4 = 12 };

@@ -19,6 +19,9 @@ QVT_MUST_CHECK qvt_status net_address_parse(struct sockaddr_storage *out, const 
 /* Writes an IPv4 or IPv6 address and port, NUL-terminated; "" for another family. */
 void net_address_format(char out[NET_ADDRESS_TEXT_MAX], const struct sockaddr_storage *address);
 
+/* Whether two IPv4 or IPv6 addresses and their ports are the same. */
+bool net_address_equal(const struct sockaddr_storage *one, const struct sockaddr_storage *other);
+
 /* 127.0.0.0/8, also within IPv6, and ::1. */
 bool net_address_is_loopback(const struct sockaddr_storage *address);
 

@@ -5,7 +5,10 @@
  *
  * If a step fails or an answer takes too long, all open requests end without a reply. The connection then tries the
  * next address, after a pause that grows up to 2 s. If Redis or a Sentinel says that the data is elsewhere, it
- * connects there at once. */
+ * connects there at once.
+ *
+ * If a look-up is slow, the connection tries the addresses that the name had before, or the next host of the URL. The
+ * look-up goes on, and its answer is used when it comes. */
 #include "server/store/redis/conn.h"
 
 #include <stdio.h>
@@ -18,6 +21,7 @@
 #include "base/secrets.h"
 #include "base/trim.h"
 #include "base/utf8.h"
+#include "rpc/net/lookup.h"
 #include "server/store/redis/stream.h"
 
 #define REDIS_SHA_LEN 40
@@ -30,12 +34,12 @@ struct redis_conn {
     enum conn_state state;
     struct redis_stream *stream; /* NULL: none */
     redisReader *reader;
-    bool reading;         /* replies are being handed out; a closed stream ends its requests afterwards */
-    struct list requests; /* redis_request.link, oldest first */
-    struct list waiters;  /* redis_waiter.link */
-    uv_timer_t timer;     /* DOWN: the pause; UP: the oldest request's timeout; else that of connecting */
-    uv_getaddrinfo_t resolver;
-    bool resolving;
+    bool reading;                 /* replies are being handed out; a closed stream ends its requests afterwards */
+    struct list requests;         /* redis_request.link, oldest first */
+    struct list waiters;          /* redis_waiter.link */
+    uv_timer_t timer;             /* DOWN: the pause; UP: the oldest request's timeout; else that of connecting */
+    struct net_lookup *lookup;    /* of the target; NULL: none is under way */
+    struct sockaddr_storage peer; /* the address of the stream */
     uint32_t pause_ms;
     uint32_t next;                 /* of the url's addresses */
     struct redis_address target;   /* where it connects to */
@@ -139,9 +143,7 @@ void redis_conn_close(struct redis_conn *conn, void (*on_closed)(void *data), vo
     conn->state = CONN_DOWN;
     conn->moving_until_ms = 0;
     tell_waiters(conn, false);
-    if (conn->resolving) {
-        (void)uv_cancel((uv_req_t *)&conn->resolver);
-    }
+    net_lookup_cancel(conn->lookup);
     conn_drop_stream(conn);
     uv_close((uv_handle_t *)&conn->timer, on_timer_closed);
 }
@@ -274,6 +276,8 @@ static void conn_on_timer(uv_timer_t *timer)
         watch_oldest(conn);
     } else if (conn->state == CONN_GREETING && conn->is_replica && list_is_empty(&conn->requests)) {
         conn_greet_again(conn);
+    } else if (conn->state == CONN_RESOLVING) {
+        conn_fail(conn, NET_LOOKUP_UNANSWERED);
     } else if (conn->state != CONN_DOWN) {
         bool shakes_hands = conn->state == CONN_CONNECTING && conn->options.tls != NULL;
         conn_fail(conn, shakes_hands ? "it does not answer, or does not speak TLS" : "connecting takes too long");
@@ -613,53 +617,55 @@ static void connect_to(struct redis_conn *conn, const struct sockaddr *address)
     }
 }
 
-/* The next one of a name's addresses, which may lead to different machines. */
-static const struct addrinfo *pick_address(struct redis_conn *conn, const struct addrinfo *found)
+/* Connects to the next one of the name's addresses, which may lead to different machines. */
+static void connect_by_answer(struct redis_conn *conn, const struct net_answer *answer)
 {
-    conn->address_count = 0;
-    for (const struct addrinfo *each = found; each != NULL; each = each->ai_next) {
-        conn->address_count++;
+    const bool has_other_hosts = conn->redirect.port == 0 && conn->options.url->count > 1;
+    conn->address_count = answer->count;
+    if (conn->address >= answer->count) {
+        conn->address = 0;
     }
-    conn->address = conn->address < conn->address_count ? conn->address : 0;
-    for (size_t i = 0; i < conn->address; i++) {
-        found = found->ai_next;
+
+    if (answer->count > 0) {
+        conn->peer = answer->addresses[conn->address];
+        (void)uv_timer_start(&conn->timer, conn_on_timer, conn->options.timeout_ms, 0);
+        connect_to(conn, (const struct sockaddr *)&conn->peer);
+    } else if (answer->failure != NULL) {
+        conn_fail(conn, "its name cannot be resolved");
+    } else if (has_other_hosts) {
+        conn_fail(conn, NET_LOOKUP_UNANSWERED);
     }
-    return found;
 }
 
-static void on_resolved(uv_getaddrinfo_t *resolver, int status, struct addrinfo *found)
+static void on_lookup_answer(void *data, const struct net_answer *answer)
 {
-    struct redis_conn *conn = resolver->data;
-    conn->resolving = false;
-    if (!conn->closing && conn->state == CONN_RESOLVING) {
-        if (status != 0) {
-            conn_fail(conn, "its name cannot be resolved");
-        } else {
-            connect_to(conn, pick_address(conn, found)->ai_addr);
-        }
+    struct redis_conn *conn = data;
+    if (answer->is_final) {
+        conn->lookup = NULL;
     }
-    uv_freeaddrinfo(found);
-    conn_closed_one(conn);
+
+    if (conn->state == CONN_RESOLVING) {
+        connect_by_answer(conn, answer);
+    } else if (answer->count > 0 && conn->state == CONN_DOWN) {
+        conn->pause_ms = 0;
+        conn_connect_soon(conn);
+    } else if (answer->count > 0 && !net_answer_has(answer, &conn->peer)) {
+        conn->pause_ms = 0;
+        conn_go_down(conn, "its name has other addresses now");
+    }
 }
 
 static void resolve(struct redis_conn *conn)
 {
-    static const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    char port[8];
-    if (conn->resolving) {
-        conn_fail(conn, "its name is still being resolved");
-        return;
-    }
-    (void)snprintf(port, sizeof port, "%u", (unsigned)conn->target.port);
+    const struct redis_address *to = &conn->target;
+    net_lookup_cancel(conn->lookup);
+    conn->lookup = NULL;
+
     conn->state = CONN_RESOLVING;
-    conn->resolver.data = conn;
-    (void)uv_timer_start(&conn->timer, conn_on_timer, conn->options.timeout_ms, 0);
-    if (uv_getaddrinfo(conn->options.loop, &conn->resolver, on_resolved, conn->target.host, port, &hints) != 0) {
-        conn_fail(conn, "its name cannot be resolved");
-        return;
+    (void)uv_timer_start(&conn->timer, conn_on_timer, conn->options.timeout_ms + NET_LOOKUP_SLOW_MS, 0);
+    if (net_lookup_start(&conn->lookup, conn->options.loop, to->host, to->port, on_lookup_answer, conn) != QVT_OK) {
+        conn_fail(conn, "out of memory");
     }
-    conn->resolving = true;
-    conn->open++;
 }
 
 static void on_pause_over(uv_timer_t *timer)

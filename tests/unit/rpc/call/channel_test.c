@@ -94,7 +94,7 @@ static void endpoint_has_host_and_port(void)
     struct channel_endpoint endpoint;
     CU_ASSERT_EQUAL(channel_endpoint_parse(&endpoint, "tracker.example:7070", NULL), QVT_OK);
     EXPECT_TEXT(endpoint.host, "tracker.example");
-    EXPECT_TEXT(endpoint.port, "7070");
+    CU_ASSERT_EQUAL(endpoint.port, 7070);
     CU_ASSERT_EQUAL(channel_endpoint_parse(&endpoint, "[2001:db8::1]:65535", NULL), QVT_OK);
     EXPECT_TEXT(endpoint.host, "2001:db8::1");
     EXPECT_TEXT(endpoint.text, "[2001:db8::1]:65535");
@@ -116,6 +116,7 @@ static void endpoint_may_have_what_other_programs_want_in_front(void)
 static void what_people_write_around_an_endpoint_is_named(void)
 {
     static const char *const cases[][2] = {{"https://a:7070", "is a URL: write HOST:PORT only"},
+                                           {"me:hush@a:7070", "an endpoint has a login in it"},
                                            {" a:7070", "has a blank, comma or quote in it"},
                                            {"a:7070\n", "has a blank, comma or quote in it"},
                                            {"a:7070,b:7070", "has a blank, comma or quote in it"}};
@@ -470,6 +471,29 @@ static void lost_connection_is_made_again_for_the_next_call(void)
     harness_stop(&harness);
 }
 
+static void endpoint_that_drops_a_call_is_not_the_first_choice_again(void)
+{
+    struct harness harness;
+    struct record dropped = {0};
+    struct record next = {0};
+    char named[64];
+    harness_start(&harness, drop_connection, NULL);
+    (void)snprintf(named, sizeof(named), "localhost%s", strchr(harness.server.listener.address, ':'));
+    const char *const endpoints[] = {harness.server.listener.address, named};
+    qvt_rpc_channel_close(harness.channel, NULL, NULL);
+    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, &quick, NULL), QVT_OK);
+
+    record_whole_call(&harness, &dropped);
+    harness.server.on_event = answer_whole_requests;
+    record_whole_call(&harness, &next);
+    CU_ASSERT_EQUAL(next.error.status, QVT_OK);
+    EXPECT_TEXT(qvt_rpc_channel_endpoint(harness.channel), named);
+
+    record_deinit(&dropped);
+    record_deinit(&next);
+    harness_stop(&harness);
+}
+
 static void server_that_never_sends_settings_is_given_up(void)
 {
     struct harness harness;
@@ -571,6 +595,7 @@ SUITE_MAIN("rpc/call/channel", SUITE_CASE(backoff_grows_by_8_fifths_and_varies_b
            SUITE_CASE(goaway_lets_calls_finish_and_sends_new_ones_elsewhere),
            SUITE_CASE(calls_above_the_last_id_of_a_goaway_are_tried_elsewhere),
            SUITE_CASE(lost_connection_is_made_again_for_the_next_call),
+           SUITE_CASE(endpoint_that_drops_a_call_is_not_the_first_choice_again),
            SUITE_CASE(server_that_never_sends_settings_is_given_up),
            SUITE_CASE(try_next_leaves_open_calls_on_the_old_connection),
            SUITE_CASE(try_next_leaves_an_endpoint_that_is_not_reached_yet), SUITE_CASE(bad_endpoint_makes_no_channel))

@@ -76,7 +76,9 @@ QVT_API const char *qvt_rpc_channel_endpoint(const qvt_rpc_channel *channel);
  * connection. Borrowed until the next attempt. */
 QVT_API const char *qvt_rpc_channel_failure(const qvt_rpc_channel *channel);
 
-/* Goes to the next endpoint. New calls go there, and open calls end on the old connection. */
+/* Looks the names up again, and connects to the next endpoint. Within an endpoint, it takes the address that it has not
+ * tried for the longest time. New calls go there, and open calls end on the old connection. If the channel is still
+ * connecting, it gives that attempt up only if another address is left. */
 QVT_API void qvt_rpc_channel_try_next(qvt_rpc_channel *channel);
 
 /* Connects now, without waiting for the end of the pause after a failed attempt. The pauses still grow. Does nothing if
