@@ -43,7 +43,9 @@ qvt_library(qvt_client
         core/method_counts.c
         core/options.c
         core/query.c
+        core/reconnect.c
         core/registration.c
+        core/remote_call.c
         core/silo.c
         core/tracker_error.c
         core/watch.c

@@ -31,7 +31,6 @@ static qvt_status open_by_environment(qvt_client *client, const struct environme
     qvt_status status = QVT_NO_MEMORY;
     if (endpoints != NULL) {
         size_t count = text == NULL ? 0 : trim_list(text, endpoints, most);
-        client->options.endpoint_count = count;
         log_misspelt_variables(client, cluster);
         shuffle(endpoints, count);
         status = count > 0                               ? channel_open(client, endpoints, count, environment, error)

@@ -299,9 +299,7 @@ static qvt_status open_watch(struct feed *feed)
     const char *const own_id = silo == NULL ? NULL : silo->options.silo_id;
     options.silo_ids = &own_id;
     options.silo_id_count = own_id != NULL;
-    if (feed->cache->client->link.has_many_trackers) {
-        options.silence_ms = SILENCE_US / 1000;
-    }
+    options.silence_ms = SILENCE_US / 1000;
     options.acknowledges_by_hand = true;
     options.on_reset = on_reset;
     options.on_record = on_record;

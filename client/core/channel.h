@@ -1,4 +1,4 @@
-/* The transport over the network. client.h declares the functions that move it to another endpoint. */
+/* The transport over the network. reconnect.h moves it to another tracker. */
 #ifndef QVT_CLIENT_CORE_CHANNEL_H
 #define QVT_CLIENT_CORE_CHANNEL_H
 

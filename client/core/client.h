@@ -12,6 +12,7 @@
 #include "client/core/id_owner.h"
 #include "client/core/link.h"
 #include "client/core/loop.h"
+#include "client/core/reconnect.h"
 #include "client/core/registration.h"
 #include "client/cache/silence.h"
 #include "base/list.h"
@@ -34,8 +35,7 @@ struct qvt_client {
     qvt_rpc_runtime *runtime;
     struct headers headers;
     struct link link;
-    unsigned channel_moves; /* how often the state of the channel changed */
-    int64_t hops_until_us;  /* each move away from a cut tracker adds to this moment; see client_leave_cut_tracker */
+    struct reconnect reconnect;
     struct registration registration;
     struct id_owner_notice notice;
     struct printed_lines printed;
@@ -119,24 +119,10 @@ void log_silo_taken(qvt_client *client, const char *silo_id, const char *address
  * thread. */
 void client_on_notice(qvt_client *client);
 
-/* Moves the channel and the watches to the next endpoint. Does nothing unless the channel is connected, or is
- * connecting to one of several endpoints. Loop thread. */
-void client_leave_endpoint(qvt_client *client);
-
-/* The same, and the heartbeats move at once too. Loop thread. */
-void client_leave_tracker(qvt_client *client);
-
-/* The tracker says that it is cut from its store. Moves watches, questions and heartbeats to another tracker, if there may
- * be one. If all are cut, it moves only every few seconds. Loop thread. */
-void client_leave_cut_tracker(qvt_client *client);
-
-/* If the channel pauses between two attempts to connect, this ends the pause. Loop thread. */
-void client_connect(qvt_client *client);
-
-/* A call got no answer within timeout_ms. `moves` is channel_moves from when it began. If the timeout was long and the
- * channel has not moved since, the endpoint may hang or the connection may be dead. Then the client leaves the
- * endpoint. Loop thread. */
-void client_blame_endpoint(qvt_client *client, uint32_t timeout_ms, unsigned moves);
+static inline qvt_client *client_of_link(const struct link *link)
+{
+    return LIST_ENTRY(link->loop, qvt_client, loop);
+}
 
 /* For functions that only read, and so take a const client. The facts are not const, because reading takes their lock. */
 static inline struct facts *facts_of(const qvt_client *client)

@@ -3,7 +3,7 @@
  * A heartbeat carries the silo's health, its load and a report of calls. Its answer extends the lease, counted from the
  * moment when the heartbeat was sent. The answer also says whether the silo drains.
  *
- * If no answer comes within a sixth of the lease, the heartbeat is repeated, at another endpoint if there is one.
+ * If no answer comes within a sixth of the lease, the heartbeat is repeated on a new connection.
  * NOT_FOUND and ABORTED go to registration_refused. Other errors are logged, and the heartbeat is repeated after a
  * pause. A second timer tells the application when the lease is over, whatever the reason. */
 #include "client/core/lease.h"
@@ -215,28 +215,27 @@ static void ask(struct lease *lease)
     }
     lease->is_asking = true;
     lease->sent_us = monotonic_us();
-    lease->moves = client_of(lease)->channel_moves;
     tick_in(lease, ttl_ms(lease) / 6);
 }
 
-/* No answer came for a sixth of the lease. If the channel has moved meanwhile, it gets another sixth. */
+/* No answer came for a sixth of the lease. A connection that is new gets another sixth. */
 static void on_silence(struct lease *lease)
 {
     qvt_client *client = client_of(lease);
-    if (lease->moves != client->channel_moves) {
-        lease->moves = client->channel_moves;
-        tick_in(lease, ttl_ms(lease) / 6);
+    const uint32_t sixth_ms = ttl_ms(lease) / 6;
+    if (!reconnect_after_silence(client, lease->stream.connection, sixth_ms) && link_is_connected(&client->link)) {
+        tick_in(lease, sixth_ms);
         return;
     }
+
     stream_drop(&lease->stream);
-    client_leave_endpoint(client);
     ask(lease);
 }
 
 static void on_tick(uv_timer_t *timer)
 {
     struct lease *lease = timer->data;
-    client_connect(client_of(lease));
+    reconnect_end_pause(client_of(lease));
     if (lease->registration->shown.state != QVT_SILO_REGISTERED) {
         registration_retry(lease->registration);
     } else if (lease->is_asking) {
@@ -244,14 +243,6 @@ static void on_tick(uv_timer_t *timer)
     } else {
         ask(lease);
     }
-}
-
-/* The tracker answers, but confirms less than half of the lease. So it cannot reach its store. Another tracker may. */
-static void leave_weak_endpoint(struct lease *lease)
-{
-    stream_drop(&lease->stream);
-    client_leave_endpoint(client_of(lease));
-    lease_retry(lease);
 }
 
 /* Waits until the next heartbeat is due: a third of the lease after the last one. The tracker's rules assume that period. */
@@ -271,6 +262,21 @@ static void note_drain(struct lease *lease, const struct silo_pulse_answer *answ
         if (options->on_drain != NULL) {
             options->on_drain(options->data, answer->drain_phase, answer->drain_left_ms);
         }
+    }
+}
+
+/* A tracker that confirms less than half of the lease cannot reach its store, even if its answer has no age. */
+static void plan_next_heartbeat(struct lease *lease, const struct silo_pulse_answer *answer)
+{
+    const bool is_running_out = answer->lease_remaining_ms < ttl_ms(lease) / 2;
+    if (is_running_out) {
+        lease_retry(lease);
+    } else {
+        rest(lease);
+    }
+
+    if ((is_running_out || answer->is_aged) && reconnect_after_fault(client_of(lease), lease->stream.connection)) {
+        lease_follow_channel(lease);
     }
 }
 
@@ -301,14 +307,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     registration->shown.lease_remaining_ms = answer.lease_remaining_ms;
     hold(lease, lease->sent_us, answer.lease_remaining_ms);
     note_drain(lease, &answer);
-    if (answer.lease_remaining_ms < ttl_ms(lease) / 2 && client_of(lease)->link.has_many_trackers) {
-        leave_weak_endpoint(lease);
-    } else {
-        rest(lease);
-        if (answer.is_aged) {
-            client_leave_cut_tracker(client_of(lease));
-        }
-    }
+    plan_next_heartbeat(lease, &answer);
 }
 
 static void on_end(struct stream *stream, const qvt_error *error)
@@ -321,10 +320,7 @@ static void on_end(struct stream *stream, const qvt_error *error)
     }
     /* While nothing is asked, the next heartbeat opens another stream in time. */
     if (lease->is_asking) {
-        if (link_is_connected(&client->link) && lease->moves == client->channel_moves &&
-            client->link.has_many_trackers) {
-            client_leave_endpoint(client);
-        }
+        (void)reconnect_after_fault(client, stream->connection);
         lease_retry_after(lease, "heartbeat failed", error);
     }
 }

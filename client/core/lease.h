@@ -33,7 +33,6 @@ struct lease {
     bool is_asking;
     int64_t sent_us;             /* when the heartbeat under way was sent, by the monotonic clock */
     uint64_t report;             /* the number of its report */
-    unsigned moves;              /* how often the channel had changed endpoints when the wait began */
     qvt_drain_phase drain_phase; /* as the last answer said */
     bool is_held;
     int64_t held_until_us;

@@ -15,6 +15,7 @@
 #define METHOD(name) (&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_##name])
 
 struct link;
+struct remote_call;
 struct stream;
 struct unary;
 
@@ -37,7 +38,6 @@ struct link {
     void *tracker;                     /* of a local transport, which alone knows its type */
     qvt_rpc_channel *channel;          /* NULL with a local transport */
     struct headers *headers;           /* of calls over the channel */
-    bool has_many_trackers;            /* there are several endpoints, or a name that stands for several trackers */
 };
 
 static inline bool link_is_local(const struct link *link)
@@ -69,20 +69,14 @@ struct unary {
     struct trace trace; /* all zero: none */
 
     const struct link *link;
-    qvt_rpc_client_call *call; /* under way; the local tracker answers at once */
-    qvt_error error;           /* of decode, or of the local tracker */
-
-    /* What channel.c needs to repeat the call at another tracker. */
-    const qvt_rpc_method *method;
-    struct buf request;
-    int64_t end_us;
-    unsigned repeats_left;
-    unsigned moves;               /* of the channel when this attempt began */
-    const char *awaited_endpoint; /* where the channel was to connect then; NULL: it was connected */
+    struct remote_call *call; /* under way; the local tracker answers at once */
+    qvt_error error;          /* of decode, or of the local tracker */
+    unsigned connection;      /* the number of the connection that brought the result; see reconnect.h */
 };
 
-/* Calls the method with the encoded request, copied. timeout_ms > 0. If one of several trackers is silent or unavailable, the
- * next one gets the call, so it must be safe to repeat. fail_fast: the call is not repeated, and waits for no connection. */
+/* Calls the method with the encoded request, copied. timeout_ms > 0. If the tracker is silent or unavailable, the call is
+ * repeated on a new connection, so it must be safe to repeat. fail_fast: the call is not repeated, and
+ * waits for no connection. */
 void unary_start(struct unary *unary, const struct link *link, const qvt_rpc_method *method, qvt_slice request,
                  uint32_t timeout_ms, bool fail_fast);
 
@@ -99,7 +93,8 @@ struct stream {
     void (*on_end)(struct stream *stream, const qvt_error *error);
 
     const struct link *link;
-    void *call; /* the transport's; NULL: not open */
+    void *call;          /* the transport's; NULL: not open */
+    unsigned connection; /* the number of the connection that it was last opened on; see reconnect.h */
 };
 
 /* Begins the call; it waits for a connection and has no deadline. NO_MEMORY: not open. */

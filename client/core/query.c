@@ -1,8 +1,5 @@
 #include "client/core/query.h"
 
-/* A question changes nothing, so it may be asked again when a tracker goes away. */
-#define ATTEMPTS 4
-
 static void finish(struct query *query, const qvt_error *error)
 {
     client_note_error(query->client, error);
@@ -18,8 +15,6 @@ static void fail(struct query *query, qvt_status status, const char *message)
 
 static void send_round(struct query *query)
 {
-    query->moves = query->client->channel_moves;
-    query->is_answered = false;
     query->is_aged = false;
     unary_start(&query->unary, &query->client->link, query->method, buf_slice(&query->request), query->timeout_ms,
                 query->fail_fast);
@@ -28,7 +23,6 @@ static void send_round(struct query *query)
 static qvt_status on_answer(struct unary *unary, qvt_slice answer, qvt_error *error)
 {
     struct query *query = LIST_ENTRY(unary, struct query, unary);
-    query->is_answered = true;
     return query->decode(query, answer, error);
 }
 
@@ -53,29 +47,18 @@ static void ask_again(struct query *query)
     }
 }
 
-/* Whether the connection to the only tracker broke. With several trackers, the channel has repeated the call already. */
-static bool may_retry(struct query *query, const qvt_error *error)
-{
-    return error->status == QVT_UNAVAILABLE && error->reason == NULL && !query->client->link.has_many_trackers &&
-           !query->fail_fast && !query->is_answered && query->attempts_left > 0 && has_time(query);
-}
-
 static void on_round(struct unary *unary, const qvt_error *error)
 {
     struct query *query = LIST_ENTRY(unary, struct query, unary);
     if (error->status == QVT_OK && query->again) {
         ask_again(query);
-    } else if (may_retry(query, error)) {
-        query->attempts_left--;
-        send_round(query);
-    } else {
-        if (error->status == QVT_DEADLINE_EXCEEDED) {
-            client_blame_endpoint(query->client, query->timeout_ms, query->moves);
-        } else if (query->is_aged && query->moves == query->client->channel_moves) {
-            client_leave_cut_tracker(query->client);
-        }
-        finish(query, error);
+        return;
     }
+
+    if (query->is_aged) {
+        (void)reconnect_after_fault(query->client, unary->connection);
+    }
+    finish(query, error);
 }
 
 static void on_start(struct job *job)
@@ -100,7 +83,6 @@ qvt_status query_start(struct query *query, struct call *call)
     query->end_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
     query->unary.trace = trace_read(qvt_slice_text(call->traceparent));
     query->fail_fast = call->fail_fast;
-    query->attempts_left = ATTEMPTS - 1;
     query->again = false;
     if (query->encode(query, &query->request) != QVT_OK) {
         query_deinit(query);

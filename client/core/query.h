@@ -24,12 +24,9 @@ struct query {
     struct buf request;
     int64_t end_us;      /* of all rounds, by the monotonic clock */
     uint32_t timeout_ms; /* of the round under way */
-    unsigned moves;      /* of the channel when the round began */
-    unsigned attempts_left;
     bool fail_fast;
     bool is_aged; /* decode sets it if the answer has an age */
     bool again;
-    bool is_answered; /* the round brought a message */
 };
 
 /* Asks the tracker. If that goes away before it answers, the query asks again, elsewhere if possible. NO_MEMORY, in the

@@ -5,9 +5,8 @@
  * it is applied to the client's copy of the silo. A registration also begins the lease. Before the silo unregisters, it
  * reports its last calls.
  *
- * A write that fails ends with its error, and is not repeated. There are two exceptions. If the tracker has lost the
- * silo (NOT_FOUND), the client registers it again until that succeeds. If an endpoint refuses to unregister the silo,
- * the client tries the other endpoints. ABORTED means that another process has the silo id. */
+ * A write that fails at all trackers ends with its error. If the tracker has lost the silo (NOT_FOUND), the client
+ * registers it again until that succeeds. ABORTED means that another process has the silo id. */
 #include "client/core/registration.h"
 
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "client/core/client.h"
+#include "client/core/remote_call.h"
 #include "client/core/tracker_error.h"
 
 /* --- the request of a write --- */
@@ -307,16 +307,6 @@ static void apply(struct registration *registration, struct write *write)
     }
 }
 
-/* A registered silo leaves a bad endpoint when its heartbeats fail. An unregistered one has no heartbeats, so it leaves
- * the endpoint here. */
-static bool may_register_elsewhere(const struct registration *registration, const struct write *write,
-                                   const qvt_error *error)
-{
-    const qvt_client *client = registration->client;
-    return write->kind == WRITE_REGISTER && client->link.has_many_trackers &&
-           registration->write_moves == client->channel_moves && refusal_of(error) == REFUSAL_OF_ENDPOINT;
-}
-
 /* The next write begins after on_done, so that writes end in the order in which they were called. */
 static void finish(struct registration *registration, const qvt_error *error)
 {
@@ -325,11 +315,6 @@ static void finish(struct registration *registration, const qvt_error *error)
     if (error->status == QVT_OK) {
         apply(registration, write);
     } else {
-        if (error->status == QVT_DEADLINE_EXCEEDED) {
-            client_blame_endpoint(registration->client, registration->write_timeout_ms, registration->write_moves);
-        } else if (may_register_elsewhere(registration, write, error)) {
-            client_leave_endpoint(registration->client);
-        }
         registration_refused(registration, error);
     }
     write->on_done(write, error);
@@ -363,27 +348,10 @@ static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_err
     return homes->registered(homes, &registration->granted, registration->write_sent_us, error);
 }
 
-/* A silo that fails to unregister counts as crashed. So it tries each tracker once, while it has time. */
-static bool may_unregister_elsewhere(const struct registration *registration, const qvt_error *error)
-{
-    const struct write *write = registration->current;
-    const qvt_client *client = registration->client;
-    return write->kind == WRITE_UNREGISTER && !write->fail_fast && refusal_of(error) == REFUSAL_OF_ENDPOINT &&
-           client->link.has_many_trackers && registration->write_detours < client->options.endpoint_count;
-}
-
 static void on_write_done(struct unary *unary, const qvt_error *error)
 {
     struct registration *registration = LIST_ENTRY(unary, struct registration, write_call);
-    if (!may_unregister_elsewhere(registration, error)) {
-        finish(registration, error);
-        return;
-    }
-    registration->write_detours++;
-    if (registration->write_moves == registration->client->channel_moves) {
-        client_leave_endpoint(registration->client);
-    }
-    send_current(registration);
+    finish(registration, error);
 }
 
 static void send_write(struct registration *registration, const struct write *write, uint32_t timeout_ms)
@@ -395,8 +363,6 @@ static void send_write(struct registration *registration, const struct write *wr
         qvt_error_set(&error, QVT_NO_MEMORY, NULL, "no memory for the request");
         finish(registration, &error);
     } else {
-        registration->write_timeout_ms = timeout_ms;
-        registration->write_moves = registration->client->channel_moves;
         registration->write_sent_us = monotonic_us();
         registration->write_call.trace = write->trace;
         unary_start(&registration->write_call, &registration->client->link, method, buf_slice(&request), timeout_ms,
@@ -430,14 +396,14 @@ static void begin(struct registration *registration, struct write *write)
     qvt_error error;
     qvt_error_clear(&error);
     registration->current = write;
-    registration->write_timeout_ms = 0;
-    registration->write_detours = 0;
     if (write->versions != NULL && registration->silo != NULL) {
         version_set_complete(write->versions, registration->silo);
     }
     if (!must_send(registration, write, &error)) {
         finish(registration, &error);
     } else if (write->kind == WRITE_UNREGISTER) {
+        /* A silo that fails to unregister counts as crashed. So it may try all trackers, even if it has just done so. */
+        registration->client->reconnect.pace = (struct reconnect_pace){0};
         send_last_reports(registration, write_begin_time(write), on_last_reports);
     } else {
         send_current(registration);
@@ -501,7 +467,7 @@ void registration_init(struct registration *registration, qvt_client *client)
 
 static void on_out_of_patience(uv_timer_t *timer)
 {
-    qvt_rpc_client_call_cancel(((struct registration *)timer->data)->write_call.call);
+    remote_call_cancel(((struct registration *)timer->data)->write_call.call);
 }
 
 static void end_current(struct registration *registration)
@@ -510,9 +476,9 @@ static void end_current(struct registration *registration)
         uv_timer_start(&registration->patience, on_out_of_patience, registration->client->options.default_timeout_ms,
                        0);
     } else if (registration->last_reports.is_asking) {
-        qvt_rpc_client_call_cancel(registration->last_reports.call.call);
+        remote_call_cancel(registration->last_reports.call.call);
     } else {
-        qvt_rpc_client_call_cancel(registration->write_call.call);
+        remote_call_cancel(registration->write_call.call);
     }
 }
 

@@ -49,9 +49,6 @@ struct registration {
     bool is_sending_queued; /* the loop that takes writes from the queue runs */
     struct unary write_call;
     int64_t write_sent_us;     /* by the monotonic clock */
-    uint32_t write_timeout_ms; /* that it was sent with; 0: it was not sent */
-    unsigned write_moves;      /* of the channel when it was sent */
-    size_t write_detours;      /* how often it was sent again, to another endpoint */
     struct silo_grant granted; /* by the answer to the write under way */
 
     struct write recovery; /* registers a lost silo again */

@@ -4,8 +4,6 @@
 
 #include <stdbool.h>
 
-#include <stdbool.h>
-
 #include "qvt/error.h"
 
 /* Copies an error, so that it can outlive the answer that it came with. A reason that this library does not know goes to the
@@ -19,7 +17,7 @@ enum refusal {
     REFUSAL_OF_REQUEST,  /* final: the request itself is wrong */
 };
 
-/* Reads an error that tracker_error_keep copied, or one that the library made. */
+/* Reads an error of a call, or one that the library made. */
 enum refusal refusal_of(const qvt_error *error);
 
 static inline bool refusal_is_final(const qvt_error *error)

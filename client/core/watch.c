@@ -4,7 +4,7 @@
  * Then its position is remembered and acknowledged.
  *
  * If the stream ends or a message cannot be decoded, the watch opens a new stream after a pause. The pause doubles up
- * to reconnect_max_ms. If the tracker is silent or cut from its store, the client moves to another endpoint. A watch
+ * to reconnect_max_ms. If the tracker is silent or cut from its store, the client makes a new connection. A watch
  * ends only if the application closes it, the client is freed, or the tracker says that the request is wrong. */
 #include "client/core/watch.h"
 
@@ -71,7 +71,6 @@ static qvt_status send_first(struct qvt_watch *watch)
 /* Opens the stream; the timer must be ready. */
 static void start_stream(struct qvt_watch *watch)
 {
-    watch->moves = watch->client->channel_moves;
     watch->is_heard = false;
     watch->stream.on_message = on_message;
     watch->stream.on_end = on_end;
@@ -113,36 +112,41 @@ void watch_restart_all(qvt_client *client)
     }
 }
 
-/* If the channel has another connection since, the stream may still hang on the old one. */
+/* After a GOAWAY, the stream stays on a connection that the channel has left. */
+static void follow_channel(struct qvt_watch *watch, const char *why)
+{
+    if (stream_is_open(&watch->stream) && watch->stream.connection != watch->client->reconnect.connection) {
+        restart(watch, why);
+    }
+}
+
 static void on_silence(struct qvt_watch *watch)
 {
-    if (watch->moves == watch->client->channel_moves) {
-        client_leave_tracker(watch->client);
-    }
-    if (watch->moves != watch->client->channel_moves && stream_is_open(&watch->stream)) {
-        restart(watch, "the tracker was silent");
+    if (reconnect_after_silence(watch->client, watch->stream.connection, watch->options.silence_ms)) {
+        follow_channel(watch, "the tracker was silent");
     } else {
         await_message(watch);
     }
 }
 
-/* As above, the stream may still be on a connection that the channel has left. */
 static void on_cut_tracker(struct qvt_watch *watch)
 {
-    if (watch->moves == watch->client->channel_moves) {
-        client_leave_cut_tracker(watch->client);
+    if (reconnect_after_fault(watch->client, watch->stream.connection)) {
+        follow_channel(watch, "the tracker is cut from its store");
     } else {
-        restart(watch, "the tracker is cut from its store");
+        uv_timer_start(&watch->timer, on_timer, reconnect_wait_ms(watch->client) + 1, 0);
     }
 }
 
 static void on_timer(uv_timer_t *timer)
 {
     struct qvt_watch *watch = timer->data;
-    if (stream_is_open(&watch->stream)) {
-        on_silence(watch);
-    } else {
+    if (!stream_is_open(&watch->stream)) {
         start_stream(watch);
+    } else if (watch->is_heard && watch->age_ms > 0) {
+        on_cut_tracker(watch);
+    } else {
+        on_silence(watch);
     }
 }
 
@@ -232,7 +236,6 @@ static void on_message(struct stream *stream, qvt_slice wire)
         tell_interrupted(watch, &error);
         return;
     }
-    watch->moves = watch->is_heard ? watch->moves : watch->client->channel_moves;
     watch->is_heard = true;
     watch->pause_ms = 0;
     watch->age_ms = message.age_ms;
@@ -275,9 +278,8 @@ static void on_end(struct stream *stream, const qvt_error *error)
     uint32_t least_ms = refusal == REFUSAL_OF_CALLER ? client->options.reconnect_max_ms : 0;
     back_off(watch, error->retry_delay_ms > least_ms ? error->retry_delay_ms : least_ms);
     log_attempt(client, "watch interrupted", error, (uint32_t)uv_timer_get_due_in(&watch->timer));
-    if (refusal == REFUSAL_OF_ENDPOINT && client->link.has_many_trackers && watch->pause_ms > PAUSE_FIRST_MS &&
-        link_is_connected(&client->link)) {
-        client_leave_endpoint(client);
+    if (refusal == REFUSAL_OF_ENDPOINT && watch->pause_ms > PAUSE_FIRST_MS) {
+        (void)reconnect_after_fault(client, stream->connection);
     }
     tell_interrupted(watch, error);
 }
@@ -397,7 +399,18 @@ static qvt_status open_watch(qvt_watch **out, qvt_client *client, const qvt_watc
 
 qvt_status qvt_client_watch(qvt_watch **out, qvt_client *client, const qvt_watch_options *options, qvt_error *error)
 {
-    return open_watch(out, client, options, NULL, error);
+    qvt_error why;
+    qvt_error_clear(&why);
+
+    const qvt_status status = open_watch(out, client, options, NULL, &why);
+    if (error != NULL) {
+        *error = why;
+    } else if (client_is_foreign(client)) {
+        log_failure(&client->options, "watch not opened", &why);
+    } else if (status != QVT_OK) {
+        log_attempt(client, "watch not opened", &why, 0);
+    }
+    return status;
 }
 
 qvt_status watch_open_for_finds(qvt_watch **out, qvt_client *client, const qvt_watch_options *options,

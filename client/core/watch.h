@@ -1,7 +1,7 @@
 /* The watches of a client: each a stream that is opened again, after the last position, whenever it ends. Loop thread.
  *
  *   PAUSED --pause over--> OPEN --ended, unparsable--> PAUSED
- *                          OPEN --silence, other endpoint--> OPEN
+ *                          OPEN --silence, new connection--> OPEN
  *                          OPEN --refused for good--> REFUSED
  *   any --close--> gone */
 #ifndef QVT_CLIENT_CORE_WATCH_H
@@ -22,7 +22,8 @@
 /* Gets what a record or a change says of an actor type, before the callback for that record or change. */
 typedef void watch_on_state(void *data, const struct told_state *state);
 
-/* Invariants: in client->watches until it is closed; the timer runs while PAUSED, and for the silence while OPEN. */
+/* Invariants: in client->watches until it is closed; the timer runs while PAUSED, and while OPEN until the
+ * client is to leave a tracker that is silent or cut from its store. */
 struct qvt_watch {
     struct list node;
     qvt_client *client;
@@ -32,7 +33,6 @@ struct qvt_watch {
     struct stream stream;
     struct arena arena; /* for the message that is being delivered */
     uv_timer_t timer;
-    unsigned moves;        /* of the channel when the stream was opened, or first heard */
     bool is_heard;         /* the stream brought a message */
     uint32_t age_ms;       /* of the last message; 0 unless the tracker is cut from its store */
     qvt_position position; /* a new stream resumes after it; without store_id, it gets all records */
@@ -55,7 +55,7 @@ void watch_stream_acknowledge(struct qvt_watch *watch, const qvt_position *posit
  * call this. */
 void watch_stream_walk_again(struct qvt_watch *watch);
 
-/* The client goes to another endpoint: open watches go along. */
+/* The client makes a new connection: open watches go along. */
 void watch_restart_all(qvt_client *client);
 
 /* As qvt_client_watch, for a watch that finds are answered from. */

@@ -104,17 +104,19 @@ class TestCutOff(redis_harness.TestCase):
         self.proxy.open = True
         self.assertEqual({"1.0.0 aged"}, set(await_line(caller, "1.0.0 fresh")))
 
-    def test_only_tracker_is_not_left(self):
+    def test_caller_of_an_only_tracker_keeps_its_cache_and_reconnects_seldom(self):
         server = self.replica(self.proxy.url, harness.LONG_LEASES)
         self.register(server, "1.0.0")
         caller = self.follower("cached", server)
         self.assertEqual("1.0.0 fresh", caller.read_line())
         until(lambda: metric(server, "qvt_watchers") == 1, what="the watch")
+        began = time.monotonic()
         cut(self.proxy)
         self.assertEqual("1.0.0 aged", caller.read_line())
+        until(lambda: metric(server, "qvt_watches_total") >= 1 + 3 + 1, what="a new connection after the quick ones")
         self.proxy.open = True
         self.assertEqual("1.0.0 fresh", caller.read_line())
-        self.assertEqual(1, metric(server, "qvt_watches_total"))
+        self.assertLessEqual(metric(server, "qvt_watches_total"), 1 + 3 + (time.monotonic() - began) / 3)
 
 
 if __name__ == "__main__":

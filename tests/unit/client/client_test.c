@@ -6,8 +6,10 @@
 
 #include <CUnit/CUnit.h>
 
+#include "rules/reconnect_pace.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
+#include "tests/unit/client/virtual_time.h"
 
 /* What most tests begin with. */
 static qvt_client *start(void)
@@ -388,11 +390,11 @@ static void tracker_that_comes_or_goes_is_left_for_another(void)
     CU_ASSERT_EQUAL(asked, 2);
     /* The answer has an age, so the client leaves the second tracker too. */
     CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 2);
-    CU_ASSERT_EQUAL(find_failing(1, "SHUTTING_DOWN", NULL, false, &asked), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(asked, 1);
+    CU_ASSERT_EQUAL(find_failing(1, "SHUTTING_DOWN", NULL, false, &asked), QVT_OK);
+    CU_ASSERT_EQUAL(asked, 2);
     CU_ASSERT_EQUAL(find_failing(1, "BEHIND", know_two_endpoints, false, &asked), QVT_OK);
     CU_ASSERT_EQUAL(asked, 2);
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 4);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 6);
 }
 
 static void write_goes_to_the_other_trackers_within_its_time(void)
@@ -404,11 +406,27 @@ static void write_goes_to_the_other_trackers_within_its_time(void)
     CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_DEADLINE_EXCEEDED);
     CU_ASSERT_EQUAL(tracker.registers, 3);
     CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 3);
+
+    virtual_time_sleep(3 * RECONNECT_PAUSE_MS);
     tracker.hold_registers = false;
     tracker.register_status = QVT_UNAVAILABLE;
     tracker.failing_reason = "STORE_UNAVAILABLE";
     CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(tracker.registers, 3 + 4);
+    CU_ASSERT_EQUAL(tracker.registers, 3 + 5);
+
+    /* The client has reconnected as often as it may, so it does not repeat the next call. */
+    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_UNAVAILABLE);
+    CU_ASSERT_EQUAL(tracker.registers, 3 + 5 + 1);
+    qvt_client_free(client);
+}
+
+static void slow_answer_is_taken_although_the_call_was_repeated(void)
+{
+    qvt_silo_options silo = a_silo();
+    qvt_client *client = tracker_connect(NULL);
+    tracker.delay_registers_ms = 3000;
+    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    CU_ASSERT_EQUAL(tracker.registers, 2);
     qvt_client_free(client);
 }
 
@@ -535,6 +553,7 @@ SUITE_MAIN("client", SUITE_CASE(registration_sends_silo_and_versions_and_keeps_w
            SUITE_CASE(refusal_reaches_the_caller_and_the_client), SUITE_CASE(call_options_set_deadline_and_waiting),
            SUITE_CASE(endpoint_that_leaves_a_patient_call_without_answer_is_left),
            SUITE_CASE(question_whose_connection_breaks_is_asked_again),
+           SUITE_CASE(slow_answer_is_taken_although_the_call_was_repeated),
            SUITE_CASE(write_goes_to_the_other_trackers_within_its_time),
            SUITE_CASE(tracker_that_comes_or_goes_is_left_for_another), SUITE_CASE(free_cancels_what_is_under_way),
            SUITE_CASE(threads_share_a_client), SUITE_CASE(callbacks_that_call_the_library_are_refused),

@@ -12,12 +12,17 @@
 #include "client/host/homes/homes.h"
 #include "base/list.h"
 
+/* The header of the real channel declares this, but it also defines the structs that follow. */
+size_t channel_address_count(const qvt_rpc_channel *channel);
+
 struct qvt_rpc_runtime {
     uv_loop_t *loop;
 };
 
 struct qvt_rpc_channel {
     uv_loop_t *loop;
+    qvt_rpc_channel_options options;
+    size_t endpoint_count;
     struct list calls;
     uv_timer_t closing;
     void (*on_closed)(void *data);
@@ -106,7 +111,6 @@ void qvt_rpc_tls_unref(qvt_rpc_tls *tls)
 qvt_status qvt_rpc_channel_new(qvt_rpc_channel **out, qvt_rpc_runtime *runtime, const char *const *endpoints,
                                size_t endpoint_count, const qvt_rpc_channel_options *options, qvt_error *error)
 {
-    (void)options;
     if (endpoint_count == 0 || strchr(endpoints[0], ':') == NULL) {
         return qvt_error_field(error, "endpoints", "not HOST:PORT");
     }
@@ -115,7 +119,10 @@ qvt_status qvt_rpc_channel_new(qvt_rpc_channel **out, qvt_rpc_runtime *runtime, 
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory");
     }
     (*out)->loop = runtime->loop;
+    (*out)->options = *options;
+    (*out)->endpoint_count = endpoint_count;
     list_init(&(*out)->calls);
+    options->on_state(*out, QVT_RPC_CHANNEL_READY, options->data);
     return QVT_OK;
 }
 
@@ -356,8 +363,14 @@ void qvt_rpc_channel_connect(qvt_rpc_channel *channel)
 
 void qvt_rpc_channel_try_next(qvt_rpc_channel *channel)
 {
-    (void)channel;
     left_endpoints++;
+    channel->options.on_state(channel, QVT_RPC_CHANNEL_IDLE, channel->options.data);
+    channel->options.on_state(channel, QVT_RPC_CHANNEL_READY, channel->options.data);
+}
+
+size_t channel_address_count(const qvt_rpc_channel *channel)
+{
+    return channel->endpoint_count;
 }
 
 /* --- This runtime has no server, so a silo with homed types cannot start on it. --- */

@@ -124,10 +124,10 @@ static void know_two_endpoints(qvt_client_options *options)
 }
 
 /* A TTL in which an answer is never late. */
-static qvt_client *connect_calmly(void (*adjust)(qvt_client_options *options))
+static qvt_client *connect_calmly(void)
 {
     qvt_silo_options silo = a_silo();
-    qvt_client *client = tracker_connect(adjust);
+    qvt_client *client = tracker_connect(NULL);
     tracker.ttl_ms = 1500;
     tracker.remaining_ms = 500;
     CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
@@ -137,7 +137,7 @@ static qvt_client *connect_calmly(void (*adjust)(qvt_client_options *options))
 static void endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another(void)
 {
     unsigned before = fake_rpc_left_endpoints();
-    qvt_client *client = connect_calmly(know_two_endpoints);
+    qvt_client *client = connect_calmly();
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.heartbeats >= 3);
     pthread_mutex_unlock(&tracker.lock);
@@ -145,33 +145,16 @@ static void endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another(v
     qvt_client_free(client);
 }
 
-static void only_endpoint_is_not_left_for_itself(void)
-{
-    unsigned before = fake_rpc_left_endpoints();
-    qvt_client *client = connect_calmly(NULL);
-    pthread_mutex_lock(&tracker.lock);
-    AWAIT(tracker.heartbeats >= 3);
-    pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before);
-    qvt_client_free(client);
-}
-
 static void endpoint_that_refuses_heartbeats_is_left_for_another(void)
 {
     unsigned before = fake_rpc_left_endpoints();
-    qvt_client *client = tracker_connect_silo(know_two_endpoints);
+    qvt_client *client = tracker_connect_silo(NULL);
     pthread_mutex_lock(&tracker.lock);
     tracker.heartbeat_status = QVT_UNAVAILABLE;
     AWAIT(tracker.heartbeats >= 3);
     pthread_mutex_unlock(&tracker.lock);
     CU_ASSERT(fake_rpc_left_endpoints() > before);
     qvt_client_free(client);
-}
-
-static void know_a_name_of_many_trackers(qvt_client_options *options)
-{
-    static const char *const endpoints[] = {"dns:///trackers:7070"};
-    options->endpoints = endpoints;
 }
 
 /* How often the client moves within 8 heartbeats, if all trackers are cut. They take less than the 3 s that allow another move. */
@@ -192,8 +175,7 @@ static unsigned count_moves(void (*adjust)(qvt_client_options *options))
 static void trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom(void)
 {
     CU_ASSERT_EQUAL(count_moves(know_two_endpoints), 4);
-    CU_ASSERT_EQUAL(count_moves(know_a_name_of_many_trackers), 3);
-    CU_ASSERT_EQUAL(count_moves(NULL), 0);
+    CU_ASSERT_EQUAL(count_moves(NULL), 3);
 }
 
 static void heartbeats_report_health_as_long_as_there_is_one(void)
@@ -218,7 +200,6 @@ SUITE_MAIN("client/lease", SUITE_CASE(lease_is_held_from_the_registration_on),
            SUITE_CASE(registration_whose_answer_took_longer_than_the_lease_grants_none),
            SUITE_CASE(superseded_silo_has_lost_its_lease_for_good), SUITE_CASE(unregistering_loses_no_lease),
            SUITE_CASE(endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another),
-           SUITE_CASE(only_endpoint_is_not_left_for_itself),
            SUITE_CASE(endpoint_that_refuses_heartbeats_is_left_for_another),
            SUITE_CASE(trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom),
            SUITE_CASE(heartbeats_report_health_as_long_as_there_is_one))

@@ -135,16 +135,16 @@ static void know_two_endpoints(qvt_client_options *options)
     options->endpoint_count = 2;
 }
 
-static void silo_goes_once_round_the_trackers_to_unregister(void)
+static void silo_tries_all_trackers_each_time_it_unregisters(void)
 {
     qvt_client *client = connect_quietly(know_two_endpoints);
     const unsigned before = fake_rpc_left_endpoints();
-    tracker.failing_unregisters = 4;
+    tracker.failing_unregisters = 6;
     CU_ASSERT_EQUAL(qvt_client_unregister(client, NULL), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(tracker.unregisters, 3);
+    CU_ASSERT_EQUAL(tracker.unregisters, 5);
     qvt_client_free(client);
-    CU_ASSERT(tracker.unregisters == 5 && !tracker.knows_silo);
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 3);
+    CU_ASSERT(tracker.unregisters == 7 && !tracker.knows_silo);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 5);
 }
 
 static void fail_to_save(void *data, const qvt_actor_activity *actor, qvt_deactivation *deactivation)
@@ -181,5 +181,5 @@ SUITE_MAIN("client/report", SUITE_CASE(report_without_an_answer_comes_again_and_
            SUITE_CASE(silo_without_calls_unregisters_at_once),
            SUITE_CASE(last_report_without_an_answer_does_not_keep_the_silo_from_leaving),
            SUITE_CASE(client_may_be_freed_during_the_last_report),
-           SUITE_CASE(silo_goes_once_round_the_trackers_to_unregister),
+           SUITE_CASE(silo_tries_all_trackers_each_time_it_unregisters),
            SUITE_CASE(save_that_fails_at_the_end_is_reported))
