@@ -7,6 +7,7 @@ enum { TIMEOUT_S = 2 };
 void async_call_init(struct async_call *call, const struct invocation *invocation)
 {
     *call = (struct async_call){.settings = *invocation->settings};
+    call->settings.has_timeout = true;
     if (command_milliseconds(call->settings.timeout, 0) > TIMEOUT_S * 1000) {
         call->settings.timeout = command_alloc(invocation->memory, sizeof *call->settings.timeout);
         call->settings.timeout->seconds = TIMEOUT_S;
@@ -29,19 +30,22 @@ void async_call_deinit(struct async_call *call)
     arena_deinit(&call->memory);
 }
 
-/* A session reads the token only once, so each failure ends it. */
+/* A session reads the token only once, so a refusal ends it. If no tracker has answered, the session stays, because it
+ * knows which addresses it has tried, and how often. */
 static void renew_session(struct async_call *call)
 {
-    close_session(call);
-    call->has_session = session_open(&call->session, &call->settings) == EXIT_DONE;
+    if (call->has_session && call->answer == NULL && !session_may_ask_another(&call->error)) {
+        close_session(call);
+    }
+    if (!call->has_session) {
+        call->has_session = session_open(&call->session, &call->settings) == EXIT_DONE;
+    }
 }
 
 static void *run_call(void *data)
 {
     struct async_call *call = data;
-    if (!call->has_session || call->answer == NULL) {
-        renew_session(call);
-    }
+    renew_session(call);
     if (!call->has_session) {
         call->answer = NULL;
         (void)qvt_error_set(&call->error, QVT_UNAVAILABLE, NULL, "no connection to a tracker");

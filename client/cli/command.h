@@ -46,7 +46,7 @@ struct settings {
     char *output;
     char *token_file; /* NULL: what the environment says */
     Google__Protobuf__Duration *timeout;
-    bool has_timeout; /* --timeout was given */
+    bool has_timeout; /* it was given, so it also limits the wait for a slow look-up */
     bool json;        /* from output: programs read it, as JSON or YAML */
     char *sort_by;    /* this and the next two: only for lists. NULL: in the tracker's order */
     protobuf_c_boolean watch;

@@ -12,12 +12,13 @@
 #include "client/cli/failover.h"
 #include "client/cli/output/report.h"
 #include "client/cli/request.h"
+#include "client/core/tracker_error.h"
 #include "qvt/rpc/blocking.h"
 #include "qvt/rpc/message.h"
+#include "rpc/call/channel.h"
 
-/* An endpoint with dns:/// stands for several trackers. If it is the only one, it gets several channels. Each begins at a random
- * address, and soon gives up a silent one. */
-enum { DNS_CHANNELS = 6, DNS_CONNECT_MS = 2000 };
+/* An attempt to connect may take half of --timeout, so that time is left for another one. But it gets at least this. */
+enum { CONNECT_MIN_MS = 2000 };
 
 #define MESSAGE_BYTES_MAX (64u << 20) /* as much as --max-message-bytes lets a tracker send */
 /* A list of many silos needs much memory. MESSAGE_BYTES_MAX already bounds the bytes on the wire. */
@@ -46,11 +47,14 @@ static qvt_status add_channels(struct session *session, qvt_rpc_channel_options 
     if (count == 0) {
         return qvt_error_field(error, "endpoint", "no endpoint given");
     }
-    const bool is_dns = count == 1 && strncmp(endpoints[0], "dns:///", 7) == 0;
-    options.connect_timeout_ms = is_dns ? DNS_CONNECT_MS : options.connect_timeout_ms;
-    for (size_t i = 0; i < (is_dns ? DNS_CHANNELS : count); i++) {
-        QVT_TRY(
-            qvt_rpc_channel_new(&session->channels[i], session->runtime, &endpoints[i % count], 1, &options, error));
+
+    const uint32_t timeout_ms = command_milliseconds(session->settings->timeout, 0);
+    if (timeout_ms > 0) {
+        options.connect_timeout_ms = (uint32_t)later_of(timeout_ms / 2, CONNECT_MIN_MS);
+    }
+
+    for (size_t i = 0; i < count; i++) {
+        QVT_TRY(qvt_rpc_channel_new(&session->channels[i], session->runtime, &endpoints[i], 1, &options, error));
         session->channel_count++;
     }
     return QVT_OK;
@@ -154,6 +158,28 @@ int64_t session_now_ms(void)
 bool session_is_away(qvt_status status)
 {
     return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
+}
+
+bool session_may_ask_another(const qvt_error *error)
+{
+    return session_is_away(error->status) || refusal_of(error) == REFUSAL_OF_ENDPOINT;
+}
+
+size_t session_reconnect_burst(const struct session *session, size_t channel)
+{
+    return reconnect_burst(channel_address_count(session->channels[channel]));
+}
+
+int64_t session_reconnect_wait_ms(const struct session *session, size_t channel)
+{
+    return reconnect_pace_wait_ms(&session->paces[channel], session_reconnect_burst(session, channel),
+                                  session_now_ms());
+}
+
+void session_reconnect(struct session *session, size_t channel)
+{
+    reconnect_pace_count(&session->paces[channel], session_reconnect_burst(session, channel), session_now_ms());
+    qvt_rpc_channel_try_next(session->channels[channel]);
 }
 
 qvt_status session_call(struct session *session, const qvt_rpc_method *method, const ProtobufCMessage *request,

@@ -5,6 +5,7 @@
 #include "qvt/error.h"
 #include "qvt/rpc/client.h"
 #include "client/cli/command.h"
+#include "rules/reconnect_pace.h"
 
 enum { SESSION_PATIENCE_S = 60, SESSION_CHANNELS_MAX = 16 };
 
@@ -13,9 +14,10 @@ struct session {
     qvt_rpc_runtime *runtime;
     qvt_rpc_channel *channels[SESSION_CHANNELS_MAX]; /* each has one endpoint, and connects at its first call */
     size_t channel_count;
-    size_t current;           /* the channel that the next call tries first */
-    struct arena memory;      /* of requests on their way and of answers */
-    qvt_error error;          /* why the last ask_tracker failed */
+    size_t current;                                    /* the channel that the next call tries first */
+    struct reconnect_pace paces[SESSION_CHANNELS_MAX]; /* by channel */
+    struct arena memory;                               /* of requests on their way and of answers */
+    qvt_error error;                                   /* why the last ask_tracker failed */
     bool has_checked_cluster; /* ask_tracker no longer warns of a cluster that does not exist */
     bool lacks_cluster;       /* it has warned, and no answer has shown the cluster since */
     bool is_patient; /* if the tracker goes away, session_call asks again for a minute; only for calls that read */
@@ -40,6 +42,18 @@ QVT_MUST_CHECK qvt_status session_call(struct session *session, const qvt_rpc_me
 
 /* Whether a call failed because no tracker answered, so that it may succeed later. */
 bool session_is_away(qvt_status status);
+
+/* Whether a call failed because its tracker is unavailable or silent, or is no tracker. Another one may answer it. */
+bool session_may_ask_another(const qvt_error *error);
+
+/* How often the channel may reconnect without a wait, if it has not done so for a while. */
+size_t session_reconnect_burst(const struct session *session, size_t channel);
+
+/* How long the channel should keep its connection, because it has reconnected often. 0: it may reconnect now. */
+int64_t session_reconnect_wait_ms(const struct session *session, size_t channel);
+
+/* Lets the channel look its name up again and connect anew, to another address if there is one. */
+void session_reconnect(struct session *session, size_t channel);
 
 /* The monotonic clock. */
 int64_t session_now_ms(void);

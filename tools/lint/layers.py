@@ -57,7 +57,8 @@ MAY_INCLUDE = {
     "client/local": THIN_CLIENT,
     "client/host": THIN_CLIENT + ["client/local"],
     "client/client_new.c": THIN_CLIENT + ["client/local"],
-    "client/cli": BELOW_CLI,
+    # qvtctl and libqvt use one rule to tell a tracker from another program.
+    "client/cli": BELOW_CLI + ["client/core/tracker_error.h"],
     "client/wrapper": BELOW_CLI + ["client/cli"],
     "client/release": BELOW_CLI + ["client/cli", "client/wrapper/process.h"],
     "client/proxy": BELOW_CLI + ["client/cli"],

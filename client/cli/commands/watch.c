@@ -1,8 +1,8 @@
 /* qvtctl watch: opens a Watch stream, and prints each message as it comes.
  *
- * qvtctl ends the watch after --count messages, on SIGINT or SIGTERM, and when nobody reads its output. If one of
- * several trackers fails, is silent or is cut from its store, the watch resumes at the next one. If all trackers fail
- * in a row, qvtctl reports the last error. */
+ * qvtctl ends the watch after --count messages, on SIGINT or SIGTERM, and when nobody reads its output. If the
+ * tracker fails, is silent or is cut from its store, the watch resumes on a new connection to the next endpoint. If
+ * all trackers fail in a row, qvtctl reports the last error. */
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,6 +18,7 @@
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/answer.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rpc/call/channel.h"
 #include "rules/home.h"
 #include "rules/position.h"
 
@@ -201,6 +202,9 @@ static const struct flag flags[] = {
  * store. A tracker sends a message at least every 4 s. */
 enum { FIRST_MESSAGE_MS = 2000, SILENCE_MS = 6000, CUT_MS = 1000 };
 
+/* After this time, a channel knows whether its look-up is slow. */
+enum { LOOKUP_MS = NET_LOOKUP_SLOW_MS + 100 };
+
 struct watch {
     struct session session;
     const struct options *options;
@@ -211,6 +215,7 @@ struct watch {
     char store_id[QVT_STORE_ID_MAX + 1];
     uv_timer_t leave;
     bool is_cut, is_left; /* the tracker of this call */
+    bool has_received;    /* from any tracker */
     size_t failures;      /* of calls, in a row */
     uint32_t shown;
     bool is_stopped;
@@ -237,23 +242,34 @@ static void on_leave(uv_timer_t *timer)
     qvt_rpc_channel *channel = watch->session.channels[watch->session.current];
     watch->is_left = true;
     qvt_rpc_client_call_cancel(watch->call);
-    if (!watch->is_cut) {
+
+    if (!watch->is_cut && !channel_awaits_lookup(channel)) {
         (void)report(EXIT_DONE, "warning: %s is silent; trying the next tracker", qvt_rpc_channel_endpoint(channel));
-        qvt_rpc_channel_try_next(channel); /* the connection may be dead */
     }
 }
 
-static void leave_tracker_in(struct watch *watch, uint64_t delay_ms)
+static void leave_tracker_in(struct watch *watch, int64_t delay_ms)
 {
-    if (watch->session.channel_count > 1) {
-        uv_update_time(watch->leave.loop);
-        (void)uv_timer_start(&watch->leave, on_leave, delay_ms, 0);
+    const int64_t wait_ms = session_reconnect_wait_ms(&watch->session, watch->session.current);
+    uv_update_time(watch->leave.loop);
+    (void)uv_timer_start(&watch->leave, on_leave, (uint64_t)later_of(delay_ms, wait_ms), 0);
+}
+
+/* A slow look-up goes on while the next endpoint has its turn. */
+static void on_lookup_due(uv_timer_t *timer)
+{
+    struct watch *watch = timer->data;
+    if (channel_awaits_lookup(watch->session.channels[watch->session.current])) {
+        on_leave(timer);
+    } else {
+        leave_tracker_in(watch, FIRST_MESSAGE_MS - LOOKUP_MS);
     }
 }
 
 static void note_message(struct watch *watch, const Quark__Version__V1__WatchResponse *message)
 {
     watch->failures = 0;
+    watch->has_received = true;
     if (message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET) {
         watch->request->resume_after = NULL;
     } else if (message->position != NULL) {
@@ -326,17 +342,32 @@ static void stop_signals(struct watch *watch)
     }
 }
 
+/* Each endpoint gets several tries, because it may stand for several trackers. */
+static size_t failures_max(const struct watch *watch)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < watch->session.channel_count; i++) {
+        count += session_reconnect_burst(&watch->session, i);
+    }
+    return count;
+}
+
 static void on_end(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
 {
     struct watch *watch = data;
     (void)call;
     watch->call = NULL;
     (void)uv_timer_stop(&watch->leave);
-    watch->failures = watch->is_left ? 0 : watch->failures + 1;
-    /* The tracker that failed first is tried again at the end, because it may only have lost the connection. */
-    const size_t count = watch->session.channel_count;
+
+    /* A watch that has begun waits for a silent tracker without a limit. */
+    if (!watch->is_left) {
+        watch->failures++;
+    } else if (watch->has_received) {
+        watch->failures = 0;
+    }
+
     const bool goes_on =
-        watch->is_left || (session_is_away(result->error->status) && count > 1 && watch->failures <= count);
+        watch->is_left || (session_may_ask_another(result->error) && watch->failures <= failures_max(watch));
     if (!watch->is_stopped && !goes_on) {
         watch->is_stopped = true;
         watch->code = result->error->status != QVT_OK ? report_error(result->error) : watch->code;
@@ -372,7 +403,9 @@ static void watch_current_tracker(struct watch *watch)
     if (qvt_rpc_client_call_send(watch->call, session_encode(&watch->session, &watch->request->base)) != QVT_OK) {
         qvt_rpc_client_call_cancel(watch->call);
     }
-    leave_tracker_in(watch, FIRST_MESSAGE_MS);
+
+    uv_update_time(watch->leave.loop);
+    (void)uv_timer_start(&watch->leave, on_lookup_due, LOOKUP_MS, 0);
     qvt_rpc_runtime_run(watch->session.runtime);
 }
 
@@ -387,10 +420,14 @@ static enum exit_code watch_until_end(const struct invocation *invocation)
     catch_signals(&watch);
     (void)uv_timer_init(qvt_rpc_runtime_loop(watch.session.runtime), &watch.leave);
     watch.leave.data = &watch;
+
+    watch_current_tracker(&watch);
     while (!watch.is_stopped) {
-        watch_current_tracker(&watch);
+        session_reconnect(&watch.session, watch.session.current);
         watch.session.current = (watch.session.current + 1) % watch.session.channel_count;
+        watch_current_tracker(&watch);
     }
+
     uv_close((uv_handle_t *)&watch.leave, NULL);
     stop_signals(&watch);
     session_close(&watch.session);
