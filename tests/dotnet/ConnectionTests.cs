@@ -18,6 +18,7 @@ public sealed class ConnectionTests : TrackerTest
             ("an address is", options => options.Endpoints = "localhost"),
             ("an address is", options => options.Endpoints = "localhost:70000"),
             ("an address is", options => options.Endpoints += "/v1"),
+            ("an address is", options => options.Endpoints = "dns:///localhost"),
             ("password", options => options.Endpoints = $"http://me:secret@{Tracker.Address}"),
             ("use https", options => (options.Endpoints, options.Tls) = ($"http://{Tracker.Address}", true)),
             ("TlsCa", options => options.TlsCa = ""),
@@ -58,6 +59,7 @@ public sealed class ConnectionTests : TrackerTest
         using var client = new TrackerClient(new() { Endpoints = $"{listener.LocalEndpoint}", CallTimeout = Wait.Patience });
         Task call = List(client);
         using var socket = await listener.AcceptTcpClientAsync();
+        listener.Stop(); // so that the next tries of the call fail at once
         NetworkStream stream = socket.GetStream();
         await stream.ReadExactlyAsync(new byte[24]); // the preface of HTTP/2
         const byte Data = 0, Headers = 1, Settings = 4, EndStream = 1, EndHeaders = 4;
@@ -140,6 +142,25 @@ public sealed class ConnectionTests : TrackerTest
         await lease.StartAsync();
         lease.Drain(Wait.Patience);
         await Wait.Until(() => watch.Snapshot?.Silo("a") is { Scheduling: Quark.Version.V1.Scheduling.Draining });
+    }
+
+    [Fact]
+    public async Task TlsChecksTheNameOfTheEndpointAndNotItsAddress()
+    {
+        var (server, serverKey) = await MakeCertificate("tracker.invalid");
+        await Tracker.StartAsync(durable: false, "--tls-cert", server, "--tls-key", serverKey);
+        TrackerClient Connect(string name)
+        {
+            var options = new TrackerOptions { Endpoints = Tracker.Address.Replace("127.0.0.1", name), TlsCa = server, CallTimeout = Wait.Patience };
+            // Nobody listens at the second address. That error must not hide the one of TLS.
+            return new(options, null, _ => [IPAddress.Loopback, IPAddress.Parse("127.0.0.2")]);
+        }
+
+        using var rightName = Connect("dns:///tracker.invalid");
+        await List(rightName);
+
+        using var wrongName = Connect("other.invalid");
+        Assert.Contains("NameMismatch", (await Assert.ThrowsAsync<TrackerException>(() => List(wrongName))).Message);
     }
 
     private static Task List(TrackerClient client) => client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call));

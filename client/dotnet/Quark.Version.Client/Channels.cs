@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -10,7 +11,7 @@ namespace Quark.Version.Client;
 /// <summary>Makes gRPC channels from the addresses and the TLS files of the options.</summary>
 internal static partial class Channels
 {
-    public static (Uri Address, GrpcChannel Channel)[] Open(TrackerOptions options)
+    public static Uri[] ParseEndpoints(TrackerOptions options)
     {
         string[] texts = options.Endpoints?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
         if (texts.Length == 0)
@@ -18,9 +19,7 @@ internal static partial class Channels
             throw new ArgumentException("Endpoints names no tracker; set it or QVT_ENDPOINTS, for example to http://localhost:7070");
         }
         bool wantsTls = options.Tls || (options.TlsCa ?? options.TlsCert ?? options.TlsKey ?? options.TlsServerName) is not null;
-        Uri[] addresses = [.. texts.Select(text => ParseAddress(text, wantsTls))];
-        SslClientAuthenticationOptions tls = ReadTls(options);
-        return [.. addresses.Select(address => (address, Open(address, tls, options)))];
+        return [.. texts.Select(text => ParseAddress(text, wantsTls))];
     }
 
     /// <summary>The certificates as they are on disk now. A new key always comes with a new certificate.</summary>
@@ -28,7 +27,7 @@ internal static partial class Channels
         (options.TlsCa is null ? "" : OptionFile.Read(nameof(options.TlsCa), options.TlsCa, File.ReadAllText))
         + (options.TlsCert is null ? "" : OptionFile.Read(nameof(options.TlsCert), options.TlsCert, File.ReadAllText));
 
-    [GeneratedRegex(@"^(?:https?://[^/?#]+/?|(?<bare>[^/?#]+:[0-9]+))$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"^(?:https?://[^/?#]+/?|(?:dns:///)?(?<bare>[^/?#]+:[0-9]+))$", RegexOptions.IgnoreCase)]
     private static partial Regex AddressForm();
 
     private static Uri ParseAddress(string text, bool wantsTls)
@@ -38,10 +37,10 @@ internal static partial class Channels
             throw new ArgumentException("Endpoints has a user or a password in an address; use TokenFile instead");
         }
         Match form = AddressForm().Match(text);
-        string url = form.Groups["bare"].Success ? $"{(wantsTls ? "https" : "http")}://{text}" : text;
+        string url = form.Groups["bare"].Success ? $"{(wantsTls ? "https" : "http")}://{form.Groups["bare"].Value}" : text;
         if (!form.Success || !Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || address.Port == 0)
         {
-            throw new ArgumentException($"Endpoints has \"{text}\"; an address is http://HOST:PORT, https://HOST:PORT or HOST:PORT");
+            throw new ArgumentException($"Endpoints has \"{text}\"; an address is http://HOST:PORT, https://HOST:PORT, dns:///HOST:PORT or HOST:PORT");
         }
         if (wantsTls && address.Scheme != Uri.UriSchemeHttps)
         {
@@ -50,7 +49,7 @@ internal static partial class Channels
         return address;
     }
 
-    private static SslClientAuthenticationOptions ReadTls(TrackerOptions options)
+    public static SslClientAuthenticationOptions ReadTls(TrackerOptions options)
     {
         if (options.TlsCert is null != options.TlsKey is null)
         {
@@ -82,7 +81,8 @@ internal static partial class Channels
         return certificates.Count > 0 ? certificates : throw new CryptographicException("It has no PEM certificate.");
     }
 
-    private static GrpcChannel Open(Uri address, SslClientAuthenticationOptions tls, TrackerOptions options)
+    /// <summary>Makes a channel to one address of an endpoint. Requests and TLS use the name of the endpoint.</summary>
+    public static GrpcChannel Open(Uri endpoint, IPAddress ip, SslClientAuthenticationOptions tls, TrackerOptions options)
     {
         var sockets = new SocketsHttpHandler
         {
@@ -95,9 +95,12 @@ internal static partial class Channels
             KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
             KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
         };
-        return GrpcChannel.ForAddress(address, new GrpcChannelOptions
+
+        string host = endpoint.HostNameType == UriHostNameType.IPv6 ? endpoint.Host : endpoint.IdnHost;
+        string authority = endpoint.IsDefaultPort ? host : $"{host}:{endpoint.Port}";
+        return GrpcChannel.ForAddress($"{endpoint.Scheme}://{new IPEndPoint(ip, endpoint.Port)}", new GrpcChannelOptions
         {
-            HttpHandler = new ProtobufOnly(options.TlsServerName is { } name ? new ServerName(name, sockets) : sockets),
+            HttpHandler = new ProtobufOnly(new ServerName(options.TlsServerName ?? authority, sockets)),
             DisposeHttpClient = true,
             MaxReconnectBackoff = TimeSpan.FromSeconds(1),
             MaxReceiveMessageSize = null, // flags of the tracker limit its messages

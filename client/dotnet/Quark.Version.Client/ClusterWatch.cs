@@ -8,10 +8,14 @@ namespace Quark.Version.Client;
 
 /// <summary>
 /// Keeps a snapshot of the cluster up to date. After a break, the watch goes on by itself where it stopped. It leaves a tracker that
-/// is cut from its store.
+/// is silent or cut from its store.
 /// </summary>
 public sealed class ClusterWatch : IAsyncDisposable
 {
+    // A tracker answers a new watch at once, and then sends something every 4 s.
+    private static readonly TimeSpan FirstSilence = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(6);
+
     private readonly TrackerClient client;
     private readonly Func<IEnumerable<DemandCount>>? demand;
     private readonly CancellationTokenSource stop = new();
@@ -23,6 +27,7 @@ public sealed class ClusterWatch : IAsyncDisposable
     private volatile bool isLive;
     private ImmutableDictionary<(RecordKind, string), Record>.Builder? walk;
     private Position? position;
+    private int unansweredTries;
 
     /// <summary>Begins to watch.</summary>
     /// <param name="client">Says which cluster.</param>
@@ -43,9 +48,6 @@ public sealed class ClusterWatch : IAsyncDisposable
 
     /// <summary>Whether a tracker delivers changes now. If not, the snapshot may be old.</summary>
     public bool IsLive => isLive;
-
-    // The tracker sends something every 4 s.
-    private TimeSpan LongestSilence => TimeSpan.FromSeconds(client.HasManyTrackers ? 6 : 12);
 
     /// <summary>Waits until the newest snapshot meets the condition, and returns it.</summary>
     /// <exception cref="TrackerException">There is no snapshot yet, and the tracker refuses the watch.</exception>
@@ -80,7 +82,8 @@ public sealed class ClusterWatch : IAsyncDisposable
         {
             try
             {
-                await client.UseTrackerAsync(WatchAsync, stop.Token);
+                await client.StreamAsync(WatchAsync, stop.Token);
+                isLive = false;
             }
             catch (Exception error)
             {
@@ -98,8 +101,12 @@ public sealed class ClusterWatch : IAsyncDisposable
 
     private async Task WatchAsync(VersionTrackerClient tracker, CallOptions options)
     {
+        // If a whole round got no answer, the trackers may only be slow. So the next try waits longer.
+        unansweredTries++;
+        bool isPatient = unansweredTries % (client.Trackers.RoundLength + 1) == 0;
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken);
-        silence.CancelAfter(LongestSilence);
+        silence.CancelAfter(isPatient ? LongestSilence : FirstSilence);
+
         using var call = tracker.Watch(options.WithCancellationToken(silence.Token));
         walk = null;
         // If any type of the cluster has homes, the tracker ends watches that report finds and do not take those records.
@@ -108,6 +115,7 @@ public sealed class ClusterWatch : IAsyncDisposable
         await foreach (WatchResponse message in call.ResponseStream.ReadAllAsync())
         {
             silence.CancelAfter(LongestSilence);
+            unansweredTries = 0;
             if (message.Progress?.Age is not null)
             {
                 throw new RpcException(new Status(StatusCode.Unavailable, "the tracker is cut from its store"));

@@ -16,6 +16,7 @@ namespace Quark.Version.Client;
 public sealed class SiloLease : IAsyncDisposable
 {
     private static readonly TimeSpan DrainInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan QuickInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly TrackerClient client;
     private readonly FrozenDictionary<string, CallCounter> counters;
@@ -25,6 +26,7 @@ public sealed class SiloLease : IAsyncDisposable
     private readonly Retry retry;
     private Task? renewing;
     private SiloInfo silo;
+    private int weakAnswers; // in a row
 
     // What the host wants.
     private volatile SiloStatus status;
@@ -245,9 +247,26 @@ public sealed class SiloLease : IAsyncDisposable
             await client.CallAsync((tracker, call) => tracker.DrainSiloAsync(request, call), cancel).ConfigureAwait(false);
             record.Scheduling = Scheduling.Draining;
         }
-        lastAnswer = await BeatAsync(record.Incarnation, cancel).ConfigureAwait(false);
+
+        TimeSpan leaseTime = record.LeaseTtl.ToTimeSpan();
+        lastAnswer = await BeatAsync(record.Incarnation, leaseTime, cancel).ConfigureAwait(false);
         wasDrainTold = record.Scheduling == Scheduling.Draining;
-        return IsEmptying ? DrainInterval : record.LeaseTtl.ToTimeSpan() / 3;
+        weakAnswers = IsWeak(lastAnswer, leaseTime) ? weakAnswers + 1 : 0;
+        return IsEmptying ? DrainInterval : BeatInterval(leaseTime);
+    }
+
+    /// <summary>Whether the answer shows that the tracker could not renew the lease in its store.</summary>
+    private static bool IsWeak(HeartbeatResponse answer, TimeSpan leaseTime) =>
+        answer.Age is not null || answer.LeaseRemainingMs < leaseTime.TotalMilliseconds / 2;
+
+    /// <summary>After a weak answer, the next tracker must get a heartbeat before the lease runs out.</summary>
+    private TimeSpan BeatInterval(TimeSpan leaseTime)
+    {
+        if (weakAnswers == 0)
+        {
+            return leaseTime / 3;
+        }
+        return weakAnswers <= client.Trackers.RoundLength ? QuickInterval : leaseTime / 6;
     }
 
     private bool IsEmptying => DrainPhase is DrainPhase.Announced or DrainPhase.Unreachable or DrainPhase.Emptying;
@@ -282,7 +301,7 @@ public sealed class SiloLease : IAsyncDisposable
         return answer.Silo;
     }
 
-    private async Task<HeartbeatResponse> BeatAsync(ulong incarnation, CancellationToken cancel)
+    private async Task<HeartbeatResponse> BeatAsync(ulong incarnation, TimeSpan leaseTime, CancellationToken cancel)
     {
         // A tracker may have counted a report whose answer was lost. It knows the report by its number, so newer calls must wait.
         if (reportedCalls is null)
@@ -303,7 +322,12 @@ public sealed class SiloLease : IAsyncDisposable
             Report = reportNumber,
             Calls = { reportedCalls },
         };
-        var answer = await client.CallAsync((tracker, call) => tracker.HeartbeatAsync(request, call), cancel).ConfigureAwait(false);
+
+        var answer = await client.CallAsync(
+            (tracker, call) => tracker.HeartbeatAsync(request, call),
+            showsCut: beat => IsWeak(beat, leaseTime),
+            longestSilence: leaseTime / 6,
+            cancel).ConfigureAwait(false);
         reportedCalls = null;
         claim = answer.Claim ?? claim;
         return answer;

@@ -1,36 +1,39 @@
+using System.Diagnostics;
+using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using static Quark.Version.V1.VersionTracker;
 
 namespace Quark.Version.Client;
 
-/// <summary>Calls one of several trackers, and turns to the next one if it fails or is cut from its store.</summary>
+/// <summary>
+/// Calls one of several trackers. If that one is cut from its store, is silent, or is no tracker, the client looks the names up again.
+/// It then connects anew, to another address if there is one.
+/// </summary>
 /// <remarks>All threads may share a client.</remarks>
 public sealed class TrackerClient : IDisposable
 {
     private readonly TrackerOptions settings;
     private readonly BearerToken token;
-    private readonly List<GrpcChannel> replaced = []; // calls may still run on them
-    private volatile (Uri Address, GrpcChannel Channel)[] trackers;
-    private string certificates;
-    private int current;
 
     /// <summary>Checks the options and reads their files. The first call connects.</summary>
     /// <exception cref="ArgumentException">An option is wrong. The message names it.</exception>
     public TrackerClient(TrackerOptions options, ILogger? logger = null)
+        : this(options, logger, Dns.GetHostAddresses)
+    {
+    }
+
+    internal TrackerClient(TrackerOptions options, ILogger? logger, Func<string, IPAddress[]> resolve)
     {
         options.Validate();
         Cluster = options.Cluster;
         settings = options;
         Logger = logger ?? NullLogger.Instance;
         token = new BearerToken(options);
-        certificates = Channels.Certificates(options);
-        trackers = Channels.Open(options);
-        current = Random.Shared.Next(trackers.Length); // so that silos with the same options spread over the trackers
+        Trackers = new Trackers(options, Logger, resolve);
     }
 
     /// <summary>The cluster of leases and watches. Put it into your own requests too.</summary>
@@ -38,94 +41,106 @@ public sealed class TrackerClient : IDisposable
 
     internal ILogger Logger { get; }
 
-    internal bool HasManyTrackers => trackers.Length > 1;
+    internal Trackers Trackers { get; }
+
+    internal TimeSpan CallTimeout => settings.CallTimeout;
 
     /// <summary>
-    /// Calls any unary method with the token and a deadline. After a transient error, it asks each other tracker once.
+    /// Calls any unary method with the token and a deadline. After a transient error or a silence, it asks the next tracker.
     /// All get the same <c>RequestId</c>, so a write acts once.
     /// If the answer has an <c>Age</c>, its tracker is cut from its store, and the next call goes to the next tracker.
     /// </summary>
     /// <example><c>await client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))</c></example>
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
-    public async Task<T> CallAsync<T>(Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method, CancellationToken cancel = default)
-    {
-        Interceptor[] interceptors = HasManyTrackers ? [new RequestId()] : [];
-        for (int tries = 1; ; tries++)
-        {
-            TimeSpan timeout = tries < trackers.Length ? settings.CallTimeout / trackers.Length : settings.CallTimeout;
-            try
-            {
-                T answer = default!;
-                int index = await UseTrackerAsync(async (tracker, options) =>
-                {
-                    using AsyncUnaryCall<T> call = method(tracker, options.WithDeadline(DateTime.UtcNow + timeout));
-                    answer = await call.ConfigureAwait(false);
-                }, cancel, interceptors).ConfigureAwait(false);
-                if (answer is IMessage message && message.Descriptor.FindFieldByName("age")?.Accessor.HasValue(message) == true)
-                {
-                    TurnFrom(index);
-                }
-                return answer;
-            }
-            catch (TrackerException error) when (error.IsTransient && tries < trackers.Length)
-            {
-                Logger.LogDebug("Asking the next tracker after {Error}", error.Message);
-            }
-        }
-    }
+    public Task<T> CallAsync<T>(Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method, CancellationToken cancel = default) =>
+        CallAsync(method, IsAged, CallTimeout, cancel);
 
     /// <summary>Closes the connections. Dispose leases and watches first.</summary>
-    public void Dispose()
+    public void Dispose() => Trackers.Dispose();
+
+    /// <summary>
+    /// Calls a unary method. The client leaves a tracker whose answer meets <paramref name="showsCut"/>.
+    /// It leaves a silent one after <paramref name="longestSilence"/> at the latest.
+    /// </summary>
+    internal async Task<T> CallAsync<T>(
+        Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method, Func<T, bool> showsCut, TimeSpan longestSilence, CancellationToken cancel)
     {
-        lock (replaced)
+        var requestId = new RequestId();
+        long beganAt = Stopwatch.GetTimestamp();
+        while (true)
         {
-            replaced.ForEach(channel => channel.Dispose());
-            Array.ForEach(trackers, tracker => tracker.Channel.Dispose());
+            await Trackers.PrepareAsync(cancel).ConfigureAwait(false);
+            Task? lookUp = Trackers.NextFirstLookUp();
+            TimeSpan share = CallTimeout / Trackers.RoundLength;
+            TimeSpan patience = share < longestSilence ? share : longestSilence;
+            try
+            {
+                return await new CallRound<T>(this, SendAsync, patience).RunAsync(cancel).ConfigureAwait(false);
+            }
+            catch (TrackerException error) when (error.IsTransient && lookUp is not null && Stopwatch.GetElapsedTime(beganAt) + patience < Trackers.LookUpPatience)
+            {
+                // The round could not ask the trackers of a name whose look-up is slow.
+                await lookUp.WaitAsync(patience, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+
+        async Task<T> SendAsync(Connection connection, TimeSpan timeout, CancellationToken over)
+        {
+            T answer = default!;
+            await UseAsync(connection, async options =>
+            {
+                using AsyncUnaryCall<T> call = method(new(connection.Channel.Intercept(requestId)), options.WithDeadline(DateTime.UtcNow + timeout));
+                answer = await call.ConfigureAwait(false);
+            }, over).ConfigureAwait(false);
+
+            if (showsCut(answer))
+            {
+                Trackers.Leave(connection);
+            }
+            return answer;
         }
     }
 
-    /// <summary>Runs calls on the current tracker, and returns its index. After a transient error, the next tracker is the current one.</summary>
-    internal async Task<int> UseTrackerAsync(Func<VersionTrackerClient, CallOptions, Task> use, CancellationToken cancel, params Interceptor[] interceptors)
+    /// <summary>Runs a stream on the current connection. If the client retires that connection, this ends the stream and returns.</summary>
+    internal async Task StreamAsync(Func<VersionTrackerClient, CallOptions, Task> stream, CancellationToken cancel)
     {
-        int index = Volatile.Read(ref current);
+        await Trackers.PrepareAsync(cancel).ConfigureAwait(false);
+        Connection connection = Trackers.Take();
+
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancel, connection.Retired);
         try
         {
-            await use(new(trackers[index].Channel.Intercept(interceptors)), new(token.Headers(), cancellationToken: cancel)).ConfigureAwait(false);
-            return index;
+            await UseAsync(connection, options => stream(new(connection.Channel), options), over.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (connection.Retired.IsCancellationRequested)
+        {
+            // Another call has left this tracker.
+        }
+    }
+
+    private static bool IsAged<T>(T answer) =>
+        answer is IMessage message && message.Descriptor.FindFieldByName("age")?.Accessor.HasValue(message) == true;
+
+    /// <summary>Runs a call, and releases its connection. It leaves the tracker after an error that another tracker may not give.</summary>
+    private async Task UseAsync(Connection connection, Func<CallOptions, Task> call, CancellationToken cancel)
+    {
+        try
+        {
+            await call(new(token.Headers(), cancellationToken: cancel)).ConfigureAwait(false);
         }
         catch (RpcException cause)
         {
             cancel.ThrowIfCancellationRequested();
-            var error = new TrackerException(trackers[index].Address, cause);
+            var error = new TrackerException(connection.Address.Endpoint, cause);
             if (error.IsTransient || error.Metadata.ContainsKey("age_ms"))
             {
-                TurnFrom(index);
-                TakeRenewedCertificates();
+                Trackers.Leave(connection);
             }
             throw error;
         }
-    }
-
-    // If several calls give up the same tracker, the client turns only once.
-    private void TurnFrom(int index) => Interlocked.CompareExchange(ref current, (index + 1) % trackers.Length, index);
-
-    private void TakeRenewedCertificates()
-    {
-        lock (replaced)
+        finally
         {
-            try
-            {
-                if (Channels.Certificates(settings) is var renewed && renewed != certificates)
-                {
-                    var opened = Channels.Open(settings);
-                    replaced.AddRange(trackers.Select(tracker => tracker.Channel));
-                    (trackers, certificates) = (opened, renewed);
-                }
-            }
-            catch (ArgumentException error)
-            {
-                Logger.LogWarning("The client keeps its old certificates: {Error}", error.Message);
-            }
+            connection.Release();
         }
     }
 }

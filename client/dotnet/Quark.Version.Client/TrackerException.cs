@@ -30,7 +30,7 @@ public sealed class TrackerException : Exception
     /// <summary>The reason or the code, what happened, and which tracker was asked.</summary>
     public override string Message { get; }
 
-    /// <summary>The tracker that was asked last.</summary>
+    /// <summary>The endpoint that gave this error.</summary>
     public Uri Endpoint { get; }
 
     /// <summary>The kind of error.</summary>
@@ -49,6 +49,9 @@ public sealed class TrackerException : Exception
     public TimeSpan? RetryAfter { get; }
 
     /// <summary>Whether the same call may succeed later, or at another tracker.</summary>
-    public bool IsTransient => RetryAfter is not null || Code is StatusCode.Unavailable or StatusCode.DeadlineExceeded
+    public bool IsTransient => RetryAfter is not null || IsFromOtherServer || Code is StatusCode.Unavailable or StatusCode.DeadlineExceeded
         or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled;
+
+    // Another gRPC service gives these codes, and so do the HTTP statuses 404, 401 and 403. A tracker that denies a call names a reason.
+    private bool IsFromOtherServer => Reason.Length == 0 && Code is StatusCode.Unimplemented or StatusCode.Unauthenticated or StatusCode.PermissionDenied;
 }

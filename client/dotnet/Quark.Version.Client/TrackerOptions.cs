@@ -4,8 +4,8 @@ namespace Quark.Version.Client;
 public class TrackerOptions
 {
     /// <summary>
-    /// The gRPC addresses, with commas between them: <c>http://HOST:PORT</c>, <c>https://HOST:PORT</c> or <c>HOST:PORT</c>.
-    /// Default: QVT_ENDPOINTS.
+    /// The gRPC addresses, with commas between them: <c>http://HOST:PORT</c>, <c>https://HOST:PORT</c>, <c>dns:///HOST:PORT</c> or <c>HOST:PORT</c>.
+    /// Each may stand for several trackers. Default: QVT_ENDPOINTS.
     /// </summary>
     public string? Endpoints { get; set; } = Variable("QVT_ENDPOINTS");
 
@@ -38,7 +38,7 @@ public class TrackerOptions
     /// <summary>The name in the tracker's certificate, if it is not the host. Default: QVT_CLIENT_TLS_SERVER_NAME.</summary>
     public string? TlsServerName { get; set; } = TlsVariable("QVT_CLIENT_TLS_SERVER_NAME");
 
-    /// <summary>How long one tracker may take to answer one call. Of n trackers, all but the last that is asked get 1/n of it.</summary>
+    /// <summary>How long the trackers may take to answer one call. After a third of it at the latest, the client also asks the next tracker.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Checks the numbers and times. <see cref="TrackerClient"/> calls this, and checks addresses and files.</summary>
