@@ -20,8 +20,14 @@ internal sealed class Retry(ILogger logger, string task)
             logger.LogWarning(refusal is null ? error : null, "The {Task} failed and keeps trying: {Error}", task, error.Message);
         }
         trouble = kind;
+
         pauseMs = Math.Min(2 * pauseMs, LongestPauseMs);
-        return refusal?.RetryAfter ?? TimeSpan.FromMilliseconds(pauseMs * (1 + Random.Shared.NextDouble()) / 2);
+        if (refusal?.RetryAfter is { } asked)
+        {
+            // A tracker without its store asks for the same short pause, however long the trouble lasts.
+            return TimeSpan.FromMilliseconds(Math.Max(asked.TotalMilliseconds, pauseMs / 2));
+        }
+        return TimeSpan.FromMilliseconds(pauseMs * (1 + Random.Shared.NextDouble()) / 2);
     }
 
     public void Succeeded()
