@@ -6,17 +6,25 @@ namespace Tests;
 /// <summary>Passes TCP connections on to a server on loopback. A test can make it lose the server's answers, or cut it.</summary>
 public sealed class Relay : IDisposable
 {
-    private readonly TcpListener listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener listener;
     private volatile CancellationTokenSource cut = new();
     private volatile bool losesAnswers;
+    private int connections;
+    private int openConnections;
 
-    public Relay(string server)
+    public Relay(string server, IPEndPoint? own = null)
     {
+        listener = new(own ?? new(IPAddress.Loopback, 0));
         listener.Start();
         _ = AcceptAsync(IPEndPoint.Parse(server));
     }
 
     public string Address => $"{listener.LocalEndpoint}";
+
+    /// <summary>How many connections the relay has accepted.</summary>
+    public int Connections => Volatile.Read(ref connections);
+
+    public int OpenConnections => Volatile.Read(ref openConnections);
 
     public void LoseAnswers() => losesAnswers = true;
 
@@ -35,7 +43,10 @@ public sealed class Relay : IDisposable
     {
         while (true)
         {
-            _ = ServeAsync(await listener.AcceptTcpClientAsync(), server, cut.Token);
+            TcpClient accepted = await listener.AcceptTcpClientAsync();
+            Interlocked.Increment(ref connections);
+            Interlocked.Increment(ref openConnections);
+            _ = ServeAsync(accepted, server, cut.Token).ContinueWith(_ => Interlocked.Decrement(ref openConnections));
         }
     }
 
