@@ -32,6 +32,7 @@ qvt_library(qvt_store
         redis/sentinels.c
         redis/stream.c
         redis/url.c
+        redis/values.c
         sqlite/file.c
         sqlite/log.c
         sqlite/sqlite.c

@@ -91,7 +91,7 @@ void published_collect(struct published *published, const char *key, int64_t now
     for (struct list *node = published->entries.next; node != &published->entries; node = node->next) {
         struct published_entry *entry = LIST_ENTRY(node, struct published_entry, link);
         if (strcmp(entry->key, key) == 0) {
-            values[count++] = (struct store_value){entry->replica, entry->value};
+            values[count++] = (struct store_value){.replica = entry->replica, .value = entry->value};
         }
     }
     on_collect(data, QVT_OK, values, count);

@@ -162,13 +162,15 @@ uint32_t store_lease_remaining_ms(const struct store_log *log, uint64_t incarnat
 
 /* ---- published values: what replicas tell each other, such as the demand that each has counted ---- */
 
-/* Publishes this replica's value under the key until ttl_ms has passed; replaces the one before. NO_MEMORY. */
+/* Publishes this replica's value under the key until ttl_ms has passed; replaces the one before. A shared store may
+ * lose the value. The replica mends that by collecting and then publishing again. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status store_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value,
                                         uint32_t ttl_ms);
 
 struct store_value {
     const char *replica;
     qvt_slice value;
+    bool is_repeated; /* this log has published or collected the same value before; a store may always say false */
 };
 
 /* Borrowed during the call. UNAVAILABLE, NO_MEMORY. */

@@ -87,6 +87,8 @@ struct redis_log {
     struct redis_renewals *renewals; /* the next batch; sent when the turn has ended and the last batch is answered */
     bool renewing;
     bool refreshing;
+
+    struct list copies; /* of large published values (values.c) */
     char name[];
 };
 
@@ -210,10 +212,16 @@ void redis_head(struct store_log *log, store_on_head on_head, void *data);
 void redis_forget(struct store_log *log, const struct position *seen, store_on_head on_head, void *data);
 void redis_reset(struct store_log *log, const struct position *seen, const char *store_id, store_on_head on_head,
                  void *data);
+void redis_list(struct store *store, store_on_list on_list, void *data);
+
+/* ---- values.c ---- */
+
 QVT_MUST_CHECK qvt_status redis_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value,
                                         uint32_t ttl_ms);
 void redis_collect(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
-void redis_list(struct store *store, store_on_list on_list, void *data);
+
+/* Drops the copies of published values that were last used before this time, store_monotonic_us. */
+void redis_drop_copies(struct redis_log *log, int64_t used_before_us);
 
 /* ---- follow.c ---- */
 

@@ -1,7 +1,7 @@
-/* The short operations of the Redis store: head, reset, forget, list, publish and collect.
+/* The short operations of the Redis store: head, reset, forget and list.
  *
  * Each is one call of the script or one command; forget needs both. If Redis does not answer, they end with
- * UNAVAILABLE. Only publish has no answer. */
+ * UNAVAILABLE. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -247,98 +247,4 @@ void redis_list(struct store *base, store_on_list on_list, void *data)
     }
     *list = (struct redis_list){{.on_ready = on_list_ready}, redis_store_of(base), on_list, data};
     redis_conn_wait(list->store->conn, &list->waiter);
-}
-
-/* ---- published values ---- */
-
-/* Each key has a hash. Its fields are the names of replicas, and each value begins with the time when it expires. */
-
-struct value_call {
-    struct redis_call call;
-    store_on_collect on_collect;
-    void *data;
-};
-
-static struct value_call *value_call_new(struct redis_log *log, const char *operation, const char *key,
-                                         redis_on_done on_done)
-{
-    struct value_call *asked = redis_call_new(sizeof *asked, log, operation, on_done);
-    struct buf what = BUF_INIT;
-    if (asked == NULL || buf_printf(&what, "soft:%s", key) != QVT_OK || buf_append_byte(&what, 0) != QVT_OK) {
-        if (asked != NULL) {
-            redis_call_deinit(&asked->call);
-        }
-        free(asked);
-        asked = NULL;
-    } else {
-        redis_command_name(&asked->call.more_keys, log, (const char *)what.data);
-    }
-    buf_deinit(&what);
-    return asked;
-}
-
-/* The replica publishes again before the value expires, so a lost one needs no second try. */
-static void on_published(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
-{
-    (void)call;
-    (void)result;
-    (void)reply;
-    (void)why;
-}
-
-qvt_status redis_publish(struct store_log *base, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
-{
-    struct value_call *asked = value_call_new(redis_log_of(base), "publish", key, on_published);
-    if (asked == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    redis_command_text(&asked->call.command, replica);
-    redis_command_uint(&asked->call.command, ttl_ms);
-    redis_command_bytes(&asked->call.command, value);
-    redis_call_start(&asked->call);
-    return QVT_OK;
-}
-
-/* [[replica, value], …] */
-static qvt_status hand_over(const struct value_call *asked, const redisReply *found)
-{
-    size_t count = 0;
-    struct store_value *values = malloc((found->elements + 1) * sizeof *values);
-    if (values == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    for (size_t i = 0; i < found->elements; i++) {
-        const redisReply *pair = found->element[i];
-        if (pair->type == REDIS_REPLY_ARRAY && pair->elements == 2) {
-            values[count++] = (struct store_value){pair->element[0]->str, redis_reply_slice(pair->element[1])};
-        }
-    }
-    asked->on_collect(asked->data, QVT_OK, values, count);
-    free(values);
-    return QVT_OK;
-}
-
-static void on_collected(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
-{
-    const struct value_call *asked = (struct value_call *)(void *)call;
-    qvt_status status = QVT_UNAVAILABLE;
-    (void)why;
-    if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE) {
-        status = hand_over(asked, reply->element[ANSWER_MORE]);
-    }
-    if (status != QVT_OK) {
-        asked->on_collect(asked->data, status, NULL, 0);
-    }
-}
-
-void redis_collect(struct store_log *base, const char *key, store_on_collect on_collect, void *data)
-{
-    struct value_call *asked = value_call_new(redis_log_of(base), "collect", key, on_collected);
-    if (asked == NULL) {
-        on_collect(data, QVT_NO_MEMORY, NULL, 0);
-        return;
-    }
-    asked->on_collect = on_collect;
-    asked->data = data;
-    redis_call_start(&asked->call);
 }

@@ -119,6 +119,7 @@ static void free_log(struct redis_log *log)
     lease_views_deinit(&log->views);
     changes_clear(&log->received);
     buf_deinit(&log->spare);
+    redis_drop_copies(log, INT64_MAX);
     redis_command_deinit(&log->keys);
     free(log);
     closed_one(store);
@@ -238,6 +239,7 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
     (void)uv_timer_init(store->options.loop, &log->replication.pause);
     log->retry.data = log->replication.pause.data = log;
     list_init(&log->replication.waits);
+    list_init(&log->copies);
     qvt_status status = connect_all(log);
     if (status != QVT_OK) {
         close_log(&log->base);

@@ -1,5 +1,5 @@
 -- The one script of a cluster: compare, conditions, records, stream, leases, turn, tick and PUBLISH in one step.
--- KEYS: records, changes, leases, ttls. Soft state adds its hash, and a reset adds the name for the closed stream. The
+-- KEYS: records, changes, leases, ttls. Soft state adds two hashes, and a reset adds the name for the closed stream. The
 -- script touches no other key. ARGV: operation, "" or the time that tests say it is (microseconds), the newest format the
 -- caller can write, the oldest, then what the operation takes.
 -- Answers {outcome, now, head, next lapse, ...}. Errors do not roll back, so everything is checked before the first
@@ -347,30 +347,81 @@ function operations.forget()
   return answer('ok')
 end
 
+-- The fields of both hashes are the names of replicas. `values` has "TILL VALUE", where TILL is the time of expiry. For a
+-- large value, `digests` has "TILL DIGEST", and that time counts. So Redis prolongs a large value without writing it again.
+-- A tracker up to 0.4.0 knows only `values`, and deletes a prolonged value too early. Its replica then publishes it again.
+local values, digests = KEYS[5], KEYS[6]
+local NO_DIGEST = '0'
+
+local function keep_hash(hash, ttl)
+  redis.call('PEXPIRE', hash, int(math.max(tonumber(ttl), redis.call('PTTL', hash))))
+end
+
+local function put_field(hash, replica, ttl, text)
+  redis.call('HSET', hash, replica, int(now + ttl * 1000) .. ' ' .. text)
+  keep_hash(hash, ttl)
+end
+
+-- Returns the time and the text, or nothing.
+local function get_field(hash, replica)
+  local field = redis.call('HGET', hash, replica)
+  if field then
+    local till = string.match(field, '^%d+')
+    return tonumber(till), string.sub(field, #till + 2)
+  end
+end
+
 function operations.publish()
-  local replica, ttl, value = take(), take(), take()
-  redis.call('HSET', KEYS[5], replica, int(now + ttl * 1000) .. ' ' .. value)
-  redis.call('PEXPIRE', KEYS[5], int(math.max(tonumber(ttl), redis.call('PTTL', KEYS[5]))))
+  local replica, ttl, digest, value = take(), take(), take(), take()
+  put_field(values, replica, ttl, value)
+  if digest == NO_DIGEST then
+    redis.call('HDEL', digests, replica)
+  else
+    put_field(digests, replica, ttl, digest)
+  end
   return answer('ok')
 end
 
+function operations.prolong()
+  local replica, ttl, digest = take(), take(), take()
+  local _, stored = get_field(digests, replica)
+  if stored == digest then
+    put_field(digests, replica, ttl, digest)
+    keep_hash(values, ttl)
+  end
+  return answer('ok')
+end
+
+-- Returns the time of expiry, and {replica, digest, value}. The value is left out if its digest is known.
+local function read_value(replica, known)
+  local till, digest = get_field(digests, replica)
+  if digest and known[digest] then
+    return till, {replica, digest}
+  end
+  local first_till, value = get_field(values, replica)
+  return till or first_till, {replica, digest or NO_DIGEST, value}
+end
+
+-- Takes the digests of the values that the caller has.
 function operations.collect()
-  local all, names, values = redis.call('HGETALL', KEYS[5]), {}, {}
-  for i = 1, #all, 2 do
-    local till, value = string.match(all[i + 1], '^(%d+) (.*)$')
-    if tonumber(till) > now then
-      names[#names + 1] = all[i]
-      values[all[i]] = value
+  local known = {}
+  while at < #args do
+    known[take()] = true
+  end
+
+  local replicas, rows = redis.call('HKEYS', values), {}
+  table.sort(replicas)
+  for _, replica in ipairs(replicas) do
+    local till, row = read_value(replica, known)
+    if till > now then
+      rows[#rows + 1] = row
     else
-      -- The key lives as long as anybody publishes, and a replica that starts again has another name.
-      redis.call('HDEL', KEYS[5], all[i])
+      -- The keys live as long as anybody publishes, and a replica that starts again has another name.
+      redis.call('HDEL', values, replica)
+      redis.call('HDEL', digests, replica)
     end
   end
-  table.sort(names)
-  for i = 1, #names do
-    names[i] = {names[i], values[names[i]]}
-  end
-  return answer('ok', names)
+  return answer('ok', rows)
 end
 
 return operations[args[1]]()

@@ -173,7 +173,7 @@ static void tell(struct demand *from, struct demand *to)
         CU_ASSERT_EQUAL_FATAL(write_told(from, &value), QVT_OK);
         CU_ASSERT_NOT_EQUAL(value.len, 0);
     }
-    const struct store_value heard = {"other", buf_slice(&value)};
+    const struct store_value heard = {.replica = "other", .value = buf_slice(&value)};
     demand_hear(to, asking.scene.registry, &heard, from == NULL ? 0 : 1);
     buf_deinit(&value);
 }

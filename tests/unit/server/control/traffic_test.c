@@ -120,7 +120,7 @@ static void pass_on(const struct exchange *from, struct traffic *to)
     struct encoder encoder = {.out = &told};
     from->subject->tell(from->data, &encoder);
     CU_ASSERT_EQUAL_FATAL(encoder.status, QVT_OK);
-    from->subject->hear(to, &(struct store_value){from->tracker, buf_slice(&told)}, 1);
+    from->subject->hear(to, &(struct store_value){.replica = from->tracker, .value = buf_slice(&told)}, 1);
     buf_deinit(&told);
 }
 

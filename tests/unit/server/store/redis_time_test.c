@@ -153,6 +153,67 @@ static void what_replicas_that_are_gone_published_does_not_stay(void)
     end();
 }
 
+static void publish_large(const char *letter)
+{
+    char value[4096];
+    memset(value, letter[0], sizeof value);
+    CU_ASSERT_EQUAL(store_publish(log_one, "here", "load", qvt_slice_make(value, sizeof value), 1000), QVT_OK);
+}
+
+struct collected {
+    bool done;
+    char letter[2]; /* the last one of the only value */
+};
+
+static void on_large(void *data, qvt_status status, const struct store_value *values, size_t count)
+{
+    struct collected *collected = data;
+    CU_ASSERT_EQUAL(status, QVT_OK);
+    if (count > 0) {
+        collected->letter[0] = (char)values[0].value.data[values[0].value.len - 1];
+    }
+    collected->done = true;
+}
+
+static void expect_large(const char *letter)
+{
+    struct collected collected = {.done = false};
+    store_collect(log_one, "load", on_large, &collected);
+    scene_wait(&scene, &collected.done);
+    EXPECT_TEXT(collected.letter, letter);
+}
+
+static void a_large_value_lasts_while_it_is_published_again(void)
+{
+    begin();
+    for (int i = 0; i < 3; i++) {
+        publish_large("a");
+        scene_advance_ms(&scene, log_one, 900);
+        expect_large("a");
+    }
+
+    scene_advance_ms(&scene, log_one, 100);
+    expect_large("");
+    EXPECT_TEXT(redis_child_ask("HGET", "{qvt:one}:soft:load:digests", "here", NULL), "");
+    end();
+}
+
+static void a_large_value_is_replaced_while_it_is_collected(void)
+{
+    struct collected first = {.done = false};
+    begin();
+    publish_large("a");
+    store_collect(log_one, "load", on_large, &first);
+    publish_large("b");
+    expect_large("b");
+    EXPECT_TEXT(first.letter, "a");
+
+    CU_ASSERT_EQUAL(store_publish(log_one, "here", "load", qvt_slice_text("c"), 5000), QVT_OK);
+    scene_advance_ms(&scene, log_one, 2000);
+    expect_large("c");
+    end();
+}
+
 static void uncounted_time_gives_each_lease_its_own_time_again(void)
 {
     uint64_t gone = 7;
@@ -341,6 +402,8 @@ int main(int argc, char **argv)
         SUITE_CASE(a_clock_that_steps_back_does_not_hide_what_another_replica_renews),
         SUITE_CASE(ticks_each_second_hold_nothing),
         SUITE_CASE(what_replicas_that_are_gone_published_does_not_stay),
+        SUITE_CASE(a_large_value_lasts_while_it_is_published_again),
+        SUITE_CASE(a_large_value_is_replaced_while_it_is_collected),
         SUITE_CASE(the_lease_of_a_silos_incarnation_before_is_not_granted_again),
         SUITE_CASE(a_replica_that_is_behind_drops_only_leases_that_are_over),
         SUITE_CASE(a_turn_left_by_a_loser_makes_others_wait_until_it_is_over),
