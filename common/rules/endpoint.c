@@ -217,6 +217,15 @@ static size_t find_lightest(const struct endpoint_table *table)
     return lightest;
 }
 
+size_t endpoint_table_next_place(const struct endpoint_table *table)
+{
+    const size_t index = find_hash(table, 0);
+    if (index != ENDPOINT_OTHER) {
+        return index;
+    }
+    return find_lightest(table);
+}
+
 /* A name that takes a place ends the votes of another one, so it must have more than twice that name's weight. */
 size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
                           bool *is_new)
@@ -233,11 +242,9 @@ size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16
     if (index != ENDPOINT_OTHER || use->users < users_min || strcmp(name, ENDPOINT_OTHER_NAME) == 0) {
         return index;
     }
-    if ((index = find_hash(table, 0)) == ENDPOINT_OTHER) {
-        index = find_lightest(table);
-        if (use->weight <= 2 * (table->uses[index].weight + 1)) {
-            return ENDPOINT_OTHER;
-        }
+    index = endpoint_table_next_place(table);
+    if (table->uses[index].hash != 0 && use->weight <= 2 * (table->uses[index].weight + 1)) {
+        return ENDPOINT_OTHER;
     }
     append(&table->names[index], 0, qvt_slice_text(name));
     table->uses[index] = *use;

@@ -60,6 +60,9 @@ struct endpoint_table {
 size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
                           bool *is_new);
 
+/* The place that a new name would take: a free one, or else that of the name that is used least. */
+size_t endpoint_table_next_place(const struct endpoint_table *table);
+
 /* ENDPOINT_OTHER: the name has no place. */
 size_t endpoint_table_find(const struct endpoint_table *table, const char *name);
 

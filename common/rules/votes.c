@@ -62,8 +62,10 @@ static void add_vote(struct votes_endpoint *endpoint, const struct votes_report 
     /* With pins, a later step gives the target more users who have just arrived. They get other answers than users who
      * have logged in, so only the first answers in the whole rollout are comparable. */
     const uint8_t kind = report->has_pins && slot->kind != 0 ? slot->kind : (uint8_t)vote->kind;
+
+    const struct votes_slot before = *slot;
     join_slot(slot, (struct votes_slot){report->step, kind, time, (uint8_t)(1u << vote->kind), time});
-    if (report->is_target) {
+    if (report->is_target && memcmp(slot, &before, sizeof before) != 0) {
         endpoint->statuses[vote->kind] = vote->status;
     }
 }
@@ -95,17 +97,43 @@ static void merge_side(struct votes_side *side, const struct votes_side *told)
     }
 }
 
+static bool has_voted(const struct votes_endpoint *endpoint, size_t slot)
+{
+    return endpoint->sides[false].slots[slot].kind != 0 || endpoint->sides[true].slots[slot].kind != 0;
+}
+
+static size_t count_voters(const struct votes_endpoint *endpoint)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        count += has_voted(endpoint, i);
+    }
+    return count;
+}
+
+static bool has_place(const struct votes *votes, const char *name)
+{
+    return strcmp(name, endpoint_table_name(&votes->table, endpoint_table_find(&votes->table, name))) == 0;
+}
+
 void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *told)
 {
+    /* A told name may only replace one with fewer voters. Otherwise two trackers could swap their names without end. */
+    const struct votes_endpoint *replaced = &votes->endpoints[endpoint_table_next_place(&votes->table)];
+    if (!has_place(votes, name) && count_voters(told) <= count_voters(replaced)) {
+        return;
+    }
+
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        if (told->sides[false].slots[i].kind != 0 || told->sides[true].slots[i].kind != 0) {
+        if (has_voted(told, i)) {
             use_name(votes, name, (uint16_t)i);
         }
     }
-    const size_t index = endpoint_table_find(&votes->table, name);
-    if (strcmp(name, endpoint_table_name(&votes->table, index)) != 0) {
-        return; /* the name has no place here, and the other tracker judges it */
+    if (!has_place(votes, name)) {
+        return; /* the other tracker judges it */
     }
+
+    const size_t index = endpoint_table_find(&votes->table, name);
     struct votes_endpoint *endpoint = &votes->endpoints[index];
     endpoint->type = told->type;
     endpoint->is_method = told->is_method;

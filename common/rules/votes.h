@@ -54,7 +54,7 @@ struct votes_side {
 struct votes_endpoint {
     uint32_t type;                           /* the index among the rollout's types */
     bool is_method;                          /* silos vote for it, and no proxy */
-    uint16_t statuses[VOTE_KIND_ARRAY_SIZE]; /* of the target's last answer of each kind */
+    uint16_t statuses[VOTE_KIND_ARRAY_SIZE]; /* of the target's last answer of each kind that changed a slot */
     struct votes_side sides[2];              /* by is_target */
 };
 

@@ -1,6 +1,8 @@
 /* What the votes of a rollout show. */
 #include "rules/tally.h"
 
+#include <stdio.h>
+
 #include <CUnit/CUnit.h>
 
 #include "tests/support/suite.h"
@@ -161,6 +163,28 @@ static void trackers_merge_votes_without_counting_twice(void)
     CU_ASSERT_STRING_EQUAL(finding(), "POST /pay answered 502 for 7 of 7 users, against 0 of 60");
 }
 
+static void a_told_endpoint_replaces_only_one_with_fewer_voters(void)
+{
+    static struct votes_endpoint told;
+    begin();
+    for (unsigned i = 2; i < ENDPOINT_PLACES; i++) {
+        char name[32];
+        (void)snprintf(name, sizeof name, "GET /%u", i);
+        answer(name, OLD, 60, 200, 20);
+    }
+
+    told = votes.endpoints[0];
+    for (int i = 0; i < 5; i++) {
+        votes_merge(&votes, "GET /same", &told);
+    }
+    CU_ASSERT_EQUAL(endpoint_table_find(&votes.table, "GET /same"), ENDPOINT_OTHER);
+
+    answer("GET /", OLD, 200, 200, 20);
+    told = votes.endpoints[0];
+    votes_merge(&votes, "GET /more", &told);
+    CU_ASSERT_NOT_EQUAL(endpoint_table_find(&votes.table, "GET /more"), ENDPOINT_OTHER);
+}
+
 SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_four_ask),
            SUITE_CASE(one_refused_endpoint_is_a_question_until_it_is_accepted),
            SUITE_CASE(harm_to_all_endpoints_is_no_question),
@@ -168,4 +192,5 @@ SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_fou
            SUITE_CASE(an_outage_is_no_finding_although_the_current_build_voted_before_it),
            SUITE_CASE(new_and_mended_endpoints_are_no_finding), SUITE_CASE(tolerate_holds_for_votes),
            SUITE_CASE(with_pins_the_logins_of_a_later_step_are_no_finding),
-           SUITE_CASE(trackers_merge_votes_without_counting_twice))
+           SUITE_CASE(trackers_merge_votes_without_counting_twice),
+           SUITE_CASE(a_told_endpoint_replaces_only_one_with_fewer_voters))
