@@ -1,5 +1,6 @@
 #include "server/control/exchange.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,17 +14,37 @@ void exchange_init(struct exchange *exchange, const struct exchange_subject *sub
         (struct exchange){.subject = subject, .data = data, .replica = replica, .store = store, .tracker = tracker};
 }
 
-/* Publishes this tracker's value. If that fails, it is not repeated, because the next value replaces it. */
+/* If this fails, it is not repeated, because the next value replaces it. */
+static void publish_value(const struct exchange *exchange, const char *name, const struct encoder *encoder)
+{
+    if (encoder->status == QVT_OK && encoder->out->len > 0) {
+        (void)!replica_publish(exchange->replica, name, exchange->subject->key, buf_slice(encoder->out),
+                               exchange->subject->ttl_ms);
+    }
+}
+
+/* Publishes this tracker's value under its name, and its next page under "NAME/NUMBER". */
 static void publish_own(const struct exchange *exchange)
 {
     struct buf value = BUF_INIT;
     struct encoder encoder = {.out = &value};
     exchange->subject->tell(exchange->data, &encoder);
-    if (encoder.status == QVT_OK && value.len > 0) {
-        (void)!replica_publish(exchange->replica, exchange->tracker, exchange->subject->key, buf_slice(&value),
-                               exchange->subject->ttl_ms);
+    publish_value(exchange, exchange->tracker, &encoder);
+
+    if (exchange->subject->tell_page != NULL) {
+        char name[64];
+        buf_clear(&value);
+        const size_t page = exchange->subject->tell_page(exchange->data, &encoder);
+        (void)snprintf(name, sizeof name, "%s/%zu", exchange->tracker, page);
+        publish_value(exchange, name, &encoder);
     }
+
     buf_deinit(&value);
+}
+
+static bool is_own(const struct exchange *exchange, const char *name)
+{
+    return qvt_slice_equal(qvt_slice_make(name, strcspn(name, "/")), qvt_slice_text(exchange->tracker));
 }
 
 /* Hands the values of the other trackers to the subject. */
@@ -35,7 +56,7 @@ static qvt_status hear_others(const struct exchange *exchange, const struct stor
         return QVT_NO_MEMORY;
     }
     for (size_t i = 0; i < count; i++) {
-        if (strcmp(values[i].replica, exchange->tracker) != 0) {
+        if (!is_own(exchange, values[i].replica)) {
             heard[others++] = values[i];
         }
     }

@@ -16,6 +16,9 @@ struct exchange_subject {
     uint32_t ttl_ms; /* how long the others may use a value that is not renewed */
     /* Appends what this tracker tells. If it appends nothing, nothing is sent. */
     void (*tell)(void *data, struct encoder *encoder);
+    /* For what is too large for one value; may be NULL. Appends the next page, and returns its number. The store keeps
+     * each page as a value of its own. If it appends nothing, nothing is sent. */
+    size_t (*tell_page)(void *data, struct encoder *encoder);
     /* The values of the other trackers, in place of all that were heard before. Borrowed during the call. */
     void (*hear)(void *data, const struct store_value *values, size_t count);
 };

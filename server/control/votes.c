@@ -2,7 +2,10 @@
  *
  * Proxies and silos send votes with their reports. The trackers merge their votes each second. rules/tally.h counts them.
  *
- * The store keeps only the table of endpoints. After a restart, its rows stand in until the new votes say as much. If
+ * A tracker publishes its votes in pages, and the numbers of calls apart from them. So a page stays the same while users
+ * repeat their votes, and the store does not send it again.
+ *
+ * The record keeps only the table of endpoints. After a restart, its rows stand in until the new votes say as much. If
  * memory is out, the votes of a report are lost. */
 #include "server/control/votes.h"
 
@@ -47,6 +50,10 @@ static bool open_box(struct ballot *ballot)
 
 void ballot_follow(struct ballot *ballot, const rollout_message *rollout)
 {
+    if (ballot->rollout != NULL && rollout->step != ballot->rollout->step) {
+        ballot->has_heard_all = false;
+    }
+
     /* After a loss of data, the step may go back. The votes of later steps would then keep new votes out. */
     if (ballot->box != NULL && rollout->step < ballot->rollout->step) {
         free(ballot->box);
@@ -139,7 +146,7 @@ void ballot_note_methods(struct ballot *ballot, struct votes_report from, int64_
 
 /* ---- other trackers ---- */
 
-enum { TOLD_SLOT_BYTES = 7, TOLD_BYTES_MAX = 512 * 1024 };
+enum { TOLD_SLOT_BYTES = 7, PAGE_BYTES = 512 * 1024 };
 _Static_assert(2 + sizeof(struct votes_slot) == TOLD_SLOT_BYTES, "CountedVotes has this layout");
 
 static void put_uint16(struct encoder *encoder, uint16_t value)
@@ -152,6 +159,38 @@ static uint16_t read_uint16(const uint8_t *bytes)
     return (uint16_t)(bytes[0] | bytes[1] << 8);
 }
 
+/* The fields that each CountedVotes has. */
+static void tell_identity(struct encoder *encoder, const rollout_message *rollout, const char *name,
+                          const struct votes_endpoint *endpoint)
+{
+    encode_uint(encoder, COUNTED_VOTES_FIELD_ROLLOUT, rollout->number);
+    encode_uint(encoder, COUNTED_VOTES_FIELD_STARTED_AT_US, (uint64_t)timestamp_us(rollout->started_at));
+    encode_text(encoder, COUNTED_VOTES_FIELD_ENDPOINT, name);
+    encode_uint(encoder, COUNTED_VOTES_FIELD_TYPE, endpoint->type);
+    encode_uint(encoder, COUNTED_VOTES_FIELD_IS_METHOD, endpoint->is_method);
+}
+
+static void tell_calls(void *data, struct encoder *encoder)
+{
+    const struct ballots *ballots = data;
+    for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
+        const struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
+        for (size_t i = 0; ballot->box != NULL && i < ENDPOINT_COUNT; i++) {
+            const char *name = endpoint_table_name(&ballot->box->votes.table, i);
+            const struct votes_endpoint *endpoint = &ballot->box->votes.endpoints[i];
+            if (name[0] == '\0') {
+                continue;
+            }
+
+            const size_t offset = encode_begin(encoder);
+            tell_identity(encoder, ballot->rollout, name, endpoint);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_CURRENT_CALLS, endpoint->sides[false].calls);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_TARGET_CALLS, endpoint->sides[true].calls);
+            encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
+        }
+    }
+}
+
 static void tell_endpoint(struct encoder *encoder, const rollout_message *rollout, const char *name,
                           const struct votes_endpoint *endpoint)
 {
@@ -160,11 +199,8 @@ static void tell_endpoint(struct encoder *encoder, const rollout_message *rollou
         put_uint16(encoder, endpoint->statuses[kind]);
     }
     encode_end(encoder, COUNTED_VOTES_FIELD_STATUSES, offset);
-    encode_uint(encoder, COUNTED_VOTES_FIELD_ROLLOUT, rollout->number);
-    encode_uint(encoder, COUNTED_VOTES_FIELD_STARTED_AT_US, (uint64_t)timestamp_us(rollout->started_at));
-    encode_text(encoder, COUNTED_VOTES_FIELD_ENDPOINT, name);
-    encode_uint(encoder, COUNTED_VOTES_FIELD_TYPE, endpoint->type);
-    encode_uint(encoder, COUNTED_VOTES_FIELD_IS_METHOD, endpoint->is_method);
+    tell_identity(encoder, rollout, name, endpoint);
+
     for (uint32_t side = 0; side < 2; side++) {
         const size_t slots_offset = encode_begin(encoder);
         for (size_t i = 0; i < VOTES_SLOTS; i++) {
@@ -175,16 +211,17 @@ static void tell_endpoint(struct encoder *encoder, const rollout_message *rollou
             }
         }
         encode_end(encoder, COUNTED_VOTES_FIELD_CURRENT_SLOTS + side, slots_offset);
-        encode_uint(encoder, COUNTED_VOTES_FIELD_CURRENT_CALLS + side, endpoint->sides[side].calls);
     }
     encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
 }
 
-/* If the message is full, the next one goes on with the other endpoints. */
-static void tell_votes(void *data, struct encoder *encoder)
+/* If the page is full, the next one goes on with the other endpoints. */
+static size_t tell_votes(void *data, struct encoder *encoder)
 {
     struct ballots *ballots = data;
+    const size_t page = ballots->page;
     size_t seen = 0;
+
     for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
         const struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
         for (size_t i = 0; ballot->box != NULL && i < ENDPOINT_COUNT; i++) {
@@ -192,16 +229,20 @@ static void tell_votes(void *data, struct encoder *encoder)
             if (name[0] != '\0' && seen++ >= ballots->told) {
                 tell_endpoint(encoder, ballot->rollout, name, &ballot->box->votes.endpoints[i]);
             }
-            if (encoder->out->len >= TOLD_BYTES_MAX) {
+            if (encoder->out->len >= PAGE_BYTES) {
+                ballots->page++;
                 ballots->told = seen;
-                return;
+                return page;
             }
         }
     }
+
+    ballots->page = 0;
     ballots->told = 0;
+    return page;
 }
 
-/* Leaves out the votes of a step that this tracker has not reached. The other tracker repeats them. */
+/* Leaves out the votes of a step that this tracker has not reached. It merges all pages again in that step. */
 static void hear_endpoint(struct ballot *ballot, const struct wire_field *fields)
 {
     const qvt_slice text = fields[COUNTED_VOTES_FIELD_ENDPOINT].bytes;
@@ -230,30 +271,58 @@ static void hear_endpoint(struct ballot *ballot, const struct wire_field *fields
     votes_merge(&ballot->box->votes, name.text, &told);
 }
 
+/* NULL: the CountedVotes is of no open rollout. */
+static struct ballot *find_ballot(const struct ballots *ballots, const struct wire_field *fields)
+{
+    const uint64_t number = fields[COUNTED_VOTES_FIELD_ROLLOUT].value;
+    const int64_t started_at_us = (int64_t)fields[COUNTED_VOTES_FIELD_STARTED_AT_US].value;
+
+    for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
+        struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
+        if (number == ballot->rollout->number && started_at_us == timestamp_us(ballot->rollout->started_at)) {
+            return ballot;
+        }
+    }
+    return NULL;
+}
+
+/* Skips the votes that a ballot has merged already. It never skips calls, because they may have come before the votes that
+ * gave their endpoint a place. */
+static void hear_value(const struct ballots *ballots, const struct store_value *value)
+{
+    struct wire_field field, fields[COUNTED_VOTES_FIELD_TARGET_CALLS + 1];
+    for (qvt_slice rest = value->value; wire_next(&rest, &field);) {
+        if (field.number != VOTES_FIELD_ENDPOINTS ||
+            !wire_read_fields(field.bytes, fields, sizeof fields / sizeof fields[0])) {
+            continue;
+        }
+
+        struct ballot *ballot = find_ballot(ballots, fields);
+        const bool has_calls =
+            fields[COUNTED_VOTES_FIELD_CURRENT_CALLS].value > 0 || fields[COUNTED_VOTES_FIELD_TARGET_CALLS].value > 0;
+        if (ballot != NULL && (has_calls || !value->is_repeated || !ballot->has_heard_all)) {
+            hear_endpoint(ballot, fields);
+        }
+    }
+}
+
 static void hear_votes(void *data, const struct store_value *values, size_t count)
 {
     struct ballots *ballots = data;
-    struct wire_field field, fields[COUNTED_VOTES_FIELD_TARGET_CALLS + 1];
     for (size_t i = 0; i < count; i++) {
-        for (qvt_slice rest = values[i].value; wire_next(&rest, &field);) {
-            const bool is_valid = field.number == VOTES_FIELD_ENDPOINTS &&
-                                  wire_read_fields(field.bytes, fields, sizeof fields / sizeof fields[0]);
-            for (struct list *node = ballots->all.next; is_valid && node != &ballots->all; node = node->next) {
-                struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
-                const int64_t started_at_us = (int64_t)fields[COUNTED_VOTES_FIELD_STARTED_AT_US].value;
-                if (fields[COUNTED_VOTES_FIELD_ROLLOUT].value == ballot->rollout->number &&
-                    started_at_us == timestamp_us(ballot->rollout->started_at)) {
-                    hear_endpoint(ballot, fields);
-                }
-            }
-        }
+        hear_value(ballots, &values[i]);
+    }
+
+    for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
+        LIST_ENTRY(node, struct ballot, in_ballots)->has_heard_all = true;
     }
 }
 
 void ballots_init(struct ballots *ballots, struct replica *replica, struct store *store, const char *tracker)
 {
     static const struct exchange_subject subject = {
-        .key = "votes", .ttl_ms = 120000, .tell = tell_votes, .hear = hear_votes};
+        .key = "votes", .ttl_ms = 120000, .tell = tell_calls, .tell_page = tell_votes, .hear = hear_votes};
+    ballots->page = 0;
     ballots->told = 0;
     list_init(&ballots->all);
     exchange_init(&ballots->exchange, &subject, ballots, replica, store, tracker);

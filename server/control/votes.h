@@ -15,12 +15,14 @@ struct ballot {
     bool is_open; /* the target has silos and a share, so both builds can vote */
     struct verdict_cold cold;
     struct ballot_box *box; /* NULL until the first vote */
+    bool has_heard_all;     /* it has merged all pages of the other trackers in this step */
 };
 
 struct ballots {
     struct list all; /* the owner of a ballot adds it */
     struct exchange exchange;
-    size_t told; /* how many endpoints the next message to the other trackers skips */
+    size_t page; /* the number of the next page of votes for the other trackers */
+    size_t told; /* how many endpoints the pages before it have */
 };
 
 /* Everything is borrowed. The ballots must stay until the replica is closed. */

@@ -1,4 +1,4 @@
-foreach(suite IN ITEMS builds claims clusters commands copies cut_off decisions drains emptied failover homes judge probe proxies refusals replicas rollouts silent_proxies votes writable tls standstill managed)
+foreach(suite IN ITEMS builds claims clusters commands copies cut_off decisions drains emptied failover homes judge probe proxies refusals replicas rollouts shared_votes silent_proxies votes writable tls standstill managed)
     qvt_script_test(integration_redis_${suite}
         COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
         LABELS integration)

@@ -1,85 +1,15 @@
 #!/usr/bin/python3
 """What trackers make of the votes in reports and heartbeats."""
 
-import itertools
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import redis_harness  # noqa: E402
-from drain_case import DrainCase  # noqa: E402
 from redis_harness import RedisServer, harness, until  # noqa: E402
-
-TYPE = "/v1/actor-types/Order"
-KINDS = {200: "GOOD", 404: "REFUSED", 500: "FAILED"}
-PAY_FAILS = "POST /pay answered 500 for 7 of 7 users, against 0 of 60"
+from votes_case import PAY_FAILS, TYPE, VotesCase, both, step, votes  # noqa: E402
 
 
-def votes(endpoint, users, status=200, first=0, **more):
-    cast = [{"slot": first + i, "kind": "VOTE_KIND_" + KINDS[status], "status": status} for i in range(users)]
-    return {"endpoint": endpoint, "calls": users, "votes": cast, **more}
-
-
-def both(endpoint, status=200, users=7):
-    return [votes(endpoint, 60), votes(endpoint, users, status, first=500, target=True)]
-
-
-def step(percent, time="3600s", **more):
-    return {"basisPoints": 100 * percent, "time": time, **more}
-
-
-class TestVotes(redis_harness.TestCase, DrainCase):
-    def begin(self, steps=(step(25), step(50), step(100)), store="memory", calls=0, **policy):
-        self.server = self.start(harness.LONG_LEASES, store=store)
-        self.reports = itertools.count(1)
-        self.register(self.server, "old", service="Order", buildId="old")
-        until(lambda: self.ask("GET", "/v1/services")["services"])
-        self.ask("PUT", f"{TYPE}/policy", {"policy": {"rollout": {"steps": steps, **policy}}})
-        self.assertNotIn("wantsVotes", self.beat("old", calls))
-        self.register(self.server, "new", service="Order", buildId="new")
-        until(lambda: self.server.curl("GET", f"{TYPE}/rollout").status == 200)
-
-    def ask(self, method, path, body=None, status=200):
-        answer = self.server.curl(method, path, body)
-        self.assertEqual(status, answer.status, answer)
-        return answer.json
-
-    def report(self, endpoints, status=200, **more):
-        body = {"proxyId": 1, "report": next(self.reports), "votedRollout": 1, "endpoints": endpoints, **more}
-        return self.ask("POST", f"{TYPE}/proxies", body, status)
-
-    def beat(self, silo_id, ok=0, failed=0, **more):
-        calls = {"actorType": "Order", "version": "1.0.0", "ok": ok, "failed": failed, **more}
-        return self.heartbeat(self.server, silo_id, calls=[calls])
-
-    def beat_both(self, failed=0):
-        self.beat("old", 300)
-        self.beat("new", 300, failed)
-
-    def control(self, action):
-        return self.ask("POST", f"{TYPE}/rollout", {"action": "ROLLOUT_ACTION_" + action})["rollout"]
-
-    def progress(self):
-        return self.ask("GET", f"{TYPE}/rollout")["progress"]
-
-    def until_row(self, endpoint):
-        return until(lambda: [row for row in self.progress()["endpoints"] if row["endpoint"] == endpoint])[0]
-
-    def until_state(self, state, meanwhile=lambda: None):
-        def reached():
-            meanwhile()
-            rollout = self.ask("GET", f"{TYPE}/rollout")["rollout"]
-            return rollout["state"] == "ROLLOUT_STATE_" + state and rollout
-
-        return until(reached, what=state)
-
-    def assert_runs_on(self):
-        """The row of a new endpoint shows that the tracker has counted all votes."""
-        name = f"GET /{next(self.reports)}"
-        self.report(both(name))
-        self.until_row(name)
-        self.assertEqual("ROLLOUT_WAIT_TIME", self.progress()["wait"])
-
+class TestVotes(VotesCase):
     def test_a_finding_rolls_a_paused_rollout_back_and_names_the_endpoint(self):
         self.begin()
         self.control("PAUSE")
