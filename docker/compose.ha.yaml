@@ -48,7 +48,7 @@ x-qvtd: &qvtd
     target: server
     args:
       BASE: ${QVT_BASE:-debian:bookworm-slim}
-      VERSION: ${QVT_VERSION:-0.4.0}
+      VERSION: ${QVT_VERSION:-0.5.0}
       REVISION: ${QVT_REVISION:-unknown}
   image: qvt:${QVT_TAG:-latest}
   # There is no TLS and no --auth-file, so whoever reaches the ports may do everything. Only this machine and the
@@ -73,7 +73,7 @@ x-silo: &silo
     target: silo
     args:
       BASE: ${QVT_BASE:-debian:bookworm-slim}
-      VERSION: ${QVT_VERSION:-0.4.0}
+      VERSION: ${QVT_VERSION:-0.5.0}
       REVISION: ${QVT_REVISION:-unknown}
   image: qvt-silo:${QVT_TAG:-latest}
   environment:
