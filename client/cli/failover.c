@@ -26,7 +26,7 @@
 enum {
     SILENCE_MS = 1000,
     /* The same address gets a second call later than another one would, because it may be one tracker that is busy. */
-    LONG_SILENCE_MS = 2500,
+    LONG_SILENCE_MS = 2000,
     TICK_MS = 50,
     ATTEMPTS_MAX = 2 * SESSION_CHANNELS_MAX
 };

@@ -17,7 +17,7 @@
 #include "qvt/rpc/message.h"
 #include "rpc/call/channel.h"
 
-/* An attempt to connect may take half of --timeout, so that time is left for another one. But it gets at least this. */
+/* An attempt to connect may take a third of --timeout, so that time is left for others. But it gets at least this. */
 enum { CONNECT_MIN_MS = 2000 };
 
 #define MESSAGE_BYTES_MAX (64u << 20) /* as much as --max-message-bytes lets a tracker send */
@@ -50,7 +50,7 @@ static qvt_status add_channels(struct session *session, qvt_rpc_channel_options 
 
     const uint32_t timeout_ms = command_milliseconds(session->settings->timeout, 0);
     if (timeout_ms > 0) {
-        options.connect_timeout_ms = (uint32_t)later_of(timeout_ms / 2, CONNECT_MIN_MS);
+        options.connect_timeout_ms = (uint32_t)later_of(timeout_ms / 3, CONNECT_MIN_MS);
     }
 
     for (size_t i = 0; i < count; i++) {

@@ -318,10 +318,17 @@ static void on_end(struct stream *stream, const qvt_error *error)
         registration_refused(lease->registration, error);
         return;
     }
+
     /* While nothing is asked, the next heartbeat opens another stream in time. */
-    if (lease->is_asking) {
-        (void)reconnect_after_fault(client, stream->connection);
-        lease_retry_after(lease, "heartbeat failed", error);
+    if (!lease->is_asking) {
+        return;
+    }
+    lease_retry_after(lease, "heartbeat failed", error);
+
+    /* The next tracker is asked at once, because the lease has time for only a few pauses. After a lost connection the
+     * pause stays, because nothing else limits how often that happens. */
+    if (stream->connection == client->reconnect.connection && reconnect_after_fault(client, stream->connection)) {
+        lease_hurry(lease);
     }
 }
 

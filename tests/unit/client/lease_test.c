@@ -5,6 +5,7 @@
 #include "client/core/loop.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/tracker.h"
+#include "tests/unit/client/virtual_time.h"
 
 static qvt_registration read_registration(const qvt_client *client)
 {
@@ -157,6 +158,21 @@ static void endpoint_that_refuses_heartbeats_is_left_for_another(void)
     qvt_client_free(client);
 }
 
+static void refused_heartbeat_is_repeated_at_once_on_new_connections_and_then_after_a_pause(void)
+{
+    qvt_client *client = tracker_connect_silo(NULL);
+    pthread_mutex_lock(&tracker.lock);
+    tracker.heartbeat_status = QVT_UNAVAILABLE;
+    AWAIT(tracker.heartbeats >= 1);
+    pthread_mutex_unlock(&tracker.lock);
+
+    virtual_time_sleep(20);
+    pthread_mutex_lock(&tracker.lock);
+    CU_ASSERT_EQUAL(tracker.heartbeats, 1 + 3);
+    pthread_mutex_unlock(&tracker.lock);
+    qvt_client_free(client);
+}
+
 /* How often the client moves within 8 heartbeats, if all trackers are cut. They take less than the 3 s that allow another move. */
 static unsigned count_moves(void (*adjust)(qvt_client_options *options))
 {
@@ -201,5 +217,6 @@ SUITE_MAIN("client/lease", SUITE_CASE(lease_is_held_from_the_registration_on),
            SUITE_CASE(superseded_silo_has_lost_its_lease_for_good), SUITE_CASE(unregistering_loses_no_lease),
            SUITE_CASE(endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another),
            SUITE_CASE(endpoint_that_refuses_heartbeats_is_left_for_another),
+           SUITE_CASE(refused_heartbeat_is_repeated_at_once_on_new_connections_and_then_after_a_pause),
            SUITE_CASE(trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom),
            SUITE_CASE(heartbeats_report_health_as_long_as_there_is_one))
