@@ -32,6 +32,7 @@ qvt_library(qvt_client
         core/capabilities.c
         core/channel.c
         core/client.c
+        core/error_log.c
         core/facts.c
         core/fork_count.c
         core/headers.c

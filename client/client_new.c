@@ -8,6 +8,7 @@
 #include "base/trim.h"
 #include "client/core/channel.h"
 #include "client/core/client.h"
+#include "client/core/error_log.h"
 #include "client/local/transport.h"
 
 /* Silos with the same list spread over its trackers. */

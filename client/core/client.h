@@ -83,15 +83,6 @@ struct log log_of(qvt_client *client);
  * it gives up (retry_ms is 0). The line is lost when memory is out. Any thread; on_log is called on the loop thread. */
 void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms);
 
-/* Logs an error where no loop thread runs. The calling thread passes it to options->on_log, or else prints it on stderr.
- * options are the application's, and may be NULL. */
-void log_failure(const qvt_client_options *options, const char *event, const qvt_error *error);
-
-/* Ends a public constructor, and returns status. Copies `why` to the caller's error `taken`. If that is NULL, it logs a
- * failure as log_failure does. */
-qvt_status log_unless_taken(const qvt_client_options *options, const char *event, qvt_status status,
-                            const qvt_error *why, qvt_error *taken);
-
 /* Passes a line to the application's on_log, or prints it on stderr if there is no on_log. Loop thread. */
 void log_line(qvt_client *client, qvt_log_level level, const char *text);
 

@@ -1,13 +1,11 @@
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/environment.h"
 #include "base/log.h"
-#include "base/utf8.h"
 #include "client/core/client.h"
-#include "client/core/options.h"
+#include "client/core/error_log.h"
 #include "rules/validate.h"
 
 /* A line on its way to the loop thread. */
@@ -47,17 +45,12 @@ void log_forget(qvt_client *client)
     }
 }
 
-static void print_line(const char *text)
-{
-    (void)fprintf(stderr, "libqvt: %s\n", text);
-}
-
 void log_line(qvt_client *client, qvt_log_level level, const char *text)
 {
     if (client->options.on_log != NULL) {
         client->options.on_log(client->options.data, level, text);
     } else if (level >= QVT_LOG_INFO && !was_printed(&client->printed, text)) {
-        print_line(text);
+        log_to_stderr(text);
     }
 }
 
@@ -156,59 +149,8 @@ void log_silo_taken(qvt_client *client, const char *silo_id, const char *address
                                   "of its own, and start a successor only after its predecessor has left"));
 }
 
-static void write_error(const struct log *log, const char *event, const qvt_error *error, uint32_t retry_ms)
-{
-    struct log_field fields[4];
-    unsigned count = 0;
-    fields[count++] = log_text("status", qvt_status_name(error->status));
-    if (error->reason != NULL) {
-        fields[count++] = log_text("reason", error->reason);
-    }
-    fields[count++] = log_text("message", error->message);
-    if (retry_ms > 0) {
-        fields[count++] = log_uint("retry_ms", retry_ms);
-    }
-    log_event(log, retry_ms > 0 ? LOG_WARN : LOG_ERROR, event, fields, count);
-}
-
 void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms)
 {
     const struct log log = log_of(client);
-    write_error(&log, event, error, retry_ms);
-}
-
-/* --- without a loop thread --- */
-
-static void pass_line(void *data, enum log_level level, qvt_slice line)
-{
-    const qvt_client_options *options = data;
-    char text[2048];
-    utf8_format(text, sizeof text, "%.*s", (int)line.len, (const char *)line.data);
-
-    if (options->on_log != NULL) {
-        options->on_log(options->data, (qvt_log_level)level, text);
-    } else {
-        print_line(text);
-    }
-}
-
-void log_failure(const qvt_client_options *given, const char *event, const qvt_error *error)
-{
-    /* If the size of the options is wrong, on_log stays NULL. */
-    qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
-    (void)!options_read(&options, sizeof options, given, "qvt_client_options", NULL);
-
-    const struct log log = {.level = LOG_DEBUG, .format = LOG_TEXT, .sink = pass_line, .data = &options};
-    write_error(&log, event, error, 0);
-}
-
-qvt_status log_unless_taken(const qvt_client_options *options, const char *event, qvt_status status,
-                            const qvt_error *why, qvt_error *taken)
-{
-    if (taken != NULL) {
-        *taken = *why;
-    } else if (status != QVT_OK) {
-        log_failure(options, event, why);
-    }
-    return status;
+    log_write_error(&log, event, error, retry_ms);
 }

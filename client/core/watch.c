@@ -17,6 +17,7 @@
 #include "client/codec/watch_message.h"
 #include "client/core/call.h"
 #include "client/core/client.h"
+#include "client/core/error_log.h"
 #include "client/core/options.h"
 #include "client/core/tracker_error.h"
 

@@ -14,7 +14,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "client/codec/silo_copy.h"
-#include "client/core/client.h"
+#include "client/core/error_log.h"
 
 typedef const qvt_actor_declaration *const *entry_list;
 

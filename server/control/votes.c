@@ -50,12 +50,13 @@ static bool open_box(struct ballot *ballot)
 
 void ballot_follow(struct ballot *ballot, const rollout_message *rollout)
 {
-    if (ballot->rollout != NULL && rollout->step != ballot->rollout->step) {
+    const uint32_t step_before = ballot->rollout != NULL ? ballot->rollout->step : rollout->step;
+    if (rollout->step != step_before) {
         ballot->has_heard_all = false;
     }
 
     /* After a loss of data, the step may go back. The votes of later steps would then keep new votes out. */
-    if (ballot->box != NULL && rollout->step < ballot->rollout->step) {
+    if (ballot->box != NULL && rollout->step < step_before) {
         free(ballot->box);
         ballot->box = NULL;
     } else if (ballot->box != NULL) {

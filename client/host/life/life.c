@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/portable.h"
 #include "client/core/client.h"
+#include "client/core/error_log.h"
 #include "client/host/homes/homes.h"
 #include "client/core/options.h"
 

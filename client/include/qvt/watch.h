@@ -47,9 +47,8 @@ typedef struct qvt_watch_options {
     const char *const *silo_id_prefixes;
     size_t silo_id_prefix_count;
     const qvt_position *resume_after; /* go on after this position; NULL: begin with a walk */
-    uint32_t
-        silence_ms; /* if no message comes for this time, the library makes a new connection. Default 15000; should
-                     * be above 4000, because the tracker sends a message at least every 4 s. 0: never */
+    uint32_t silence_ms;       /* if no message comes for this time, the library makes a new connection. Default 15000;
+                          * should be above 4000, because the tracker sends a message at least every 4 s. 0: never */
     bool acknowledges_by_hand; /* true: only qvt_watch_acknowledge acknowledges; false: the library acknowledges a
                                 * message when its callback has returned */
 
