@@ -26,8 +26,8 @@ set(suites
     unit/server/control
     unit/server/gateway
     unit/server/app
-    unit/client
-    unit/cli
+    unit/client/lib
+    unit/client/qvtctl
     golden
     unit/json
     conformance

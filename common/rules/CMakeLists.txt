@@ -3,19 +3,10 @@ qvt_require(xxhash)
 qvt_library(qvt_rules
     SOURCES
         address.c
-        build_key.c
         capabilities.c
-        drain.c
         error_field.c
         etag.c
         health.c
-        home.c
-        home_joins.c
-        home_links.c
-        home_load.c
-        home_pace.c
-        home_plan.c
-        home_share.c
         incarnation.c
         placement.c
         placement_order.c
@@ -24,23 +15,32 @@ qvt_library(qvt_rules
         position.c
         range.c
         range_parse.c
-        rollout.c
         routes.c
         scan.c
         semver.c
         slot_hash.c
         validate.c
         watch_names.c
+        drains/drain.c
+        homes/home.c
+        homes/home_joins.c
+        homes/home_links.c
+        homes/home_load.c
+        homes/home_pace.c
+        homes/home_plan.c
+        homes/home_share.c
+        rollouts/build_key.c
+        rollouts/rollout.c
     LINK qvt_base)
 
 # Only qvtd and qvtctl need these, so they stay out of libqvt.
 qvt_library(qvt_guard_rules
-    SOURCES builds.c comparison.c crashes.c endpoint.c fallback.c finding.c readiness.c rollout_plan.c rollout_settings.c
-        shares.c tally.c verdict.c voter.c votes.c
+    SOURCES rollouts/builds.c guard/comparison.c guard/crashes.c guard/endpoint.c guard/fallback.c guard/finding.c rollouts/readiness.c rollouts/rollout_plan.c rollouts/rollout_settings.c
+        rollouts/shares.c guard/tally.c guard/verdict.c guard/voter.c guard/votes.c
     LINK qvt_rules qvt_messages m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.
-set_source_files_properties(address.c build_key.c capabilities.c error_field.c incarnation.c range_parse.c watch_names.c
+set_source_files_properties(address.c rollouts/build_key.c capabilities.c error_field.c incarnation.c range_parse.c watch_names.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-Os>")
 
 # Only the header: the hash function is compiled into the files that use it, so that libqvt needs no further library.

@@ -36,7 +36,7 @@ struct registry_limits {
     int64_t stalled_after_us;  /* a rollout that waits longer for silos or evidence is reported */
     int64_t gone_after_us;     /* a build without silos counts as gone */
     uint32_t home_lease_ms;    /* the longest lease of a silo with homed types, and the length of the hold */
-    uint32_t moves_from;       /* slots of a type that move away from one silo at a time; 0: rules/home_pace.h */
+    uint32_t moves_from;       /* slots of a type that move away from one silo at a time; 0: rules/homes/home_pace.h */
     uint32_t moves_to;         /* the same for moves to one silo */
     int64_t move_overdue_us;   /* a move that takes longer is reported */
     int64_t replace_wait_us;   /* a new silo waits for the slots of the next one that leaves */

@@ -8,7 +8,7 @@
 #include "rules/placement.h"
 
 #include "rules/placement_order.h"
-#include "rules/rollout.h"
+#include "rules/rollouts/rollout.h"
 
 /* ---- whether a version may serve ---- */
 

@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "rules/rollout.h"
+#include "rules/rollouts/rollout.h"
 #include "rules/validate.h"
 
 static qvt_status read_version(struct placement_asked *out, qvt_slice text, qvt_error *error)

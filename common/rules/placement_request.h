@@ -6,7 +6,7 @@
 #include "qvt/error.h"
 #include "rules/placement.h"
 #include "rules/placement_rules.h"
-#include "rules/rollout.h"
+#include "rules/rollouts/rollout.h"
 
 /* Slices are borrowed; empty: not given. Mode and selector are numbers as they came. */
 struct placement_request {

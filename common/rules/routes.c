@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "rules/home.h"
+#include "rules/homes/home.h"
 #include "rules/placement_request.h"
 #include "rules/slot_hash.h"
 

@@ -8,7 +8,7 @@
 #define QVT_RULES_ROUTES_H
 
 #include "rules/placement.h"
-#include "rules/rollout.h"
+#include "rules/rollouts/rollout.h"
 
 #define ROUTE_SILOS_MAX 8u
 #define ROUTES_MAX_LOAD_DEFAULT 2.0 /* as RolloutPolicy.max_load */

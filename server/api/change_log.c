@@ -13,10 +13,10 @@
 
 #include "base/array.h"
 #include "base/utf8.h"
-#include "rules/finding.h"
+#include "rules/guard/finding.h"
 #include "rules/validate.h"
 #include "server/mirror/audit.h"
-#include "server/propose/rollout_draft.h"
+#include "server/propose/rollouts/rollout_draft.h"
 #include "server/record/silo_view.h"
 #include "server/api/api_impl.h"
 

@@ -6,9 +6,9 @@
 
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "rules/finding.h"
-#include "server/mirror/homes.h"
-#include "server/mirror/type_state.h"
+#include "rules/guard/finding.h"
+#include "server/mirror/homes/homes.h"
+#include "server/mirror/rollouts/type_state.h"
 
 #define ALL ROLLOUT_BASIS_POINTS_ALL
 

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_API_LOADS_H
 #define QVT_SERVER_API_LOADS_H
 
-#include "server/mirror/lineup.h"
+#include "server/mirror/rollouts/lineup.h"
 #include "server/api/api_impl.h"
 
 #define LOADS_EFFECT_MAX 1024u

@@ -11,13 +11,13 @@
 
 #include "base/array.h"
 #include "base/check.h"
-#include "rules/finding.h"
-#include "server/mirror/drain.h"
-#include "server/mirror/lineup.h"
-#include "server/mirror/rollout.h"
-#include "server/mirror/service.h"
-#include "server/mirror/type_state.h"
-#include "server/propose/rollout_draft.h"
+#include "rules/guard/finding.h"
+#include "server/mirror/drains/drain.h"
+#include "server/mirror/rollouts/lineup.h"
+#include "server/mirror/rollouts/rollout.h"
+#include "server/mirror/rollouts/service.h"
+#include "server/mirror/rollouts/type_state.h"
+#include "server/propose/rollouts/rollout_draft.h"
 #include "server/api/api_impl.h"
 
 /* ---- calls ---- */

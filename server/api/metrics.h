@@ -5,10 +5,10 @@
 #include "base/histogram.h"
 #include "quark/version/v1/version_tracker.methods.h"
 #include "qvt/status.h"
-#include "rules/comparison.h"
-#include "rules/rollout_plan.h"
-#include "server/control/traffic.h"
-#include "server/control/versions.h"
+#include "rules/guard/comparison.h"
+#include "rules/rollouts/rollout_plan.h"
+#include "server/control/drains/versions.h"
+#include "server/control/guard/traffic.h"
 
 enum call_protocol { CALL_GRPC, CALL_HTTP, CALL_PROTOCOLS };
 
@@ -96,7 +96,7 @@ struct current_version_metrics {
     const char *cluster;
     const char *actor_type;
     const char *version;
-    uint32_t silos_missing; /* 0 unless the version is short of silos (rules/shares.h) */
+    uint32_t silos_missing; /* 0 unless the version is short of silos (rules/rollouts/shares.h) */
     uint32_t overflow_basis_points;
 };
 

@@ -22,7 +22,7 @@
 #include "server/identity/authorizer.h"
 #include "server/mirror/requests.h"
 #include "server/propose/propose.h"
-#include "server/propose/rollout_action.h"
+#include "server/propose/rollouts/rollout_action.h"
 
 /* How long writes wait after a new cluster could not be loaded. */
 #define WAITING_US INT64_C(4000000)

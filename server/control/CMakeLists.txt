@@ -1,28 +1,28 @@
 qvt_library(qvt_control
     SOURCES
-        acks.c
-        actor_type.c
-        attendance.c
-        balancer.c
-        builds.c
-        calls.c
         controller.c
-        cut_off.c
-        demand.c
-        demand_room.c
-        drain.c
         exchange.c
-        fallback.c
-        loads.c
-        past_moves.c
-        proxies.c
-        questions.c
-        recordings.c
-        rollout.c
-        series.c
-        stop_check.c
-        traffic.c
-        type_silos.c
-        versions.c
-        votes.c
+        drains/acks.c
+        drains/demand.c
+        drains/demand_room.c
+        drains/drain.c
+        drains/questions.c
+        drains/stop_check.c
+        drains/type_silos.c
+        drains/versions.c
+        guard/attendance.c
+        guard/calls.c
+        guard/fallback.c
+        guard/proxies.c
+        guard/recordings.c
+        guard/series.c
+        guard/traffic.c
+        guard/votes.c
+        homes/balancer.c
+        homes/loads.c
+        homes/past_moves.c
+        rollouts/actor_type.c
+        rollouts/builds.c
+        rollouts/cut_off.c
+        rollouts/rollout.c
     LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/minmax.h"
-#include "server/control/actor_type.h"
-#include "server/control/balancer.h"
-#include "server/control/builds.h"
+#include "server/control/homes/balancer.h"
+#include "server/control/rollouts/actor_type.h"
+#include "server/control/rollouts/builds.h"
 
 struct controller {
     struct controller_options options;

@@ -4,14 +4,14 @@
 #ifndef QVT_SERVER_CONTROL_CONTROLLER_H
 #define QVT_SERVER_CONTROL_CONTROLLER_H
 
-#include "server/control/calls.h"
-#include "server/control/demand.h"
-#include "server/control/drain.h"
-#include "server/control/loads.h"
-#include "server/control/past_moves.h"
-#include "server/control/proxies.h"
-#include "server/control/recordings.h"
-#include "server/control/rollout.h"
+#include "server/control/drains/demand.h"
+#include "server/control/drains/drain.h"
+#include "server/control/guard/calls.h"
+#include "server/control/guard/proxies.h"
+#include "server/control/guard/recordings.h"
+#include "server/control/homes/loads.h"
+#include "server/control/homes/past_moves.h"
+#include "server/control/rollouts/rollout.h"
 
 struct controller;
 

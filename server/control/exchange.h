@@ -5,7 +5,7 @@
 #define QVT_SERVER_CONTROL_EXCHANGE_H
 
 #include "base/encode.h"
-#include "rules/comparison.h"
+#include "rules/guard/comparison.h"
 #include "server/replica/replica.h"
 
 #define EXCHANGE_EVERY_US INT64_C(2000000)

@@ -2,31 +2,31 @@ qvt_library(qvt_mirror
     SOURCES
         apply.c
         audit.c
-        claim.c
         cluster.c
         conflict.c
         contracts.c
         decisions.c
-        drain.c
         find.c
-        homes.c
-        lineup.c
         many.c
-        owner.c
         policy.c
-        ready.c
         records.c
         registry.c
         requests.c
-        rollout.c
-        rollout_silos.c
-        service.c
         silo.c
-        silo_notes.c
         silo_order.c
         touched_types.c
-        type_rollout.c
-        type_state.c
-        version_facts.c
         version_set.c
+        drains/drain.c
+        guard/silo_notes.c
+        homes/homes.c
+        rollouts/claim.c
+        rollouts/lineup.c
+        rollouts/owner.c
+        rollouts/ready.c
+        rollouts/rollout.c
+        rollouts/rollout_silos.c
+        rollouts/service.c
+        rollouts/type_rollout.c
+        rollouts/type_state.c
+        rollouts/version_facts.c
     LINK qvt_record qvt_guard_rules)

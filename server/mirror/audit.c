@@ -2,9 +2,9 @@
 
 #include "base/check.h"
 #include "quark/version/v1/upgrade.fields.h"
-#include "rules/drain.h"
-#include "rules/rollout_plan.h"
-#include "server/mirror/lineup.h"
+#include "rules/drains/drain.h"
+#include "rules/rollouts/rollout_plan.h"
+#include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/state.h"
 #include "server/record/silo_view.h"
 

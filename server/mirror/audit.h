@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_MIRROR_AUDIT_H
 #define QVT_SERVER_MIRROR_AUDIT_H
 
-#include "server/mirror/owner.h"
+#include "server/mirror/rollouts/owner.h"
 #include "server/record/table.h"
 
 /* Slices borrow from the entry. */

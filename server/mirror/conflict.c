@@ -11,7 +11,7 @@
  *
  * Nothing here allocates memory or fails. */
 #include "rules/address.h"
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/service.h"
 #include "server/mirror/state.h"
 #include "server/record/silo_view.h"
 

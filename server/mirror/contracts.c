@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/service.h"
 #include "server/mirror/state.h"
 
 static bool is_compared(const struct registry *registry, const struct type_set *set)

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_MIRROR_CONTRACTS_H
 #define QVT_SERVER_MIRROR_CONTRACTS_H
 
-#include "server/mirror/version_facts.h"
+#include "server/mirror/rollouts/version_facts.h"
 
 /* One such version. Everything is borrowed during the visit. */
 struct contract_conflict {

@@ -1,6 +1,6 @@
 #include "server/mirror/touched_types.h"
 
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/service.h"
 #include "server/mirror/state.h"
 
 static void add_hash(struct touched_types *touched, uint64_t hash)

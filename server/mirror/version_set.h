@@ -5,8 +5,8 @@
 #define QVT_SERVER_MIRROR_VERSION_SET_H
 
 #include "base/list.h"
-#include "rules/builds.h"
 #include "rules/placement.h"
+#include "rules/rollouts/builds.h"
 #include "rules/semver.h"
 #include "server/mirror/registry.h"
 #include "server/mirror/silo_order.h"
@@ -88,7 +88,7 @@ struct version_set {
     struct build_silos silos;
     int64_t started_us;      /* when the youngest of all its members started */
     struct silo_build build; /* its texts lie behind `types` */
-    uint64_t build_key;      /* rules/build_key.h */
+    uint64_t build_key;      /* rules/rollouts/build_key.h */
     struct list
         family_link;     /* to the other sets of its service, or to those without a service that have the same types */
     uint64_t judged_for; /* rollout_silos.c keeps its last answer here and in the next member */

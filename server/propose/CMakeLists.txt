@@ -2,36 +2,36 @@ qvt_library(qvt_propose
     SOURCES
         audit.c
         batch.c
-        caller_check.c
         cluster.c
         command.c
-        crashes.c
-        put_back.c
         draft.c
-        drain.c
-        homes.c
-        homes_move.c
-        homes_register.c
-        lineup_edit.c
         liveness.c
-        owner.c
         policy.c
         policy_apply.c
-        predecessors.c
-        ready.c
+        put_back.c
         register.c
-        rollout.c
-        rollout_draft.c
-        rollout_notes.c
-        rollout_start.c
-        service.c
-        service_control.c
-        service_record.c
-        settling.c
+        request_check.c
         silo.c
         snapshot.c
-        type_rollout.c
-        type_start.c
-        type_state.c
-        request_check.c
+        drains/drain.c
+        guard/crashes.c
+        homes/homes.c
+        homes/homes_move.c
+        homes/homes_register.c
+        homes/predecessors.c
+        rollouts/caller_check.c
+        rollouts/lineup_edit.c
+        rollouts/owner.c
+        rollouts/ready.c
+        rollouts/rollout.c
+        rollouts/rollout_draft.c
+        rollouts/rollout_notes.c
+        rollouts/rollout_start.c
+        rollouts/service.c
+        rollouts/service_control.c
+        rollouts/service_record.c
+        rollouts/settling.c
+        rollouts/type_rollout.c
+        rollouts/type_start.c
+        rollouts/type_state.c
     LINK qvt_mirror qvt_credentials)

@@ -8,7 +8,7 @@
 #include "base/encode.h"
 #include "base/wire.h"
 #include "server/mirror/audit.h"
-#include "server/mirror/rollout.h"
+#include "server/mirror/rollouts/rollout.h"
 
 #define KEY_DIGITS 20
 #define FORGET_MAX 4u /* old entries that go with each new one */

@@ -4,9 +4,9 @@
 
 #include "base/arena.h"
 #include "credentials/caller.h"
-#include "server/mirror/drain.h"
-#include "server/mirror/homes.h"
-#include "server/mirror/lineup.h"
+#include "server/mirror/drains/drain.h"
+#include "server/mirror/homes/homes.h"
+#include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/state.h"
 #include "server/propose/propose.h"
 #include "server/propose/request_check.h"

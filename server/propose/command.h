@@ -7,8 +7,8 @@
 #include "quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/error.h"
 #include "qvt/slice.h"
-#include "rules/drain.h"
-#include "rules/home.h"
+#include "rules/drains/drain.h"
+#include "rules/homes/home.h"
 #include "server/mirror/decisions.h"
 
 /* Each kind has a row in command.c. */
@@ -119,7 +119,7 @@ struct drain_steps {
     size_t count; /* each silo once */
 };
 
-/* What rules/home_plan.h made of the slots of an actor type. */
+/* What rules/homes/home_plan.h made of the slots of an actor type. */
 struct planned_homes {
     qvt_slice actor_type;
     const struct home_slot *slots; /* all of them; NULL: no silo on record asks for homes, so the records are deleted */
@@ -141,7 +141,7 @@ struct command {
     const struct caller *caller; /* credentials/caller.h; NULL: the tracker itself, or nobody is authenticated */
     const char *traceparent;     /* of the call, for the change; NULL or "": none */
     const struct rollout_witness
-        *witness; /* for the commands of rollouts (mirror/rollout.h); NULL: nothing was measured */
+        *witness; /* for the commands of rollouts (mirror/rollouts/rollout.h); NULL: nothing was measured */
     /* Called with the data of replica_submit each time before the command is proposed. An error refuses it. May be NULL. */
     qvt_status (*check_wanted)(void *data, qvt_error *error);
     bool is_history_young; /* for a registration, as replica_is_history_young */

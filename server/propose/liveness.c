@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "rules/address.h"
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/propose/audit.h"
 
 /* How much longer a patch may make a record: flags, the etag, the times when the silo died and crashed. */

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/range.h"
-#include "rules/rollout_settings.h"
+#include "rules/rollouts/rollout_settings.h"
 #include "server/propose/audit.h"
 
 #define OTHER_CONTENTS(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name

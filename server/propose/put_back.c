@@ -9,9 +9,9 @@
 #include "base/message.h"
 #include "rules/address.h"
 #include "server/mirror/audit.h"
-#include "server/mirror/rollout.h"
+#include "server/mirror/rollouts/rollout.h"
 #include "server/propose/audit.h"
-#include "server/propose/owner.h"
+#include "server/propose/rollouts/owner.h"
 
 /* ---- silos ---- */
 

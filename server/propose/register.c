@@ -11,9 +11,9 @@
 
 #include "base/check.h"
 #include "rules/address.h"
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/propose/audit.h"
-#include "server/propose/settling.h"
+#include "server/propose/rollouts/settling.h"
 
 typedef Quark__Version__V1__RegisterSiloRequest request_message;
 

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/propose/batch_state.h"
 
 #define PEER_CERTIFICATE_MAX 8192u

@@ -13,7 +13,7 @@
 #include "base/utf8.h"
 #include "quark/version/v1/silo.encode.h"
 #include "rules/address.h"
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/propose/audit.h"
 #include "server/propose/batch_state.h"
 

@@ -15,7 +15,7 @@
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/propose/audit.h"
-#include "server/propose/owner.h"
+#include "server/propose/rollouts/owner.h"
 #include "server/record/silo_view.h"
 
 #define SECONDS_MAX INT64_C(253402300799) /* the end of the year 9999 */

@@ -10,7 +10,7 @@
 #include "qvt/blob.h"
 #include "qvt/slice.h"
 #include "qvt/status.h"
-#include "rules/home.h"
+#include "rules/homes/home.h"
 
 /* The kinds of records (enum proto_record_kind). A record of another kind is kept as it comes.
  *
@@ -22,7 +22,7 @@
  *   DRAIN       silo id                                    Drain
  *   ACTOR_TYPE  actor type                                 ActorTypeState
  *   AUDIT       the entry's number, 20 digits              AuditEntry
- *   HOMES       block and actor type (rules/home.h)        HomeBlock
+ *   HOMES       block and actor type (rules/homes/home.h)        HomeBlock
  *   SERVICE     name                                       Service */
 
 /* These two fields have the same numbers in the values of all records. */

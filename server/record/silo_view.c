@@ -7,7 +7,7 @@
 #include "server/record/silo_view.h"
 
 #include "rules/address.h"
-#include "rules/build_key.h"
+#include "rules/rollouts/build_key.h"
 #include "server/record/table.h"
 
 static void read_varint(struct registry_silo *out, const struct wire_field *field)

@@ -113,7 +113,7 @@ static inline bool silo_builds_equal(struct silo_build a, struct silo_build b)
     return qvt_slice_equal(a.service, b.service) && qvt_slice_equal(a.build_id, b.build_id);
 }
 
-/* The key (rules/build_key.h) of the silo's versions under this name. */
+/* The key (rules/rollouts/build_key.h) of the silo's versions under this name. */
 uint64_t silo_view_key(const struct registry_silo *silo, struct silo_build name);
 
 /* The key that the silo would have without a service. All silos with the same actor types have the same one. */

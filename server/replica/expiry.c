@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 #include "base/minmax.h"
-#include "server/mirror/rollout_silos.h"
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+#include "server/mirror/rollouts/service.h"
 #include "server/replica/bulk_command.h"
 
 #define STRAYS_PAUSE_US INT64_C(10000)

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "base/minmax.h"
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/service.h"
 #include "server/replica/replica_state.h"
 
 /* ---- waiting until the store has replicated its data ---- */

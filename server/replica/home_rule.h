@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_REPLICA_HOME_RULE_H
 #define QVT_SERVER_REPLICA_HOME_RULE_H
 
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/replica/replica.h"
 
 /* Gets the result of home_plan, and may begin more moves in it. After an error, the plan is dropped. */

@@ -1,4 +1,4 @@
-/* Plans the homes of actor types (rules/home_plan.h), and proposes the result.
+/* Plans the homes of actor types (rules/homes/home_plan.h), and proposes the result.
  *
  * A type gets a new plan when a change concerns it, or when a time has come: a move is overdue, a rest ends, or the
  * lease of an ended silo is over. Every replica plans, and the log takes the first result.
@@ -12,8 +12,8 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
-#include "rules/home_joins.h"
-#include "rules/home_pace.h"
+#include "rules/homes/home_joins.h"
+#include "rules/homes/home_pace.h"
 #include "server/record/silo_view.h"
 #include "server/replica/home_rule.h"
 #include "server/replica/replica_state.h"

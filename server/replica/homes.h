@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_REPLICA_HOMES_H
 #define QVT_SERVER_REPLICA_HOMES_H
 
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/record/table.h"
 
 struct replica;

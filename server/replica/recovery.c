@@ -22,7 +22,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "server/mirror/audit.h"
-#include "server/mirror/drain.h"
+#include "server/mirror/drains/drain.h"
 #include "server/replica/replica_state.h"
 
 /* ---- holding steps back ---- */

@@ -132,7 +132,7 @@ int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incar
 /* Whether slots of the type do not move now, because their holder gave a move up a short time ago. */
 bool replica_has_resting_slots(const struct replica *replica, qvt_slice actor_type);
 
-/* Whether the silo is new, and waits for the slots of the next one that leaves (rules/home_joins.h). */
+/* Whether the silo is new, and waits for the slots of the next one that leaves (rules/homes/home_joins.h). */
 bool replica_is_silo_waiting(const struct replica *replica, qvt_slice actor_type, uint64_t incarnation);
 
 /* While registry_homes_are_on_hold: after how long this replica ends the hold. */

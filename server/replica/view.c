@@ -6,9 +6,9 @@
  * What operators and trackers decide in the new history is copied into the view, so it acts at once. If there is no
  * memory for that, the view ends. */
 #include "base/check.h"
-#include "server/mirror/homes.h"
-#include "server/mirror/rollout.h"
-#include "server/mirror/rollout_silos.h"
+#include "server/mirror/homes/homes.h"
+#include "server/mirror/rollouts/rollout.h"
+#include "server/mirror/rollouts/rollout_silos.h"
 #include "server/record/silo_view.h"
 #include "server/replica/replica_state.h"
 

@@ -44,7 +44,7 @@ bool is_excused; /* the store lost data and no tracker noticed, so only the stat
 #define NOBODY 0
 #define SILO_OF(number) ((number) / 10 - 1)
 
-/* The state of the slot, as struct home_slot in common/rules/home.h. */
+/* The state of the slot, as struct home_slot in common/rules/homes/home.h. */
 typedef Record { byte holder; byte term; byte target; byte target_term };
 #define IS_NEWER(a, b) (a.term > b.term || (a.term == b.term && a.target_term > b.target_term))
 
@@ -73,7 +73,7 @@ bool has_copy; byte copy_newest; Entry copy_entries[SILOS]; /* an older copy of 
 
 /* ---- the silos, and what they send ---- */
 
-/* client/host/homes/state.h. STOPPING stands for SLOT_ASKING too, so the actor may run until its packet is sent. */
+/* client/lib/host/homes/state.h. STOPPING stands for SLOT_ASKING too, so the actor may run until its packet is sent. */
 mtype:Phase = { ELSEWHERE, COMING, HELD, STOPPING, DECLINING, SENDING, RELEASING, GIVING_UP };
 mtype:Stage = { UNREGISTERED, ASKING, ANSWERED, REGISTERED }; /* of the registration */
 
@@ -137,7 +137,7 @@ byte look; hidden byte i; hidden Record fresh; /* scratch values within a step *
 #define set_entry(to, a, b, c, d) to.incarnation = a; to.is_dead = b; to.is_lease_over = c; to.is_draining = d
 #define copy_entry(to, from) set_entry(to, from.incarnation, from.is_dead, from.is_lease_over, from.is_draining)
 
-/* ---- a silo: client/host/homes ---- */
+/* ---- a silo: client/lib/host/homes ---- */
 
 inline deliver() {
     deliveries = (is_excused -> 0 : deliveries + 1);
@@ -261,7 +261,7 @@ end: do
     od
 }
 
-/* ---- the tracker: common/rules/home_plan.c, server/propose, server/replica ---- */
+/* ---- the tracker: common/rules/homes/home_plan.c, server/propose, server/replica ---- */
 
 /* The model has no clock. Where the tracker waits for one lease time, the model waits until that lease has lapsed.
  * A lease also counts while the answer that grants it is under way. An old lease is from before the last loss. */
@@ -356,7 +356,7 @@ inline end_hold() {
 
 proctype tracker() {
 end: do
-    /* propose/homes_move.c. Only a living holder ends a move, and it names the move's term. The hold stops it too. */
+    /* propose/homes/homes_move.c. Only a living holder ends a move, and it names the move's term. The hold stops it too. */
     :: d_step { IS_MOVING && !HAS_ENDED(SLOT.holder) && !HAS_ENDED(SLOT.target) &&
                 (sent[SLOT.target_term].is_released || (sent[FIRST_MOVE].is_released && !RULE(TERM_IN_RELEASE))) &&
                 (MAY_PLAN || !RULE(HOLD_STOPS_RELEASES)) -> hand_over() }

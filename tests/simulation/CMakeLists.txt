@@ -1,6 +1,6 @@
 # Only the host of libqvt, because other parts of the library have the same names as parts of the tracker.
 set(host actor.c host.c packet.c slot.c targets.c)
-list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/host/homes/")
+list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/lib/host/homes/")
 qvt_library(simulation_host SOURCES ${host} INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
 
 qvt_library(simulation_world
@@ -67,13 +67,13 @@ qvt_mutant(stale_refusal server/replica/commit.c
 qvt_mutant(retry_applied_twice server/propose/batch.c
     "return requests_find(&batch->registry->requests, request_id)"
     "return request_id.len == 0 ? requests_find(&batch->registry->requests, request_id) : NULL")
-qvt_mutant(actor_goes_back common/rules/rollout.c
+qvt_mutant(actor_goes_back common/rules/rollouts/rollout.c
     "return rollout_rank(number, slot)"
     "return rollout_rank(number + basis_points, slot)")
 qvt_mutant(drain_without_check server/api/methods/drain.c
     "check.result == STOP_BLOCKED && may_refuse"
     "check.result == STOP_BLOCKED && may_refuse && request->force")
-qvt_mutant(asked_for_and_retirable server/control/versions.c
+qvt_mutant(asked_for_and_retirable server/control/drains/versions.c
     "version->finds > 0 ? VERSION_IN_USE : "
     "")
 
@@ -81,57 +81,57 @@ qvt_mutant(asked_for_and_retirable server/control/versions.c
 qvt_mutant(lease_not_awaited server/replica/homes.c
     "is_over ? now_us :"
     "is_over || ends ? now_us :" --homes)
-qvt_mutant(stay_under_old_term common/rules/home_plan.c
+qvt_mutant(stay_under_old_term common/rules/homes/home_plan.c
     ".holder = slot->holder, .term = HOME_TERM_NEW"
     ".holder = slot->holder, .term = slot->term" --homes)
-qvt_mutant(no_rest_after_load common/rules/home_load.c
+qvt_mutant(no_rest_after_load common/rules/homes/home_load.c
     "< (uint64_t)REST_US"
     "< 1" --homes)
-qvt_mutant(release_of_any_move server/propose/homes_move.c
+qvt_mutant(release_of_any_move server/propose/homes/homes_move.c
     " || slot->target_term != end->target_term"
     "" --homes)
 qvt_mutant(no_hold server/replica/homes.c
     "(int64_t)longest_ms * 1000"
     "(int64_t)longest_ms" --homes)
-qvt_mutant(claims_ignored server/propose/homes_register.c
+qvt_mutant(claims_ignored server/propose/homes/homes_register.c
     "registration->n_homes > 0"
     "registration->n_homes > 1" --homes)
-qvt_mutant(lapsed_silo_keeps_actors client/host/homes/host.c
+qvt_mutant(lapsed_silo_keeps_actors client/lib/host/homes/host.c
     "each_slot(host, follow_again)"
     "(void)follow_again" --homes)
-qvt_mutant(packet_of_any_move client/host/homes/slot.c
+qvt_mutant(packet_of_any_move client/lib/host/homes/slot.c
     " && slot->record.target_term == move->term"
     "" --homes)
-qvt_mutant(memory_after_release client/host/homes/slot.c
+qvt_mutant(memory_after_release client/lib/host/homes/slot.c
     "is_held && slot->phase != SLOT_RELEASING"
     "is_held" --homes)
-qvt_mutant(runs_after_sending client/host/homes/slot.c
+qvt_mutant(runs_after_sending client/lib/host/homes/slot.c
     "slot_runs_actors(slot) ? SLOT_DECLINING : SLOT_GIVING_UP"
     "SLOT_DECLINING" --homes)
 
 # The same for stories of releases.
-qvt_mutant(time_of_step_before server/control/rollout.c
+qvt_mutant(time_of_step_before server/control/rollouts/rollout.c
     "if (is_new_step || has_crashed ||"
     "if (has_crashed ||" --releases)
-qvt_mutant(silence_passes common/rules/rollout_plan.c
+qvt_mutant(silence_passes common/rules/rollouts/rollout_plan.c
     "find_flagged(question, ROLLOUT_SILENT, plan)"
     "find_flagged(question, 0, plan)" --releases)
-qvt_mutant(crashes_unseen server/propose/crashes.c
+qvt_mutant(crashes_unseen server/propose/guard/crashes.c
     "&& has_crashed(draft, before, now)"
     "&& has_crashed(draft, NULL, now)" --releases)
-qvt_mutant(one_crash_stops common/rules/crashes.c
+qvt_mutant(one_crash_stops common/rules/guard/crashes.c
     "target->count >= CRASHES_TO_STOP +"
     "target->count >= 1 +" --releases)
-qvt_mutant(share_without_silos common/rules/rollout_plan.c
+qvt_mutant(share_without_silos common/rules/rollouts/rollout_plan.c
     "carried < share ? carried : share"
     "carried > share ? carried : share" --releases)
-qvt_mutant(crash_shrinks_share server/propose/crashes.c
+qvt_mutant(crash_shrinks_share server/propose/guard/crashes.c
     "rollout->step_state->passed = false"
     "rollout->step_state = NULL" --releases)
-qvt_mutant(always_ready server/mirror/ready.c
+qvt_mutant(always_ready server/mirror/rollouts/ready.c
     "type->target.ready <"
     "type->target.ready * 0 <=" --releases)
-qvt_mutant(too_few_ready server/mirror/ready.c
+qvt_mutant(too_few_ready server/mirror/rollouts/ready.c
     "type->target.ready <"
     "type->target.ready + 1 <" --releases)
 qvt_mutant(stop_stays_lost server/propose/put_back.c
@@ -140,21 +140,21 @@ qvt_mutant(stop_stays_lost server/propose/put_back.c
 qvt_mutant(cordon_stays_lost server/propose/put_back.c
     "lost->has_scheduling ? put_dead_silo(draft, edit.known)"
     "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases)
-qvt_mutant(replaced_starts_again server/propose/type_rollout.c
+qvt_mutant(replaced_starts_again server/propose/rollouts/type_rollout.c
     "build != NULL && build_starts(build, &edit.lineup)"
     "build != NULL" --releases)
-qvt_mutant(replaced_stays_open server/propose/rollout_draft.c
+qvt_mutant(replaced_stays_open server/propose/rollouts/rollout_draft.c
     "rollout_draft_set_state(edit, ROLLOUT_STATE_REPLACED)"
     "(void)ROLLOUT_STATE_REPLACED" --releases)
 
 # The same for stories of services.
-qvt_mutant(no_limit_of_load common/rules/shares.c
+qvt_mutant(no_limit_of_load common/rules/rollouts/shares.c
     "lineup->max_load * silos"
     "100.0 * silos" --services)
-qvt_mutant(replacement_rejects common/rules/builds.c
+qvt_mutant(replacement_rejects common/rules/rollouts/builds.c
     "ROLLOUT_STATE_FROZEN ? STANDING_REJECTED"
     "ROLLOUT_STATE_RUNNING ? STANDING_REJECTED" --services)
-qvt_mutant(new_build_is_proven common/rules/builds.c
+qvt_mutant(new_build_is_proven common/rules/rollouts/builds.c
     "lineup->is_settling ? STANDING_PROVEN"
     "lineup->is_settling || lineup->count > 2 ? STANDING_PROVEN" --services)
 qvt_mutant(only_one_service_judged common/rules/placement.c

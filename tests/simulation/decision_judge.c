@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/mirror/drain.h"
+#include "server/mirror/drains/drain.h"
 #include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "client/host/homes/state.h"
+#include "client/lib/host/homes/state.h"
 #include "tests/simulation/world.h"
 
 enum { CALL_US = 900000 };

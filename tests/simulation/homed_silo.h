@@ -1,9 +1,9 @@
-/* A silo whose actor type has homes. It runs the host of libqvt (client/host/homes/host.h), and drives it as libqvt does: it
+/* A silo whose actor type has homes. It runs the host of libqvt (client/lib/host/homes/host.h), and drives it as libqvt does: it
  * registers, sends heartbeats, watches, carries chunks to other silos and ends moves. */
 #ifndef QVT_TESTS_SIMULATION_HOMED_SILO_H
 #define QVT_TESTS_SIMULATION_HOMED_SILO_H
 
-#include "client/host/homes/host.h"
+#include "client/lib/host/homes/host.h"
 #include "tests/simulation/call.h"
 
 #define HOMED_TYPE "A"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
-#include "client/host/homes/state.h"
+#include "client/lib/host/homes/state.h"
 #include "tests/simulation/world.h"
 
 #define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)

@@ -2,7 +2,7 @@
 #ifndef QVT_TESTS_SIMULATION_RELEASE_H
 #define QVT_TESTS_SIMULATION_RELEASE_H
 
-#include "server/mirror/rollout.h"
+#include "server/mirror/rollouts/rollout.h"
 #include "server/record/change.h"
 #include "tests/simulation/deployment.h"
 #include "tests/simulation/releaser.h"

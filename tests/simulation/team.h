@@ -3,8 +3,8 @@
 #ifndef QVT_TESTS_SIMULATION_TEAM_H
 #define QVT_TESTS_SIMULATION_TEAM_H
 
-#include "server/mirror/rollout.h"
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/rollout.h"
+#include "server/mirror/rollouts/service.h"
 #include "tests/simulation/deployment.h"
 
 /* Builds are numbered from 0, which runs at the beginning. The number is the `minor` of the pods. */

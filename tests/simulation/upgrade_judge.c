@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "server/mirror/drain.h"
-#include "server/mirror/rollout.h"
+#include "server/mirror/drains/drain.h"
+#include "server/mirror/rollouts/rollout.h"
 #include "server/record/silo_view.h"
 #include "tests/simulation/world.h"
 

@@ -16,17 +16,17 @@ REGISTRY = ["server/record", "server/mirror", "server/propose"]
 MESSAGES = CORE + ["common/rpc/include", "generated"]
 BELOW_API = CORE + RPC + REGISTRY + ["common/credentials", "generated", "server/identity", "server/store", "server/replica"]
 BELOW_CLIENT = CORE + RPC + ["generated", "client/include"]
-THIN_CLIENT = BELOW_CLIENT + ["client/codec", "client/cache", "client/core"]
+THIN_CLIENT = BELOW_CLIENT + ["client/lib/codec", "client/lib/cache", "client/lib/core"]
 BELOW_CLI = BELOW_CLIENT + ["common/json", "common/credentials"]
 MAY_INCLUDE = {
     "common/base": [],
-    "common/rules": ["common/base", "common/rules/finding.h", "common/rules/tally.h"],
+    "common/rules": ["common/base", "common/rules/guard/finding.h", "common/rules/guard/tally.h"],
     # The tracker and qvtctl both resolve these settings from the messages of policies.
-    "common/rules/rollout_settings.h": ["generated/protobuf-c"],
-    "common/rules/rollout_settings.c": CORE,
+    "common/rules/rollouts/rollout_settings.h": ["generated/protobuf-c"],
+    "common/rules/rollouts/rollout_settings.c": CORE,
     # These read findings from the messages of rollouts.
-    "common/rules/finding.h": ["generated/protobuf-c"],
-    "common/rules/tally.h": CORE + ["generated/protobuf-c"],
+    "common/rules/guard/finding.h": ["generated/protobuf-c"],
+    "common/rules/guard/tally.h": CORE + ["generated/protobuf-c"],
     "common/rpc/include": ["common/base/include"],
     "common/rpc/wire": ["common/base", "common/rpc/include"],
     "common/rpc/codec": ["common/base", "common/rpc/include", "common/rpc/wire"],
@@ -50,24 +50,24 @@ MAY_INCLUDE = {
     "server/gateway": BELOW_API + ["common/json", "server/api"],
     "server/app": BELOW_API + ["common/json", "server"],
     "client/include": ["common/base/include"],
-    "client/codec": BELOW_CLIENT,
+    "client/lib/codec": BELOW_CLIENT,
     # These two include each other: the core owns the cache, which watches through the core.
-    "client/cache": BELOW_CLIENT + ["client/codec", "client/core"],
-    "client/core": BELOW_CLIENT + ["client/codec", "client/cache"],
-    "client/local": THIN_CLIENT,
-    "client/host": THIN_CLIENT + ["client/local"],
-    "client/client_new.c": THIN_CLIENT + ["client/local"],
+    "client/lib/cache": BELOW_CLIENT + ["client/lib/codec", "client/lib/core"],
+    "client/lib/core": BELOW_CLIENT + ["client/lib/codec", "client/lib/cache"],
+    "client/lib/local": THIN_CLIENT,
+    "client/lib/host": THIN_CLIENT + ["client/lib/local"],
+    "client/lib/client_new.c": THIN_CLIENT + ["client/lib/local"],
     # qvtctl and libqvt use one rule to tell a tracker from another program.
-    "client/cli": BELOW_CLI + ["client/core/tracker_error.h"],
-    "client/wrapper": BELOW_CLI + ["client/cli"],
-    "client/release": BELOW_CLI + ["client/cli", "client/wrapper/process.h"],
-    "client/proxy": BELOW_CLI + ["client/cli"],
-    "client/proxy/known.c": BELOW_CLI + ["client/cli", "client/proxy", "client/cache/routes.h"],
-    "client/proxy/haproxy": BELOW_CLI + ["client/cli", "client/proxy", "client/wrapper/process.h"],
+    "client/qvtctl/cli": BELOW_CLI + ["client/lib/core/tracker_error.h"],
+    "client/qvtctl/wrapper": BELOW_CLI + ["client/qvtctl/cli"],
+    "client/qvtctl/release": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/wrapper/process.h"],
+    "client/qvtctl/proxy": BELOW_CLI + ["client/qvtctl/cli"],
+    "client/qvtctl/proxy/known.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/lib/cache/routes.h"],
+    "client/qvtctl/proxy/haproxy": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/qvtctl/wrapper/process.h"],
     # Only the router joins the general parts with those for HAProxy.
-    "client/proxy/router.c": BELOW_CLI + ["client/cli", "client/proxy"],
-    "client/proxy/router.h": BELOW_CLI + ["client/cli", "client/proxy"],
-    "client/cli/commands": BELOW_CLI + ["client/cli", "client/proxy", "client/wrapper"],
+    "client/qvtctl/proxy/router.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy"],
+    "client/qvtctl/proxy/router.h": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy"],
+    "client/qvtctl/cli/commands": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/qvtctl/wrapper"],
     "examples": ["common/base/include", "common/rpc/include", "client/include"],
 }
 
@@ -84,7 +84,7 @@ PURE_HEADERS = {
     **{layer: ["xxhash.h", "protobuf-c/protobuf-c.h"] for layer in REGISTRY},
 }
 # These layers have no clock, no log, no thread and no I/O, so they must not include the headers below.
-WITHOUT_EFFECTS = {"common/rules", "common/rules/rollout_settings.c", *REGISTRY}
+WITHOUT_EFFECTS = {"common/rules", "common/rules/rollouts/rollout_settings.c", *REGISTRY}
 EFFECT_HEADERS = {"time.h", "sys/time.h", "sys/timerfd.h", "uv.h", "pthread.h", "threads.h", "unistd.h", "fcntl.h"}
 EFFECT_HEADERS |= {"common/base/clock.h", "common/base/log.h", "common/base/environment.h", "common/base/secret_file.h"}
 

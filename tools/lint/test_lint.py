@@ -29,8 +29,8 @@ HEADERS = [
     "server/api/find.h",
     "server/app/app.h",
     "client/include/qvt/client.h",
-    "client/host/activity.h",
-    "client/local/cluster.h",
+    "client/lib/host/activity.h",
+    "client/lib/local/cluster.h",
     "generated/silo.pb-c.h",
     "generated/silo_server.h",
 ]
@@ -97,7 +97,7 @@ class Layers(Scratch):
         self.expect_fault("common/rules/a.c", "<pthread.h>", "layer common/rules must not include pthread.h")
 
     def test_angle_brackets_do_not_hide_a_layer(self):
-        self.expect_fault("client/core/a.c", "<server/mirror/state.h>", "must not include server/mirror")
+        self.expect_fault("client/lib/core/a.c", "<server/mirror/state.h>", "must not include server/mirror")
 
     def test_registry_sees_messages_only(self):
         self.expect_fault("server/mirror/a.c", '"generated/silo_server.h"', "only messages")
@@ -109,7 +109,7 @@ class Layers(Scratch):
         self.expect_fault("server/store/a.c", '"server/api/find.h"', "must not include server/api")
 
     def test_client_does_not_include_the_server(self):
-        self.expect_fault("client/core/a.c", '"server/mirror/state.h"', "must not include server/mirror")
+        self.expect_fault("client/lib/core/a.c", '"server/mirror/state.h"', "must not include server/mirror")
 
     def test_mirror_does_not_include_propose(self):
         self.expect_fault("server/mirror/a.c", '"server/propose/command.h"', "must not include server/propose")
@@ -118,13 +118,13 @@ class Layers(Scratch):
         self.expect_fault("server/record/a.c", '"server/mirror/state.h"', "must not include server/mirror")
 
     def test_core_of_the_client_does_not_include_the_host(self):
-        self.expect_fault("client/core/a.c", '"client/host/activity.h"', "must not include client/host")
+        self.expect_fault("client/lib/core/a.c", '"client/lib/host/activity.h"', "must not include client/lib/host")
 
     def test_core_of_the_client_does_not_include_the_local_tracker(self):
-        self.expect_fault("client/core/a.c", '"client/local/cluster.h"', "must not include client/local")
+        self.expect_fault("client/lib/core/a.c", '"client/lib/local/cluster.h"', "must not include client/lib/local")
 
     def test_cli_does_not_include_the_server(self):
-        self.expect_fault("client/cli/a.c", '"server/store/store.h"', "must not include server/store")
+        self.expect_fault("client/qvtctl/cli/a.c", '"server/store/store.h"', "must not include server/store")
 
     def test_generator_does_not_include_rpc(self):
         self.expect_fault("tools/generator/a.c", '"rpc/call/call.h"', "must not include common/rpc/call")
@@ -133,8 +133,8 @@ class Layers(Scratch):
         self.expect_fault("common/rpc/wire/a.c", '"frame.h"', "is no path from the source root")
 
     def test_general_parts_of_the_proxy_do_not_include_those_for_haproxy(self):
-        self.write("client/proxy/haproxy/backend.h", "")
-        self.expect_fault("client/proxy/a.c", '"client/proxy/haproxy/backend.h"', "must not include client/proxy/haproxy")
+        self.write("client/qvtctl/proxy/haproxy/backend.h", "")
+        self.expect_fault("client/qvtctl/proxy/a.c", '"client/qvtctl/proxy/haproxy/backend.h"', "must not include client/qvtctl/proxy/haproxy")
 
     def test_every_folder_has_a_layer(self):
         self.write("server/extra/a.c", "")
@@ -143,7 +143,7 @@ class Layers(Scratch):
     def test_arrows_downward_are_clean(self):
         self.expect_clean("server/app/a.c", '"server/api/find.h"', '"rpc/call/call.h"', "<uv.h>", "<time.h>")
         self.expect_clean("server/mirror/a.c", '"base/buf.h"', '"qvt/status.h"', '"generated/silo.pb-c.h"')
-        self.expect_clean("client/core/a.c", '"qvt/client.h"', '"qvt/rpc/server.h"', '"rules/semver.h"')
+        self.expect_clean("client/lib/core/a.c", '"qvt/client.h"', '"qvt/rpc/server.h"', '"rules/semver.h"')
 
 
 class Sources(Scratch):

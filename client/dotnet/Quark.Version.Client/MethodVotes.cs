@@ -9,7 +9,7 @@ internal sealed record NamedCall(string Method, int Slot);
 
 /// <summary>
 /// Counts a silo's calls by method, and keeps each slot's first answer as its vote. The limits are for all types together.
-/// The rules are those of client/core/method_counts.c. Lock the object to call its methods.
+/// The rules are those of client/lib/core/method_counts.c. Lock the object to call its methods.
 /// </summary>
 internal sealed class MethodVotes
 {

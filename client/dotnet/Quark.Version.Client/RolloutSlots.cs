@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Quark.Version.Client;
 
-/// <summary>Which actors belong to the target of a rollout. The rule is that of common/rules/rollout.c and docs/reference/versions.md.</summary>
+/// <summary>Which actors belong to the target of a rollout. The rule is that of common/rules/rollouts/rollout.c and docs/reference/versions.md.</summary>
 public static class RolloutSlots
 {
     /// <summary>How many slots there are.</summary>

@@ -16,7 +16,7 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "qvt/rpc/message.h"
 #include "server/identity/authorizer.h"
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/mirror/many.h"
 #include "server/api/find/demand.h"
 #include "server/api/find/many_silos.h"

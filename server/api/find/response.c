@@ -2,7 +2,7 @@
 
 #include "quark/version/v1/homes.fields.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/mirror/many.h"
 
 /* Adds the version as the silo wrote it, if older programs need it in another form. */

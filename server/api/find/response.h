@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_API_FIND_RESPONSE_H
 #define QVT_SERVER_API_FIND_RESPONSE_H
 
-#include "rules/home.h"
+#include "rules/homes/home.h"
 #include "server/mirror/registry.h"
 #include "server/api/encode.h"
 

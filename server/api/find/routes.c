@@ -18,7 +18,7 @@
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/routes.h"
 #include "server/identity/authorizer.h"
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/mirror/many.h"
 #include "server/mirror/touched_types.h"
 #include "server/record/message_time.h"

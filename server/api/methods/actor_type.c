@@ -11,7 +11,7 @@
 #include "server/api/methods/stop_check.h"
 #include "server/api/page.h"
 #include "server/api/write.h"
-#include "server/control/versions.h"
+#include "server/control/drains/versions.h"
 
 /* A list under way. The key of an entry is "TYPE\0VERSION", "TYPE\0?RANGE" without a version, and "TYPE\0!" for a rest. There are two buffers for keys, because the page still
  * points to the last key while the next one is made. */

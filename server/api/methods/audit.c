@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "rules/home.h"
+#include "rules/homes/home.h"
 #include "rules/validate.h"
 #include "server/mirror/audit.h"
 #include "server/record/message_time.h"

@@ -15,7 +15,7 @@
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/api/answer.h"
 #include "server/api/handlers.h"
-#include "server/mirror/claim.h"
+#include "server/mirror/rollouts/claim.h"
 
 typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
 

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_API_METHODS_HOME_LOADS_H
 #define QVT_SERVER_API_METHODS_HOME_LOADS_H
 
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/api/read.h"
 
 struct shown_loads {

@@ -2,7 +2,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/mirror/homes.h"
+#include "server/mirror/homes/homes.h"
 #include "server/mirror/many.h"
 #include "server/api/find/response.h"
 #include "server/api/handlers.h"

@@ -1,7 +1,7 @@
 /* The methods about policies. GetPolicy answers with the rules in force, also those that a policy inherits. */
 #include "base/check.h"
 #include "quark/version/v1/policy.fields.h"
-#include "rules/rollout_settings.h"
+#include "rules/rollouts/rollout_settings.h"
 #include "server/api/handlers.h"
 #include "server/api/page.h"
 #include "server/api/write.h"

@@ -11,7 +11,7 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/propose/rollout_action.h"
+#include "server/propose/rollouts/rollout_action.h"
 #include "server/api/find/demand.h"
 #include "server/api/handlers.h"
 #include "server/api/loads.h"
@@ -21,8 +21,8 @@
 #include "server/api/page.h"
 #include "server/api/problems/problems.h"
 #include "server/api/write.h"
-#include "server/control/cut_off.h"
-#include "server/mirror/homes.h"
+#include "server/control/rollouts/cut_off.h"
+#include "server/mirror/homes/homes.h"
 
 /* ---- reads ---- */
 
@@ -277,7 +277,7 @@ API_HANDLER(handle_start_rollout, StartRollout)
                             .unchanged_field = START_ROLLOUT_RESPONSE_FIELD_UNCHANGED));
 }
 
-/* Changes a copy of the rollout as server/propose/rollout.c would, as far as the shares depend on it. Returns whether the action would
+/* Changes a copy of the rollout as server/propose/rollouts/rollout.c would, as far as the shares depend on it. Returns whether the action would
  * change anything. The action was not refused. */
 static bool apply_to_copy(rollout_message *copy, comparison_message *finding, int action, bool is_gradual)
 {

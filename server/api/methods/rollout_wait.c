@@ -5,8 +5,8 @@
 
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "rules/finding.h"
-#include "rules/tally.h"
+#include "rules/guard/finding.h"
+#include "rules/guard/tally.h"
 #include "server/api/advice.h"
 #include "server/mirror/registry.h"
 

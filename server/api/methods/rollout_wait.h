@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_API_METHODS_ROLLOUT_WAIT_H
 #define QVT_SERVER_API_METHODS_ROLLOUT_WAIT_H
 
-#include "server/mirror/rollout.h"
+#include "server/mirror/rollouts/rollout.h"
 #include "server/api/encode.h"
 
 enum { ROLLOUT_WAIT_TEXT_MAX = 1024 };

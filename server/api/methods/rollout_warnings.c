@@ -9,10 +9,10 @@
 
 #include "base/utf8.h"
 #include "rules/range.h"
-#include "server/mirror/type_rollout.h"
+#include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/many.h"
 #include "server/api/problems/problems.h"
-#include "server/control/questions.h"
+#include "server/control/drains/questions.h"
 
 /* A warning names at most CALLERS_NAMED callers, of the first CALLERS_READ that it finds. */
 #define CALLERS_NAMED 5u

@@ -3,8 +3,8 @@
 #define QVT_SERVER_API_METHODS_ROLLOUT_WARNINGS_H
 
 #include "server/api/encode.h"
-#include "server/control/demand.h"
-#include "server/control/rollout.h"
+#include "server/control/drains/demand.h"
+#include "server/control/rollouts/rollout.h"
 
 struct cluster;
 

@@ -1,7 +1,7 @@
 /* The methods about services. ListServices fails for a bad name or page token. server/propose makes all refusals of writes. */
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/service.h"
 #include "server/api/handlers.h"
 #include "server/api/page.h"
 #include "server/api/problems/problems.h"

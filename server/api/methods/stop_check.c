@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
-#include "rules/rollout.h"
+#include "rules/rollouts/rollout.h"
 #include "server/api/answer.h"
 #include "server/api/find/demand.h"
 #include "server/api/handlers.h"

@@ -3,7 +3,7 @@
 #define QVT_SERVER_API_METHODS_STOP_CHECK_H
 
 #include "server/api/api_impl.h"
-#include "server/control/stop_check.h"
+#include "server/control/drains/stop_check.h"
 
 /* Goes on with a request. has_heard is false if other trackers may know callers that this one does not. */
 typedef void (*stop_go_on)(struct api *api, qvt_rpc_unary *unary, const void *request, bool has_heard);

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "base/utf8.h"
-#include "server/mirror/type_rollout.h"
-#include "server/mirror/type_state.h"
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/mirror/rollouts/type_state.h"
 #include "server/api/loads.h"
 #include "server/api/problems/problems.h"
 

@@ -1,8 +1,8 @@
 /* Finds current builds and versions that fail most of their calls. */
 #include "base/utf8.h"
 #include "server/api/problems/problems.h"
-#include "server/mirror/type_state.h"
-#include "server/mirror/version_facts.h"
+#include "server/mirror/rollouts/type_state.h"
+#include "server/mirror/rollouts/version_facts.h"
 #include "server/record/silo_view.h"
 
 /* The calls of the short time count, unless they are too few. */

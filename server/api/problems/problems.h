@@ -6,9 +6,9 @@
 #define QVT_SERVER_API_PROBLEMS_PROBLEMS_H
 
 #include "quark/version/v1/version_tracker.fields.h"
-#include "rules/finding.h"
-#include "server/mirror/lineup.h"
-#include "server/mirror/owner.h"
+#include "rules/guard/finding.h"
+#include "server/mirror/rollouts/lineup.h"
+#include "server/mirror/rollouts/owner.h"
 #include "server/api/advice.h"
 #include "server/api/api_impl.h"
 

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "base/utf8.h"
-#include "server/mirror/drain.h"
+#include "server/mirror/drains/drain.h"
 #include "server/api/loads.h"
 #include "server/api/methods/rollout_wait.h"
 #include "server/api/problems/problems.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
-#include "server/mirror/drain.h"
+#include "server/mirror/drains/drain.h"
 #include "server/api/problems/problems.h"
 
 #define JOINING_MAX_US INT64_C(60000000)

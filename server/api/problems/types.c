@@ -4,11 +4,11 @@
 
 #include "base/utf8.h"
 #include "server/mirror/contracts.h"
-#include "server/mirror/homes.h"
-#include "server/mirror/version_facts.h"
+#include "server/mirror/homes/homes.h"
+#include "server/mirror/rollouts/version_facts.h"
 #include "server/api/find/demand.h"
 #include "server/api/problems/problems.h"
-#include "server/control/versions.h"
+#include "server/control/drains/versions.h"
 
 static struct problem begin_problem(enum proto_problem_kind kind, enum proto_severity severity, const char *details,
                                     qvt_slice actor_type)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "rules/home.h"
+#include "rules/homes/home.h"
 #include "server/record/silo_view.h"
 
 /* Filters of about one size share their room, so the largest ones cannot keep the usual ones out. A small filter costs no

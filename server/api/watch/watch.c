@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "server/identity/authorizer.h"
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/service.h"
 #include "server/record/silo_view.h"
 #include "server/api/answer.h"
 #include "server/api/api_impl.h"

@@ -10,7 +10,7 @@
 #include "qvt/error.h"
 #include "quark/version/v1/version_tracker.pb-c.h"
 #include "rules/position.h"
-#include "server/control/acks.h"
+#include "server/control/drains/acks.h"
 
 struct cluster;
 struct api;

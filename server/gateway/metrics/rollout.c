@@ -1,6 +1,6 @@
 /* The metrics of the last rollout and of the current version of each actor type, and of the builds of each service. */
 #include "base/utf8.h"
-#include "rules/finding.h"
+#include "rules/guard/finding.h"
 #include "server/gateway/metrics/metrics.h"
 #include "server/api/metrics.h"
 

@@ -6,10 +6,10 @@
 #include <stdio.h>
 
 #include "base/text_hash.h"
-#include "rules/rollout.h"
-#include "rules/tally.h"
-#include "rules/verdict.h"
-#include "rules/voter.h"
+#include "rules/guard/tally.h"
+#include "rules/guard/verdict.h"
+#include "rules/guard/voter.h"
+#include "rules/rollouts/rollout.h"
 
 #define SECOND_US INT64_C(1000000)
 

@@ -2,7 +2,7 @@
 #ifndef QVT_BENCH_GUARD_SITE_H
 #define QVT_BENCH_GUARD_SITE_H
 
-#include "rules/endpoint.h"
+#include "rules/guard/endpoint.h"
 
 struct request {
     double time_s;

@@ -14,8 +14,8 @@ BUILD = Path(os.environ["QVT_BIN_DIR"]).parent
 SANITIZE = os.environ.get("QVT_SANITIZE", "")
 HERE = ROOT / "tests/integration/actor_types"
 # What the library does with declarations, built by each compiler in each way, without the rest.
-LIBRARY = ["client/host/modules.c", "client/core/error_log.c", "client/core/options.c", "common/base/log.c"]
-LIBRARY += [f"client/codec/{name}.c" for name in ("binder", "decode", "field_tables", "pack", "silo_copy")]
+LIBRARY = ["client/lib/host/modules.c", "client/lib/core/error_log.c", "client/lib/core/options.c", "common/base/log.c"]
+LIBRARY += [f"client/lib/codec/{name}.c" for name in ("binder", "decode", "field_tables", "pack", "silo_copy")]
 LIBRARY += [f"generated/nanopb/google/protobuf/{name}.pb.c" for name in ("duration", "timestamp")]
 LIBRARY += ["common/rules/scan.c", "common/rules/semver.c", "common/base/trim.c"]
 LIBRARY += [f"common/base/{name}.c" for name in ("environment", "secret_file", "text_source")]

@@ -1,17 +1,25 @@
-qvt_library(rules_scene SOURCES lineups.c scene.c LINK qvt_guard_rules dep::cunit)
+qvt_library(rules_scene SOURCES rollouts/lineups.c scene.c LINK qvt_guard_rules dep::cunit)
 
-foreach(module IN ITEMS address build_key builds comparison crashes drain etag fallback health home_load home_pace home_plan incarnation limits semver range placement placement_builds placement_combine placement_match placement_rollout placement_rules placement_sort placement_walk position readiness rollout_plan rollout routes shares watch_names)
-    qvt_test(rules_${module}_test SOURCES ${module}_test.c LINK rules_scene test_support qvt_guard_rules)
+foreach(path IN ITEMS
+        address etag health incarnation limits placement placement_combine placement_match placement_rules
+        placement_sort placement_walk position range routes semver watch_names
+        drains/drain
+        guard/comparison guard/crashes guard/fallback
+        homes/home_load homes/home_pace homes/home_plan
+        rollouts/build_key rollouts/builds rollouts/placement_builds rollouts/placement_rollout rollouts/readiness
+        rollouts/rollout rollouts/rollout_plan rollouts/shares)
+    cmake_path(GET path FILENAME module)
+    qvt_test(rules_${module}_test SOURCES ${path}_test.c LINK rules_scene test_support qvt_guard_rules)
 endforeach()
 
-qvt_test(rules_builds_stories_test SOURCES builds_stories_test.c workload.c LINK test_support qvt_guard_rules)
-qvt_test(rules_endpoint_test SOURCES endpoint_test.c LINK test_support qvt_guard_rules)
-qvt_test(rules_tally_test SOURCES tally_test.c LINK test_support qvt_guard_rules qvt_messages)
-qvt_test(rules_finding_test SOURCES finding_test.c LINK test_support qvt_guard_rules qvt_messages)
-qvt_test(rules_verdict_silence_test SOURCES verdict_silence_test.c LINK test_support qvt_guard_rules)
-qvt_test(rules_verdict_quiet_test SOURCES verdict_quiet_test.c LINK test_support qvt_guard_rules)
-qvt_test(rules_verdict_pins_test SOURCES verdict_pins_test.c LINK test_support qvt_guard_rules)
-qvt_test(rules_verdict_worlds_test SOURCES verdict_worlds_test.c LINK test_support qvt_guard_rules LABELS soak)
-qvt_test(rules_guard_sites_test SOURCES guard_sites_test.c LINK test_support qvt_bench_player LABELS slow)
+qvt_test(rules_builds_stories_test SOURCES rollouts/builds_stories_test.c rollouts/workload.c LINK test_support qvt_guard_rules)
+qvt_test(rules_endpoint_test SOURCES guard/endpoint_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_tally_test SOURCES guard/tally_test.c LINK test_support qvt_guard_rules qvt_messages)
+qvt_test(rules_finding_test SOURCES guard/finding_test.c LINK test_support qvt_guard_rules qvt_messages)
+qvt_test(rules_verdict_silence_test SOURCES guard/verdict_silence_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_verdict_quiet_test SOURCES guard/verdict_quiet_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_verdict_pins_test SOURCES guard/verdict_pins_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_verdict_worlds_test SOURCES guard/verdict_worlds_test.c LINK test_support qvt_guard_rules LABELS soak)
+qvt_test(rules_guard_sites_test SOURCES guard/guard_sites_test.c LINK test_support qvt_bench_player LABELS slow)
 
 target_link_libraries(rules_placement_walk_test PRIVATE test_alloc)

@@ -1,9 +1,11 @@
-foreach(module IN ITEMS demand stop_check versions)
-    qvt_test(server_control_${module}_test SOURCES ${module}_test.c asking.c LINK registry_scene qvt_control test_support)
+foreach(path IN ITEMS
+        drains/demand drains/stop_check drains/versions)
+    cmake_path(GET path FILENAME module)
+    qvt_test(server_control_${module}_test SOURCES ${path}_test.c drains/asking.c LINK registry_scene qvt_control test_support)
 endforeach()
 
-qvt_test(server_control_attendance_test SOURCES attendance_test.c LINK qvt_control test_support)
-qvt_test(server_control_traffic_test SOURCES traffic_test.c LINK replica_world qvt_control test_support)
+qvt_test(server_control_attendance_test SOURCES guard/attendance_test.c LINK qvt_control test_support)
+qvt_test(server_control_traffic_test SOURCES guard/traffic_test.c LINK replica_world qvt_control test_support)
 
 # It runs protoc.
 qvt_test(server_control_exchange_test SOURCES exchange_test.c LINK replica_world qvt_control test_support)

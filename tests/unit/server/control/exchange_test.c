@@ -6,9 +6,9 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/control/acks.h"
-#include "server/control/calls.h"
-#include "server/control/demand.h"
+#include "server/control/drains/acks.h"
+#include "server/control/drains/demand.h"
+#include "server/control/guard/calls.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/world.h"
 

@@ -4,12 +4,12 @@
 #include <CUnit/CUnit.h>
 
 #include "server/mirror/audit.h"
-#include "server/mirror/drain.h"
-#include "server/mirror/rollout.h"
-#include "server/mirror/service.h"
+#include "server/mirror/drains/drain.h"
+#include "server/mirror/rollouts/rollout.h"
+#include "server/mirror/rollouts/service.h"
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"
-#include "tests/unit/server/propose/rollout_scene.h"
+#include "tests/unit/server/propose/rollouts/rollout_scene.h"
 
 #define SECOND_US INT64_C(1000000)
 #define TYPES "Order=1.0.0 Cart=1.0.0"

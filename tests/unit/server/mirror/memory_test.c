@@ -6,7 +6,7 @@
 
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"
-#include "tests/unit/server/propose/rollout_scene.h"
+#include "tests/unit/server/propose/rollouts/rollout_scene.h"
 
 /* Proposes, then applies to a registry with an open walk; the failing allocation is in one of them. */
 static qvt_status propose_and_apply(struct scene *scene, const struct command *command)

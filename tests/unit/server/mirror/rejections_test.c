@@ -2,11 +2,11 @@
 #include <CUnit/CUnit.h>
 
 #include "server/mirror/audit.h"
-#include "server/mirror/type_state.h"
-#include "server/mirror/rollout.h"
-#include "server/mirror/service.h"
+#include "server/mirror/rollouts/type_state.h"
+#include "server/mirror/rollouts/rollout.h"
+#include "server/mirror/rollouts/service.h"
 #include "tests/support/suite.h"
-#include "tests/unit/server/propose/rollout_scene.h"
+#include "tests/unit/server/propose/rollouts/rollout_scene.h"
 
 #define SECOND_US INT64_C(1000000)
 

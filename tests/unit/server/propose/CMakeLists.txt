@@ -1,7 +1,12 @@
 # Requests, questions and rules for whatever keeps a registry; the scene keeps one alone. Other suites use them too.
 qvt_library(registry_rules SOURCES questions.c requests.c seed_rules.c LINK qvt_propose test_support dep::cunit)
-qvt_library(registry_scene SOURCES rollout_scene.c scene.c LINK registry_rules)
+qvt_library(registry_scene SOURCES rollouts/rollout_scene.c scene.c LINK registry_rules)
 
-foreach(module IN ITEMS drain homes readiness register rollout seed service settling type_rollout upgrade_records request_check write)
-    qvt_test(server_propose_${module}_test SOURCES ${module}_test.c LINK registry_scene test_support)
+foreach(path IN ITEMS
+        register request_check seed upgrade_records write
+        drains/drain
+        homes/homes
+        rollouts/readiness rollouts/rollout rollouts/service rollouts/settling rollouts/type_rollout)
+    cmake_path(GET path FILENAME module)
+    qvt_test(server_propose_${module}_test SOURCES ${path}_test.c LINK registry_scene test_support)
 endforeach()

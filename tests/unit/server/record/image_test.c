@@ -4,11 +4,11 @@
 #include <CUnit/CUnit.h>
 
 #include "base/wire.h"
-#include "server/mirror/drain.h"
-#include "server/mirror/rollout.h"
+#include "server/mirror/drains/drain.h"
+#include "server/mirror/rollouts/rollout.h"
 #include "server/mirror/state.h"
 #include "tests/support/suite.h"
-#include "tests/unit/server/propose/rollout_scene.h"
+#include "tests/unit/server/propose/rollouts/rollout_scene.h"
 
 static unsigned parsed;
 

@@ -1,7 +1,7 @@
 /* The store was emptied and another replica began it anew: what this one still knows comes back. */
 #include <CUnit/CUnit.h>
 
-#include "server/control/drain.h"
+#include "server/control/drains/drain.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/held_store.h"
 #include "tests/unit/server/replica/world.h"

@@ -1,0 +1,512 @@
+/* Publishes the snapshots from which finds are answered, and keeps the queries that finds have asked. Between
+ * cache_init and cache_deinit, only the loop thread calls these functions.
+ *
+ * When the mirror changes, cache_publish posts a job. The job makes new tables for the types that changed, and prepares
+ * the answer to each query about them. Then it swaps in a new snapshot. What the old snapshot showed is freed when
+ * no reader uses it any more. After a slow publication the cache rests for a while. The feed's timer calls
+ * cache_report, which tells the tracker how often each query was asked.
+ *
+ * If memory runs out, the old snapshot stays, and the cache tries again after the rest. A mirror that has lost a record
+ * is never published. */
+#include "client/lib/cache/cache.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/text_hash.h"
+#include "client/lib/codec/watch_message.h"
+#include "client/lib/core/client.h"
+#include "client/lib/core/watch.h"
+#include "rules/validate.h"
+
+/* How long an answer may be used, as with a tracker's default --cache-ttl. */
+#define CACHE_TTL_MS 10000u
+
+/* Publishing may take a fifth of the loop's time, so the cache rests four times as long as it published. */
+#define REST_FACTOR 4
+#define REST_LEAST_US 250
+
+/* A query is forgotten if nobody asked it during this many reports. */
+#define IDLE_TICKS_MAX 6u
+
+/* The tracker counts demand in buckets of 10 s, so every second tick reports. */
+#define TICK_MS 5000
+#define REPORT_US 9000000
+
+/* If the actors of a type get more different answers than this, each find is answered from the table. */
+#define GROUPS_MAX 64u
+
+/* ---- snapshots ---- */
+
+static void free_snapshot(struct retired *retired)
+{
+    free(LIST_ENTRY(retired, struct snapshot, retired));
+}
+
+static void free_found(struct retired *retired)
+{
+    found_unref(LIST_ENTRY(retired, struct found, retired));
+}
+
+static void free_retired_query(struct retired *retired)
+{
+    struct cached_query *query = LIST_ENTRY(retired, struct cached_query, retired);
+    reader_counter_give(query->counter);
+    free(query);
+}
+
+static void free_choice(struct retired *retired)
+{
+    free(LIST_ENTRY(retired, struct choice, retired));
+}
+
+static void free_table(struct retired *retired)
+{
+    type_table_unref(LIST_ENTRY(retired, struct type_table, retired));
+}
+
+static void retire_found(struct cache *cache, struct found *found)
+{
+    retire_push(&cache->replaced, &found->retired, found, free_found);
+}
+
+static void drop_answer(struct cache *cache, struct cached_query *query)
+{
+    struct choice *choice = query->choice;
+    if (choice != NULL) {
+        for (uint32_t i = 0; i < choice->count; i++) {
+            retire_found(cache, choice->of_group[i]);
+        }
+        retire_push(&cache->replaced, &choice->retired, NULL, free_choice);
+    } else if (query->found != NULL) {
+        retire_found(cache, query->found);
+    }
+    query->found = NULL;
+    query->choice = NULL;
+}
+
+static void drop_mirror(struct cache *cache)
+{
+    if (cache->mirror == NULL) {
+        return;
+    }
+    struct mirror_type *type;
+    for (size_t cursor = 0; (type = table_next(&cache->mirror->types, &cursor)) != NULL;) {
+        if (type->table != NULL) {
+            retire_push(&cache->replaced, &type->table->retired, NULL, free_table);
+            type->table = NULL;
+        }
+    }
+    mirror_free(cache->mirror);
+    cache->mirror = NULL;
+}
+
+/* If one of the answers cannot be made, none is kept. */
+static void prepare_choice(struct cache *cache, struct cached_query *query, struct type_table *table)
+{
+    const struct placement_groups *groups = table->groups;
+    struct choice *choice = calloc(1, sizeof *choice + groups->count * sizeof(struct found *));
+    if (choice == NULL) {
+        return;
+    }
+    query->choice = choice;
+    for (uint32_t slot = 0; choice->count < groups->count; slot++) {
+        if (groups->of_slot[slot] != choice->count) {
+            continue;
+        }
+        if (found_answer_for(&choice->of_group[choice->count], table, &query->request, slot) != QVT_OK) {
+            drop_answer(cache, query);
+            return;
+        }
+        choice->count++;
+    }
+    query->found = choice->of_group[0];
+}
+
+/* The answer to an invalid find, such as CLOSEST without version, is not kept. */
+static void prepare(struct cache *cache, struct cached_query *query, struct type_table *table)
+{
+    drop_answer(cache, query);
+    if (query->request.actor_id == NULL || table->groups == NULL) {
+        (void)!found_answer_for(&query->found, table, &query->request, 0);
+    } else if (table->groups->count <= GROUPS_MAX) {
+        prepare_choice(cache, query, table);
+    }
+}
+
+static struct type_table *table_of(const struct cache *cache, const struct cached_query *query)
+{
+    const struct mirror_type *type = mirror_type(cache->mirror, query->request.actor_type);
+    return type == NULL ? NULL : type->table;
+}
+
+/* Makes new tables for the dirty types, and prepares answers from them. False: out of memory; some types are still
+ * dirty. */
+static bool refresh(struct cache *cache)
+{
+    while (!list_is_empty(&cache->mirror->dirty)) {
+        struct mirror_type *type = LIST_ENTRY(cache->mirror->dirty.next, struct mirror_type, dirty);
+        struct type_table *old;
+        if (mirror_refresh(cache->mirror, type, &old) != QVT_OK) {
+            return false;
+        }
+        if (old != NULL) {
+            retire_push(&cache->replaced, &old->retired, NULL, free_table);
+        }
+    }
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
+        struct type_table *table = table_of(cache, query);
+        if (table != NULL && (query->found == NULL || query->found->table != table)) {
+            prepare(cache, query, table);
+        }
+    }
+    return true;
+}
+
+static void describe(const struct cache *cache, qvt_answer *out)
+{
+    int64_t now_us = monotonic_us();
+    const struct snapshot *before = atomic_load_explicit(&cache->snapshot, memory_order_relaxed);
+    out->cache_ttl_ms = CACHE_TTL_MS;
+    out->is_stale = cache->mirror->has_lost_records;
+    out->is_aged = cache->is_interrupted || out->is_stale;
+    int64_t since_us = out->is_stale ? cache->loss_us : cache->heard_us;
+    out->age_ms = out->is_aged ? (uint32_t)((now_us - since_us) / 1000) : 0;
+    if (cache->shown != NULL && cache->shown->mirror == cache->mirror) {
+        out->position = cache->shown->position;
+    } else if (before != NULL) {
+        out->position = before->answer.position;
+    }
+}
+
+/* Half of the slots stay empty, so that a look-up ends soon. */
+static size_t slots_for(size_t count)
+{
+    size_t slots = 4;
+    while (slots < count * 2) {
+        slots *= 2;
+    }
+    return slots;
+}
+
+static qvt_status new_snapshot(struct snapshot **out, size_t queries, size_t types)
+{
+    size_t query_slots = slots_for(queries);
+    size_t type_slots = slots_for(types);
+    struct snapshot *snapshot = calloc(1, sizeof *snapshot + query_slots * sizeof(struct snapshot_query) +
+                                              type_slots * sizeof(struct snapshot_type));
+    if (snapshot == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    snapshot->queries = (struct snapshot_query *)(void *)(snapshot + 1);
+    snapshot->types = (struct snapshot_type *)(void *)(snapshot->queries + query_slots);
+    snapshot->query_slots = query_slots;
+    snapshot->type_slots = type_slots;
+    *out = snapshot;
+    return QVT_OK;
+}
+
+static void add_type(struct snapshot *snapshot, struct type_table *table)
+{
+    uint64_t hash = text_hash(table->actor_type, strlen(table->actor_type));
+    size_t i = hash & (snapshot->type_slots - 1);
+    while (snapshot->types[i].table != NULL) {
+        i = (i + 1) & (snapshot->type_slots - 1);
+    }
+    snapshot->types[i] = (struct snapshot_type){hash, table};
+}
+
+static void add_query(struct snapshot *snapshot, struct cached_query *query)
+{
+    size_t i = query->hash & (snapshot->query_slots - 1);
+    while (snapshot->queries[i].query != NULL) {
+        i = (i + 1) & (snapshot->query_slots - 1);
+    }
+    snapshot->queries[i] = (struct snapshot_query){query->hash, query, query->found, query->choice};
+}
+
+static qvt_status build(struct cache *cache, struct snapshot **out)
+{
+    struct snapshot *snapshot;
+    const struct table *types = &cache->mirror->types;
+    QVT_TRY(new_snapshot(&snapshot, cache->query_count, types->count));
+    struct mirror_type *type;
+    for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
+        add_type(snapshot, type->table);
+    }
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        add_query(snapshot, LIST_ENTRY(node, struct cached_query, node));
+    }
+    describe(cache, &snapshot->answer);
+    *out = snapshot;
+    return QVT_OK;
+}
+
+/* Call this when the snapshot that showed the replaced objects has been swapped out. */
+static void retire_replaced(struct cache *cache)
+{
+    struct retired *retired;
+    while ((retired = cache->replaced.first) != NULL) {
+        cache->replaced.first = retired->next;
+        retire_push(&cache->retired, retired, retired->held_as, retired->free);
+    }
+}
+
+void cache_acknowledge(struct cache *cache, const qvt_position *position)
+{
+    if (cache->shown != NULL && cache->shown->mirror == cache->mirror) {
+        watch_stream_acknowledge(cache->shown->watch, position);
+    }
+}
+
+/* False: out of memory. The old snapshot then stays, with all that it shows. */
+static bool publish(struct cache *cache)
+{
+    struct snapshot *snapshot;
+    if (!refresh(cache) || build(cache, &snapshot) != QVT_OK) {
+        return false;
+    }
+    struct snapshot *before = atomic_exchange(&cache->snapshot, snapshot);
+    if (before != NULL) {
+        retire_push(&cache->retired, &before->retired, &before->answer, free_snapshot);
+    }
+    retire_replaced(cache);
+    const qvt_client_options *options = &cache->client->options;
+    if (options->on_snapshot != NULL) {
+        options->on_snapshot(options->data);
+    } else {
+        cache_acknowledge(cache, &snapshot->answer.position);
+    }
+    return true;
+}
+
+static void on_pace(uv_timer_t *timer);
+
+static void publish_now(struct cache *cache)
+{
+    int64_t began_us = monotonic_us();
+    bool is_done = cache->mirror == NULL || cache->mirror->is_damaged || publish(cache);
+    int64_t took_us = monotonic_us() - began_us;
+    cache->is_publishing = !is_done || took_us > REST_LEAST_US;
+    cache->is_due = !is_done;
+    if (cache->is_publishing) {
+        uv_timer_start(&cache->pace, on_pace, 1 + (uint64_t)took_us * REST_FACTOR / 1000, 0);
+    }
+    retire_sweep(&cache->retired);
+}
+
+/* The rest is over. */
+static void on_pace(uv_timer_t *timer)
+{
+    struct cache *cache = timer->data;
+    cache->is_publishing = false;
+    if (cache->is_due) {
+        publish_now(cache);
+    }
+}
+
+static void on_publishing(struct job *job)
+{
+    struct cache *cache = LIST_ENTRY(job, struct cache, publishing);
+    if (!uv_is_closing((uv_handle_t *)&cache->pace)) {
+        publish_now(cache);
+    }
+}
+
+/* Publishes at most once in each turn of the loop, however many messages arrived. */
+void cache_publish(struct cache *cache)
+{
+    cache->is_due = true;
+    if (!cache->is_publishing) {
+        cache->is_publishing = true;
+        cache->publishing.run = on_publishing;
+        loop_post(&cache->client->loop, &cache->publishing);
+    }
+}
+
+void cache_show(struct cache *cache, struct mirror *mirror)
+{
+    if (cache->mirror != mirror) {
+        drop_mirror(cache);
+        cache->mirror = mirror;
+    }
+    cache_publish(cache);
+}
+
+/* The next snapshot is without the query. */
+static void forget_query(struct cache *cache, struct cached_query *query)
+{
+    list_remove(&query->node);
+    cache->query_count--;
+    drop_answer(cache, query);
+    retire_push(&cache->replaced, &query->retired, NULL, free_retired_query);
+    cache_publish(cache);
+}
+
+void cache_unpublish(struct cache *cache)
+{
+    struct snapshot *snapshot = atomic_exchange(&cache->snapshot, NULL);
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        drop_answer(cache, LIST_ENTRY(node, struct cached_query, node));
+    }
+    if (snapshot != NULL) {
+        retire_push(&cache->retired, &snapshot->retired, &snapshot->answer, free_snapshot);
+    }
+    drop_mirror(cache);
+    retire_replaced(cache);
+}
+
+/* ---- queries ---- */
+
+const char *cache_wanted_name(const void *item)
+{
+    return item;
+}
+
+qvt_status cache_want(struct cache *cache, const char *actor_type)
+{
+    if (table_find_named(&cache->wanted, cache_wanted_name, actor_type) != NULL ||
+        cache->wanted.count == CACHE_TYPES_MAX) {
+        return QVT_OK;
+    }
+    char *name = strdup(actor_type);
+    if (name == NULL || table_add_named(&cache->wanted, name, name) != QVT_OK) {
+        free(name);
+        return QVT_NO_MEMORY;
+    }
+    return QVT_OK;
+}
+
+static struct cached_query *find_same(const struct cache *cache, const struct cached_query *query)
+{
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
+        if (each->hash == query->hash && cached_query_is(each, &query->request, query->request.actor_id != NULL)) {
+            return each;
+        }
+    }
+    return NULL;
+}
+
+/* False: the cache does not keep the query, because it has an equal one or no counter is left. Without a counter,
+ * each such find is answered from the table. */
+static bool keep(struct cache *cache, struct cached_query *query)
+{
+    struct cached_query *same = find_same(cache, query);
+    if (same != NULL) {
+        same->extra += query->extra;
+    }
+    if (same != NULL || !reader_counter_take(&query->counter)) {
+        return false;
+    }
+    query->counted = reader_counter_sum(query->counter);
+    list_push_back(&cache->queries, &query->node);
+    cache->query_count++;
+    if (cache->mirror != NULL) {
+        cache_publish(cache);
+    }
+    return true;
+}
+
+void cache_note(struct cached_query *query)
+{
+    struct cache *cache = query->cache;
+    const char *actor_type = query->request.actor_type;
+    bool is_wanted =
+        validate_actor_type(qvt_slice_text(actor_type), "actor_type", NULL) == QVT_OK && !cache->client->is_leaving;
+    if (is_wanted && cache_want(cache, actor_type) == QVT_OK) {
+        cache_start(cache);
+    }
+    if (!is_wanted || !keep(cache, query)) {
+        free(query);
+    }
+}
+
+/* How often the query was asked since the last time. */
+static uint32_t take_count(struct cached_query *query)
+{
+    uint32_t sum = reader_counter_sum(query->counter);
+    uint32_t finds = sum - query->counted + query->extra;
+    query->counted = sum;
+    query->extra = 0;
+    return finds;
+}
+
+static bool is_idle(struct cached_query *query)
+{
+    bool was_asked = atomic_exchange_explicit(&query->is_asked, false, memory_order_relaxed);
+    query->idle_ticks = was_asked ? 0 : query->idle_ticks + 1;
+    return query->idle_ticks > IDLE_TICKS_MAX;
+}
+
+/* Without memory, the finds of this query are reported the next time. */
+static void add_count(struct buf *counts, struct cached_query *query, const char *silo_id)
+{
+    const size_t len = counts->len;
+    const uint32_t finds = take_count(query);
+    if (finds > 0 &&
+        watch_encode_count(counts, &query->request, find_caller(&query->request, silo_id), finds) != QVT_OK) {
+        counts->len = len;
+        query->extra += finds;
+    }
+}
+
+void cache_report(struct cache *cache)
+{
+    struct buf counts = BUF_INIT;
+    qvt_watch *watch = cache->shown == NULL ? NULL : cache->shown->watch;
+    const struct silo_copy *silo = cache->client->registration.silo;
+    bool is_open = watch != NULL && stream_is_open(&watch->stream);
+    struct list *next;
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = next) {
+        struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
+        next = node->next;
+        if (is_open) {
+            add_count(&counts, query, silo == NULL ? NULL : silo->options.silo_id);
+        }
+        if (is_idle(query)) {
+            forget_query(cache, query);
+        }
+    }
+    if (counts.len > 0) {
+        /* This fails only if the stream has ended or memory is out. The counts are then lost. */
+        (void)!stream_send(&watch->stream, buf_slice(&counts));
+    }
+    buf_deinit(&counts);
+}
+
+/* ---- the cache ---- */
+
+void cache_init(struct cache *cache, qvt_client *client, bool is_on)
+{
+    *cache = (struct cache){.client = client, .is_on = is_on, .tick_ms = TICK_MS, .report_us = REPORT_US};
+    atomic_init(&cache->snapshot, NULL);
+    atomic_init(&cache->telling, 0);
+    list_init(&cache->queries);
+    QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->pace) == 0);
+    QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->tick) == 0);
+    cache->pace.data = cache;
+    cache->tick.data = cache;
+}
+
+void cache_close(struct cache *cache)
+{
+    uv_close((uv_handle_t *)&cache->pace, NULL);
+    uv_close((uv_handle_t *)&cache->tick, NULL);
+}
+
+/* No thread finds any more. Objects that results still hold are freed with the last of these results. */
+void cache_deinit(struct cache *cache)
+{
+    cache_unpublish(cache);
+    while (!list_is_empty(&cache->queries)) {
+        struct cached_query *query = LIST_ENTRY(cache->queries.next, struct cached_query, node);
+        list_remove(&query->node);
+        reader_counter_give(query->counter);
+        free(query);
+    }
+    table_release_all(&cache->wanted, free);
+    retire_abandon(&cache->retired);
+}

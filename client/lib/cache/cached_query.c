@@ -1,0 +1,60 @@
+#include "base/text_hash.h"
+#include "client/lib/cache/cached_query.h"
+
+#include <stdlib.h>
+
+static size_t length_of(const char *text)
+{
+    return text == NULL ? 0 : strlen(text);
+}
+
+static const char *copy(char **to, const char *text)
+{
+    char *start = *to;
+    *to = stpcpy(start, text == NULL ? "" : text) + 1;
+    return start;
+}
+
+struct cached_query *cached_query_new(const qvt_find_request *request)
+{
+    const size_t type_len = strlen(request->actor_type);
+    struct cached_query *query = calloc(1, sizeof *query + type_len + length_of(request->version) +
+                                               length_of(request->range) + length_of(request->caller) + 4);
+    if (query == NULL) {
+        return NULL;
+    }
+    char *texts = (char *)(query + 1);
+    query->hash = cached_query_hash(request);
+    query->has_more = find_has_more(request);
+    query->request = *request;
+    query->request.actor_type = copy(&texts, request->actor_type);
+    query->key = slot_key_make(qvt_slice_make(query->request.actor_type, type_len));
+    query->request.version = copy(&texts, request->version);
+    query->request.range = copy(&texts, request->range);
+    query->request.caller = copy(&texts, request->caller);
+    query->request.actor_id = find_has_text(request->actor_id) ? "any" : NULL;
+    query->request.min_position = NULL;
+    query->request.explain = false; /* an explained find counts as the same find without that */
+    atomic_init(&query->is_asked, true);
+    return query;
+}
+
+bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked)
+{
+    const qvt_find_request *kept = &query->request;
+    return kept->has_contract_fingerprint == asked->has_contract_fingerprint &&
+           (!asked->has_contract_fingerprint || kept->contract_fingerprint == asked->contract_fingerprint) &&
+           kept->has_no_older == asked->has_no_older && (!asked->has_no_older || kept->no_older == asked->no_older) &&
+           cached_query_text_is(kept->range, asked->range) && cached_query_text_is(kept->caller, asked->caller);
+}
+
+static uint64_t mix_text(uint64_t hash, const char *text)
+{
+    return find_has_text(text) ? text_mix(hash, text_hash(text, strlen(text))) : hash;
+}
+
+uint64_t cached_query_hash_more(uint64_t hash, const qvt_find_request *request)
+{
+    hash += request->has_contract_fingerprint ? request->contract_fingerprint : 0;
+    return mix_text(mix_text(hash, request->range), request->caller);
+}

@@ -1,0 +1,107 @@
+/* A cached query is a copy of a find without its actor id. The cache prepares an answer for it, and counts how often it is
+ * asked. */
+#ifndef QVT_CLIENT_LIB_CACHE_CACHED_QUERY_H
+#define QVT_CLIENT_LIB_CACHE_CACHED_QUERY_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "qvt/find.h"
+#include "base/list.h"
+#include "base/text_hash.h"
+#include "base/utf8.h"
+#include "client/lib/core/loop.h"
+#include "client/lib/cache/readers.h"
+#include "rules/slot_hash.h"
+
+struct found;
+
+/* The prepared answers of a query whose actors get different ones. It owns the founds while the query points to it. */
+struct choice {
+    struct retired retired;
+    uint32_t count;
+    struct found *of_group[]; /* one for each group of slots in the type's table */
+};
+
+struct cached_query {
+    uint64_t hash;
+    struct slot_key key; /* of the actor type */
+    bool has_more;       /* the find sets a member that most finds leave out */
+    struct list node;    /* in cache.queries */
+    struct job noting;
+    struct cache *cache;
+    struct retired retired;
+    qvt_find_request request; /* its texts are in the same block; only actor_id may be NULL */
+    _Atomic(bool) is_asked;   /* since the loop thread looked last */
+    uint32_t counter;         /* of reader_counter_take, once the cache keeps the query */
+    /* Of the loop thread: */
+    uint32_t counted;      /* the counter's sum at the last report */
+    uint32_t extra;        /* finds since then that the counter does not have */
+    uint32_t idle_ticks;   /* reports in a row without a find */
+    struct found *found;   /* the prepared answer; NULL if none could be made, as for an invalid find */
+    struct choice *choice; /* NULL: all actors get `found`. Otherwise `found` is borrowed from its first group */
+};
+
+/* A copy of the find in one block, which the caller frees. actor_type is not NULL. NULL: out of memory. */
+struct cached_query *cached_query_new(const qvt_find_request *request);
+
+static inline bool find_has_text(const char *text)
+{
+    return text != NULL && text[0] != '\0';
+}
+
+/* The tracker refuses a caller that is not UTF-8. If the watch reported one, the tracker would end it. */
+static inline bool find_has_valid_caller(const qvt_find_request *request)
+{
+    return request->caller == NULL || utf8_is_valid(qvt_slice_text(request->caller));
+}
+
+/* The caller that the request names, or else the client's silo. */
+static inline const char *find_caller(const qvt_find_request *request, const char *silo_id)
+{
+    return find_has_text(request->caller) ? request->caller : silo_id;
+}
+
+__attribute__((always_inline)) static inline bool cached_query_text_is(const char *kept, const char *asked)
+{
+    return asked == NULL ? kept[0] == '\0' : strcmp(kept, asked) == 0;
+}
+
+/* Whether the find sets one of the members that most finds leave out. */
+static inline bool find_has_more(const qvt_find_request *request)
+{
+    return ((uintptr_t)request->range | (uintptr_t)request->caller | (uintptr_t)request->has_contract_fingerprint |
+            (uintptr_t)request->has_no_older) != 0;
+}
+
+/* Compare and hash those members. */
+bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked);
+uint64_t cached_query_hash_more(uint64_t hash, const qvt_find_request *request);
+
+/* All finds of one query have the same hash. actor_type is not NULL. A version is short, so a loop is faster than strlen.
+ * The flags are left out, because few queries differ only in those. */
+static inline uint64_t cached_query_hash(const qvt_find_request *request)
+{
+    uint64_t rest = request->limit + (uint32_t)request->mode * 8 + (uint32_t)request->selector;
+    for (const char *at = request->version; at != NULL && *at != '\0'; at++) {
+        rest = rest * 33 + (unsigned char)*at;
+    }
+    const uint64_t hash = text_mix(text_hash(request->actor_type, strlen(request->actor_type)), rest);
+    return find_has_more(request) ? cached_query_hash_more(hash, request) : hash;
+}
+
+/* Whether the find belongs to the query. Its actor_type is not NULL. has_actor: whether the find has an actor id. Finds for
+ * different actors share one query, because an actor id only chooses among prepared answers. Inlined, because each find in
+ * the process runs it. */
+__attribute__((always_inline)) static inline bool cached_query_is(const struct cached_query *query,
+                                                                  const qvt_find_request *asked, bool has_actor)
+{
+    const qvt_find_request *kept = &query->request;
+    return kept->mode == asked->mode && kept->selector == asked->selector && kept->limit == asked->limit &&
+           (kept->actor_id != NULL) == has_actor && strcmp(kept->actor_type, asked->actor_type) == 0 &&
+           cached_query_text_is(kept->version, asked->version) &&
+           ((!query->has_more && !find_has_more(asked)) || cached_query_has_same_more(query, asked));
+}
+
+#endif

@@ -1,0 +1,492 @@
+/* qvt_client_find and qvt_client_find_async.
+ *
+ * A find first tries the answer that the snapshot has prepared for an equal query (lookup.h). It then tries the
+ * snapshot's table of the actor type. If the cache has neither, the find asks the tracker. Silos that the application
+ * has noted as silent go to the end of the result. If the actor is moving, the find asks again with growing pauses,
+ * until the move has ended or the deadline has passed.
+ *
+ * Errors of the tracker go to the caller. An invalid request gets the same error from the cache as from the tracker. A
+ * find that waits for a move ends with CANCELLED when the client is freed. */
+#include "qvt/find.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/backoff.h"
+#include "base/buf.h"
+#include "base/check.h"
+#include "client/lib/cache/lookup.h"
+#include "client/lib/codec/decode.h"
+#include "client/lib/codec/pack.h"
+#include "client/lib/codec/field_tables.h"
+#include "client/lib/codec/silo_copy.h"
+#include "client/lib/core/call.h"
+#include "client/lib/core/client.h"
+#include "client/lib/core/options.h"
+#include "client/lib/core/query.h"
+#include "nanopb/quark/version/v1/version_tracker.pb.h"
+
+/* ---- asking the tracker ---- */
+
+/* A find that was sent to the tracker. */
+struct finding {
+    struct query query;
+    struct found *found; /* filled from the tracker's answer */
+    qvt_answer answer;
+    bool has_home;
+    qvt_home home;
+    const qvt_find_request *request; /* while it is being encoded */
+    uint32_t limit;                  /* of the request */
+    qvt_find_done *on_done;
+    void *data;
+};
+
+static bool read_silo(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    qvt_found_silo silo;
+    (void)field;
+    return binder_decode(stream, &found_silo_fields, &silo) && decode_push(stream, *arg, &silo, sizeof silo);
+}
+
+static bool read_dropped(pb_istream_t *stream, const pb_field_t *field, void **arg)
+{
+    qvt_dropped_silo silo;
+    (void)field;
+    return binder_decode(stream, &dropped_silo_fields, &silo) && decode_push(stream, *arg, &silo, sizeof silo);
+}
+
+static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error)
+{
+    struct finding *finding = LIST_ENTRY(query, struct finding, query);
+    struct found *found = finding->found;
+    struct decode_list silos = {.count = 0}, dropped = {.count = 0};
+    const char *store_id = "";
+    void *array;
+    quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
+    response.position.store_id = decode_text(&store_id);
+    response.silos = decode_each(read_silo, &silos);
+    response.dropped = decode_each(read_dropped, &dropped);
+    QVT_TRY(
+        decode_message(answer, &found->arena, quark_version_v1_FindCompatibleSilosResponse_fields, &response, error));
+    QVT_TRY(decode_list_flatten(&silos, &found->arena, sizeof(qvt_found_silo), &array));
+    found->silos = array;
+    found->count = silos.count;
+    QVT_TRY(decode_list_flatten(&dropped, &found->arena, sizeof(qvt_dropped_silo), &array));
+    found->dropped = array;
+    found->dropped_count = dropped.count;
+    int reason = decode_enum((int)response.empty_reason, QVT_EMPTY_NO_HOME);
+    found->empty_reason = silos.count > 0 ? QVT_EMPTY_NOT
+                          : reason > 0    ? (qvt_empty_reason)reason
+                                          : QVT_EMPTY_NONE_ELIGIBLE;
+    found->is_other_version = response.other_version;
+    const bool is_here = silos.count > 0 && found->silos[0].incarnation == query->client->registration.held.incarnation;
+    query->is_aged = response.has_age;
+    finding->has_home = response.has_home;
+    finding->home = (qvt_home){response.home.term, response.home.slot, response.home.moving, is_here};
+    decode_answer(&response.position, store_id, &response.cache_ttl, response.has_age ? &response.age : NULL,
+                  &finding->answer);
+    return QVT_OK;
+}
+
+static qvt_status encode(struct query *query, struct buf *out)
+{
+    const qvt_find_request *find = LIST_ENTRY(query, struct finding, query)->request;
+    char silo_id[FACTS_SILO_ID_MAX + 1];
+    char version[SEMVER_TEXT_MAX + 1];
+    quark_version_v1_FindCompatibleSilosRequest request = quark_version_v1_FindCompatibleSilosRequest_init_zero;
+    facts_read_silo_id(&query->client->facts, silo_id);
+    request.cluster = pack_text(query->client->cluster);
+    request.actor_type = pack_text(find->actor_type);
+    request.version = pack_text(pack_plain_version(find->version, version));
+    request.range = pack_text(find->range);
+    request.actor_id = pack_text(find->actor_id);
+    request.has_contract_fingerprint = find->has_contract_fingerprint;
+    request.contract_fingerprint = find->contract_fingerprint;
+    request.mode = (quark_version_v1_CompatibilityMode)find->mode;
+    request.selector = (quark_version_v1_Selector)find->selector;
+    request.caller = pack_text(find_caller(find, silo_id));
+    request.explain = find->explain;
+    request.linearizable = find->linearizable;
+    request.limit = silence_limit(&query->client->silences, find);
+    request.has_no_older = find->has_no_older;
+    request.no_older = find->no_older;
+    if (find->min_position != NULL) {
+        request.has_min_position = true;
+        request.min_position = pack_position(find->min_position);
+    }
+    return pack_message(out, quark_version_v1_FindCompatibleSilosRequest_fields, &request);
+}
+
+static void free_finding(struct finding *finding)
+{
+    query_deinit(&finding->query);
+    found_unref(finding->found);
+    free(finding);
+}
+
+static void on_answered(struct query *query, const qvt_error *error)
+{
+    struct finding *finding = LIST_ENTRY(query, struct finding, query);
+    qvt_find_result *result = NULL;
+    qvt_error end = *error;
+    if (end.status == QVT_OK && result_new(&result, found_ref(finding->found), &finding->answer) != QVT_OK) {
+        qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    if (result != NULL) {
+        result->has_home = finding->has_home;
+        result->home = finding->home;
+    }
+    if (result != NULL && silence_order(&query->client->silences, finding->limit, &result) != QVT_OK) {
+        qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    finding->on_done(finding->data, result, &end);
+    free_finding(finding);
+}
+
+/* NULL: out of memory. */
+static struct finding *new_finding(void)
+{
+    struct finding *finding = calloc(1, sizeof *finding);
+    struct found *found = calloc(1, sizeof *found);
+    if (finding == NULL || found == NULL) {
+        free(finding);
+        free(found);
+        return NULL;
+    }
+    atomic_init(&found->refs, 1);
+    arena_init(&found->arena, DECODE_MEMORY_MAX);
+    finding->found = found;
+    finding->query.method = METHOD(FIND_COMPATIBLE_SILOS);
+    finding->query.encode = encode;
+    finding->query.decode = decode;
+    finding->query.on_done = on_answered;
+    return finding;
+}
+
+/* Asks the tracker. */
+static qvt_status ask(struct call *call, const qvt_find_request *request, qvt_find_done *on_done, void *data)
+{
+    struct finding *finding = new_finding();
+    if (finding == NULL) {
+        return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    finding->request = request;
+    finding->limit = request->limit;
+    finding->on_done = on_done;
+    finding->data = data;
+    qvt_status status = query_start(&finding->query, call);
+    if (status != QVT_OK) {
+        free_finding(finding);
+    }
+    return status;
+}
+
+/* ---- waiting for an actor that moves ---- */
+
+#define PAUSE_MAX_MS 64u
+
+/* A pursuit is a find that asks again while its actor is moving. */
+struct pursuit {
+    struct list node; /* in client.pursuits while it pauses */
+    qvt_client *client;
+    struct arena arena;
+    qvt_find_request request;
+    qvt_position min_position;
+    qvt_find_result *last; /* NULL: it has not paused yet, and has no timer */
+    uv_timer_t timer;
+    uint32_t pause_ms;
+    int64_t end_us;
+    struct trace trace;
+    qvt_find_done *on_done;
+    void *data;
+};
+
+static qvt_find_done on_pursuit_result;
+
+static void free_pursuit(struct pursuit *pursuit)
+{
+    if (pursuit != NULL) {
+        arena_deinit(&pursuit->arena);
+        free(pursuit);
+    }
+}
+
+/* Copies the request. on_done gets the first result that is not moving, or the last one at the call's deadline. NULL: out of
+ * memory. Any thread. */
+static struct pursuit *new_pursuit(const struct call *call, const qvt_find_request *request, qvt_find_done *on_done,
+                                   void *data)
+{
+    struct pursuit *pursuit = malloc(sizeof *pursuit);
+    if (pursuit == NULL) {
+        return NULL;
+    }
+    *pursuit =
+        (struct pursuit){.client = call->client, .request = *request, .pause_ms = 1, .on_done = on_done, .data = data};
+    pursuit->end_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
+    pursuit->trace = trace_read(qvt_slice_text(call->traceparent));
+    list_init(&pursuit->node);
+    arena_init(&pursuit->arena, SIZE_MAX / 2);
+    qvt_find_request *copy = &pursuit->request;
+    const char **const texts[] = {&copy->actor_type, &copy->version, &copy->range, &copy->actor_id, &copy->caller};
+    copy->size = sizeof *copy;
+    if (copy->min_position != NULL) {
+        pursuit->min_position = *copy->min_position;
+        copy->min_position = &pursuit->min_position;
+    }
+    if (copy_texts(&pursuit->arena, texts, sizeof texts / sizeof texts[0]) != QVT_OK) {
+        free_pursuit(pursuit);
+        return NULL;
+    }
+    return pursuit;
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+    free_pursuit(timer->data);
+}
+
+static void end_with_last(struct pursuit *pursuit)
+{
+    qvt_error error;
+    qvt_error_clear(&error);
+    if (pursuit->client->is_leaving) {
+        qvt_error_set(&error, QVT_CANCELLED, NULL, "the client is being freed");
+        qvt_find_result_free(pursuit->last);
+        pursuit->last = NULL;
+    }
+    list_remove(&pursuit->node);
+    uv_close((uv_handle_t *)&pursuit->timer, on_timer_closed);
+    pursuit->on_done(pursuit->data, pursuit->last, &error);
+}
+
+static uint32_t left_ms(const struct pursuit *pursuit)
+{
+    const int64_t left_us = pursuit->end_us - monotonic_us();
+    return left_us > 0 ? (uint32_t)((left_us + 999) / 1000) : 0;
+}
+
+static void on_pause_over(uv_timer_t *timer)
+{
+    struct pursuit *pursuit = timer->data;
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
+    call.timeout_ms = left_ms(pursuit);
+    call.fail_fast = true;
+    call.traceparent = pursuit->trace.parent;
+    list_remove(&pursuit->node);
+    if (call.timeout_ms == 0 ||
+        qvt_client_find_async(pursuit->client, &pursuit->request, &call, on_pursuit_result, pursuit) != QVT_OK) {
+        end_with_last(pursuit);
+    }
+}
+
+static void begin_pause(struct pursuit *pursuit)
+{
+    const uint32_t most_ms = left_ms(pursuit);
+    list_push_back(&pursuit->client->pursuits, &pursuit->node);
+    uv_timer_start(&pursuit->timer, on_pause_over, pursuit->pause_ms < most_ms ? pursuit->pause_ms : most_ms, 0);
+    pursuit->pause_ms = backoff_next_ms(pursuit->pause_ms, 1, PAUSE_MAX_MS);
+}
+
+/* The callback of each attempt. The pursuit frees itself when it ends. */
+static void on_pursuit_result(void *data, qvt_find_result *result, const qvt_error *error)
+{
+    struct pursuit *pursuit = data;
+    if (pursuit->last == NULL) {
+        if (result == NULL || !result_is_moving(result) || pursuit->client->is_leaving) {
+            pursuit->on_done(pursuit->data, result, error);
+            free_pursuit(pursuit);
+            return;
+        }
+        uv_timer_init(&pursuit->client->loop.uv, &pursuit->timer);
+        pursuit->timer.data = pursuit;
+    }
+    if (result != NULL) {
+        qvt_find_result_free(pursuit->last);
+        pursuit->last = result;
+    }
+    if (result_is_moving(pursuit->last) && !pursuit->client->is_leaving) {
+        begin_pause(pursuit);
+    } else {
+        end_with_last(pursuit);
+    }
+}
+
+void pursuit_end_all(qvt_client *client)
+{
+    while (!list_is_empty(&client->pursuits)) {
+        end_with_last(LIST_ENTRY(client->pursuits.next, struct pursuit, node));
+    }
+}
+
+/* ---- finds ---- */
+
+/* Answers a find from the snapshot, as cache_find. *out is NULL if there is an error. */
+static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
+{
+    qvt_find_request wider;
+    const uint32_t limit = request->limit;
+    if (silence_is_known(&client->silences)) {
+        wider = *request;
+        wider.limit = silence_limit(&client->silences, request);
+        request = &wider;
+    }
+    *out = prepared_find(&client->cache, request, find_has_text(request->actor_id));
+    if (*out == NULL && !cache_find(&client->cache, request, out, error)) {
+        return false;
+    }
+    if (request == &wider && *out != NULL && silence_order(&client->silences, limit, out) != QVT_OK) {
+        qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    return true;
+}
+
+/* A result from the snapshot on its way to the loop thread, where callbacks run. */
+struct delivery {
+    struct job job;
+    qvt_find_result *result;
+    qvt_find_done *on_done;
+    void *data;
+};
+
+static void on_deliver(struct job *job)
+{
+    struct delivery *delivery = LIST_ENTRY(job, struct delivery, job);
+    qvt_error error;
+    qvt_error_clear(&error);
+    delivery->on_done(delivery->data, delivery->result, &error);
+    free(delivery);
+}
+
+static qvt_status deliver(struct call *call, qvt_find_result *result, qvt_find_done *on_done, void *data)
+{
+    struct delivery *delivery = malloc(sizeof *delivery);
+    if (delivery == NULL) {
+        qvt_find_result_free(result);
+        return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
+    }
+    *delivery = (struct delivery){{.run = on_deliver}, result, on_done, data};
+    loop_post(&call->client->loop, &delivery->job);
+    return QVT_OK;
+}
+
+/* Takes over the snapshot's result and passes it to on_done. If the result is NULL, asks the tracker instead. */
+static qvt_status begin(struct call *call, const qvt_find_request *request, qvt_find_result *result,
+                        qvt_find_done *on_done, void *data)
+{
+    struct pursuit *pursuit = NULL;
+    if (!call->fail_fast && (result == NULL ? request->actor_id != NULL : result_is_moving(result))) {
+        data = pursuit = new_pursuit(call, request, on_done, data);
+        on_done = on_pursuit_result;
+        if (pursuit == NULL) {
+            qvt_find_result_free(result);
+            return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
+        }
+    }
+    const qvt_status status = result == NULL ? ask(call, request, on_done, data) : deliver(call, result, on_done, data);
+    if (status != QVT_OK) {
+        free_pursuit(pursuit);
+    }
+    return status;
+}
+
+static void on_waited(void *data, qvt_find_result *result, const qvt_error *error)
+{
+    call_end(data, error, result);
+}
+
+/* Reads the call options and the request, which may come from an older program. After an error the call is finished. */
+static qvt_status read_find(struct call *call, qvt_client *client, const qvt_call_options *options,
+                            qvt_find_request *request, const qvt_find_request *given)
+{
+    QVT_TRY(call_read(call, client, options));
+    if (options_read(request, sizeof *request, given, "qvt_find_request", call->error) != QVT_OK) {
+        return call_finish(call);
+    }
+    return QVT_OK;
+}
+
+__attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_client *client,
+                                                 const qvt_find_request *given, const qvt_call_options *options)
+{
+    struct call call;
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    QVT_TRY(read_find(&call, client, options, &request, given));
+    if (find_cached(client, &request, out, call.error) &&
+        (*out == NULL || !result_is_moving(*out) || call.fail_fast || loop_is_current(&client->loop))) {
+        return call_finish(&call);
+    }
+    qvt_find_result *moving = *out;
+    *out = NULL;
+    QVT_TRY(call_allow(&call, true));
+    call_prepare(&call);
+    QVT_TRY(call_wait(&call, begin(&call, &request, moving, on_waited, &call)));
+    *out = call.result;
+    return QVT_OK;
+}
+
+/* The fast path, for a request of the current size without call options. Without a prepared answer, it calls find. */
+__attribute__((always_inline)) static inline qvt_status find_quickly(qvt_find_result **out, qvt_client *client,
+                                                                     const qvt_find_request *request, bool has_actor)
+{
+    const bool is_plain = !client_is_foreign(client) && !silence_is_known(&client->silences);
+    qvt_find_result *result = is_plain ? prepared_find(&client->cache, request, has_actor) : NULL;
+    if (result == NULL || result_is_moving(result)) {
+        qvt_find_result_free(result);
+        return find(out, client, request, NULL);
+    }
+    *out = result;
+    return QVT_OK;
+}
+
+/* Two copies of the fast path, so that the compiler removes what each kind of find does not need. */
+__attribute__((noinline, flatten)) static qvt_status find_actor(qvt_find_result **out, qvt_client *client,
+                                                                const qvt_find_request *request)
+{
+    return find_quickly(out, client, request, true);
+}
+
+__attribute__((noinline, flatten)) static qvt_status find_silos(qvt_find_result **out, qvt_client *client,
+                                                                const qvt_find_request *request)
+{
+    return find_quickly(out, client, request, false);
+}
+
+static qvt_status find_without_options(qvt_find_result **out, qvt_client *client, const qvt_find_request *request)
+{
+    return find_has_text(request->actor_id) ? find_actor(out, client, request) : find_silos(out, client, request);
+}
+
+/* The size of qvt_find_request in programs that were compiled with the first headers. */
+#define FIRST_REQUEST_SIZE offsetof(qvt_find_request, caller)
+
+__attribute__((noinline)) static qvt_status find_for_first(qvt_find_result **out, qvt_client *client,
+                                                           const qvt_find_request *given)
+{
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    memcpy(&request, given, FIRST_REQUEST_SIZE);
+    return find_without_options(out, client, &request);
+}
+
+qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client, const qvt_find_request *request,
+                           const qvt_call_options *call)
+{
+    const uint32_t size = call == NULL && request != NULL ? request->size : 0;
+    if (size == sizeof *request) {
+        return find_without_options(out, client, request);
+    }
+    return size == FIRST_REQUEST_SIZE ? find_for_first(out, client, request) : find(out, client, request, call);
+}
+
+qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *given, const qvt_call_options *options,
+                                 qvt_find_done *on_done, void *data)
+{
+    struct call call;
+    qvt_find_result *result;
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    QVT_TRY(read_find(&call, client, options, &request, given));
+    QVT_TRY(call_allow(&call, false));
+    if (!find_cached(client, &request, &result, call.error) || call.error->status == QVT_OK) {
+        (void)!begin(&call, &request, result, on_done, data);
+    }
+    return call_finish(&call);
+}

@@ -1,0 +1,158 @@
+#include "client/lib/cache/found.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+
+/* Working memory of one answer. */
+struct sorting {
+    uint32_t *order;
+    enum proto_drop_reason *drops;
+    uint32_t chosen;
+    enum proto_empty_reason empty;
+    bool is_other_version;
+};
+
+struct found *found_ref(struct found *found)
+{
+    atomic_fetch_add_explicit(&found->refs, 1, memory_order_relaxed);
+    return found;
+}
+
+void found_unref(struct found *found)
+{
+    if (found != NULL && atomic_fetch_sub_explicit(&found->refs, 1, memory_order_acq_rel) == 1) {
+        found_unref(found->base);
+        type_table_unref(found->table);
+        arena_deinit(&found->arena);
+        free(found);
+    }
+}
+
+qvt_status found_read_question(struct placement_asked *out, const struct type_table *table,
+                               const qvt_find_request *request, qvt_error *error)
+{
+    const struct placement_request wanted = {
+        .actor_type = qvt_slice_text(request->actor_type),
+        .version = qvt_slice_text(request->version),
+        .range = qvt_slice_text(request->range),
+        .actor_id = qvt_slice_text(request->actor_id),
+        .has_fingerprint = request->has_contract_fingerprint,
+        .fingerprint = request->contract_fingerprint,
+        .mode = (int)request->mode,
+        .selector = (int)request->selector,
+        .limit = request->limit,
+        .has_no_older = request->has_no_older,
+        .no_older = request->no_older,
+    };
+    return placement_request_read(out, &wanted, &table->rules, rollout_state_placement(table->state), error);
+}
+
+/* The table is sorted by silo id, so the dropped silos have the same order as in a tracker's answer. */
+static void fill_dropped(qvt_dropped_silo *dropped, const struct type_table *table, const struct sorting *sorting)
+{
+    for (uint32_t i = 0; i < table->count; i++) {
+        if (sorting->drops[i] != DROP_REASON_UNSPECIFIED) {
+            const struct type_host *host = &table->hosts[i];
+            *dropped++ = (qvt_dropped_silo){
+                .silo_id = host->silo->silo_id,
+                .version = host->version->version,
+                .reason = (qvt_drop_reason)sorting->drops[i],
+            };
+        }
+    }
+}
+
+/* Allocates one block for the found, its silos and the dropped silos. */
+static qvt_status build(struct found **out, struct type_table *table, const struct sorting *sorting, bool explain)
+{
+    size_t dropped = explain ? table->count - sorting->chosen : 0;
+    struct found *found =
+        malloc(sizeof *found + sorting->chosen * sizeof(qvt_found_silo) + dropped * sizeof(qvt_dropped_silo));
+    if (found == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
+    qvt_dropped_silo *dropped_silos = (qvt_dropped_silo *)(void *)(silos + sorting->chosen);
+    for (uint32_t i = 0; i < sorting->chosen; i++) {
+        silos[i] = type_host_show(&table->hosts[sorting->order[i]]);
+    }
+    if (explain) {
+        fill_dropped(dropped_silos, table, sorting);
+    }
+    *found = (struct found){
+        .silos = silos,
+        .count = sorting->chosen,
+        .dropped = dropped_silos,
+        .dropped_count = dropped,
+        .empty_reason = (qvt_empty_reason)sorting->empty,
+        .is_other_version = sorting->is_other_version,
+        .table = type_table_ref(table),
+    };
+    atomic_init(&found->refs, 1);
+    arena_init(&found->arena, 0);
+    *out = found;
+    return QVT_OK;
+}
+
+/* Allocates one block for the found, all silos of the table, and their verdicts. */
+static qvt_status judge_holders(struct found **out, struct type_table *table, const struct placement_question *question)
+{
+    struct found *found =
+        malloc(sizeof *found + (table->count + (size_t)1) * (sizeof(qvt_found_silo) + sizeof(qvt_empty_reason)));
+    if (found == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
+    qvt_empty_reason *verdicts = (qvt_empty_reason *)(void *)(silos + table->count + 1);
+    for (uint32_t i = 0; i < table->count; i++) {
+        verdicts[i] = (qvt_empty_reason)home_judge(question, &table->candidates[i]);
+        silos[i] = verdicts[i] == QVT_EMPTY_NOT ? type_host_show(&table->hosts[i]) : (qvt_found_silo){.incarnation = 0};
+    }
+    silos[table->count] = (qvt_found_silo){.incarnation = 0};
+    verdicts[table->count] = (qvt_empty_reason)home_judge(question, NULL);
+    *found = (struct found){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
+    atomic_init(&found->refs, 1);
+    arena_init(&found->arena, 0);
+    *out = found;
+    return QVT_OK;
+}
+
+static qvt_status place(struct found **out, struct type_table *table, const struct placement_question *question,
+                        const qvt_find_request *request)
+{
+    if (table->slots != NULL && request->actor_id != NULL && request->actor_id[0] != '\0') {
+        return judge_holders(out, table, question);
+    }
+    struct sorting sorting = {.chosen = 0};
+    sorting.order = malloc((table->count + (size_t)1) * (sizeof *sorting.order + sizeof *sorting.drops));
+    if (sorting.order == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    sorting.drops = (enum proto_drop_reason *)(void *)(sorting.order + table->count + 1);
+    placement_answer(question, table->candidates, table->count, sorting.order, sorting.drops, &sorting.chosen,
+                     &sorting.empty);
+    sorting.is_other_version = placement_is_other_version(question, table->candidates, sorting.order, sorting.chosen);
+    qvt_status status = build(out, table, &sorting, request->explain);
+    free(sorting.order);
+    return status;
+}
+
+qvt_status found_answer(struct found **out, struct type_table *table, const qvt_find_request *request, qvt_error *error)
+{
+    struct placement_asked asked;
+    QVT_TRY(found_read_question(&asked, table, request, error));
+    qvt_status status = place(out, table, &asked.question, request);
+    return status == QVT_OK ? QVT_OK : qvt_error_set(error, status, NULL, "no memory for the result");
+}
+
+qvt_status found_answer_for(struct found **out, struct type_table *table, const qvt_find_request *request,
+                            uint32_t slot)
+{
+    struct placement_asked asked;
+    QVT_TRY(found_read_question(&asked, table, request, NULL));
+    if (asked.question.has_slot) {
+        placement_ask_for_slot(&asked.question, slot);
+    }
+    return place(out, table, &asked.question, request);
+}

@@ -1,0 +1,58 @@
+/* The silos that a find found, made from a type's table or filled from the tracker's answer. Immutable and shared. */
+#ifndef QVT_CLIENT_LIB_CACHE_FOUND_H
+#define QVT_CLIENT_LIB_CACHE_FOUND_H
+
+#include <stdatomic.h>
+
+#include "qvt/error.h"
+#include "qvt/find.h"
+#include "base/arena.h"
+#include "client/lib/cache/readers.h"
+#include "client/lib/cache/type_table.h"
+#include "rules/placement_request.h"
+
+struct found {
+    _Atomic(uint32_t) refs;
+    struct retired retired;
+    const qvt_found_silo *silos;
+    size_t count;
+    const qvt_dropped_silo *dropped;
+    size_t dropped_count;
+    qvt_empty_reason empty_reason;
+    bool is_other_version;
+    /* Only for the actors of a type with homes. verdicts and silos then have an entry for each host of the table, and one for
+     * no host. A verdict says why the caller does not get that host as a holder; its silo is then zeroed. found_locate picks one. */
+    const qvt_empty_reason *verdicts;
+    struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
+    struct arena arena;       /* unused with a table */
+    struct found *base;       /* from which silos and texts are borrowed; NULL: from none */
+};
+
+/* Makes the placement_question from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be NULL. */
+QVT_MUST_CHECK qvt_status found_read_question(struct placement_asked *out, const struct type_table *table,
+                                              const qvt_find_request *request, qvt_error *error);
+
+/* Answers the request from the table by the rules of docs/reference/versions.md, as the tracker would; keeps its own reference to
+ * the table. INVALID_ARGUMENT, NO_MEMORY, in the error too, which may be NULL. */
+QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *table, const qvt_find_request *request,
+                                       qvt_error *error);
+
+/* As found_answer. If the request has an actor id, the answer is for any actor of this slot. */
+QVT_MUST_CHECK qvt_status found_answer_for(struct found **out, struct type_table *table,
+                                           const qvt_find_request *request, uint32_t slot);
+
+/* Narrows a result of this found, which has verdicts, to the home of the slot with this index. own: the incarnation of this
+ * client's silo, or 0. */
+static inline void found_locate(const struct found *found, uint32_t index, uint64_t own, qvt_find_result *result)
+{
+    const struct type_slot *slot = &found->table->slots[index];
+    result->has_home = true;
+    result->holder = slot->host;
+    result->home = slot->home;
+    result->home.is_here = own != 0 && found->silos[slot->host].incarnation == own;
+}
+
+struct found *found_ref(struct found *found);
+void found_unref(struct found *found); /* any thread; NULL is fine */
+
+#endif

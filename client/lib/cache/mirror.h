@@ -1,0 +1,68 @@
+/* What a watch has told so far, kept by the loop thread: silos, policies, services, and for each watched actor type its
+ * state and its members.
+ *
+ * Invariants: a silo is a member of each watched type that it has; members are in byte order of silo ids; a type is dirty
+ * while its table does not show its members, their builds, its rules and its state. */
+#ifndef QVT_CLIENT_LIB_CACHE_MIRROR_H
+#define QVT_CLIENT_LIB_CACHE_MIRROR_H
+
+#include <stdbool.h>
+
+#include "base/list.h"
+#include "base/table.h"
+#include "client/lib/cache/type_table.h"
+
+struct mirror_type {
+    struct list dirty; /* in mirror.dirty; an empty list: clean */
+    struct type_member *members;
+    uint32_t count;
+    struct rollout_state *state; /* NULL: none */
+    struct home_slot *slots;     /* HOME_SLOTS; NULL: the type has no homes */
+    struct type_table *table;    /* NULL: none made yet */
+    char name[];
+};
+
+struct mirror {
+    struct table silos;
+    struct table policies;
+    struct table services;
+    struct table rollouts; /* the open ones, each a struct told_rollout */
+    struct list adopters;  /* the services that count silos without a service as a build */
+    struct table types;
+    struct list dirty;
+    struct version_pool pool;
+    bool is_damaged;       /* a record was lost, so the mirror must not be published */
+    bool has_lost_records; /* of mirror_take_lost */
+    bool is_local;         /* of the local tracker, which has no rollouts, so each build counts as proven */
+};
+
+void mirror_init(struct mirror *mirror);
+void mirror_deinit(struct mirror *mirror);
+void mirror_free(struct mirror *mirror); /* one on the heap; NULL is fine */
+
+/* Adds a type to watch, unless it is there already. Call it before any silo is put. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status mirror_add_type(struct mirror *mirror, const char *actor_type);
+
+struct mirror_type *mirror_type(const struct mirror *mirror, const char *actor_type);
+
+/* The table_name_of for mirror.types. */
+const char *mirror_type_name(const void *item);
+
+/* Copies a record into the mirror. Ignores kinds that finds do not need. NO_MEMORY: the mirror may have lost the
+ * record, and must be filled anew. */
+QVT_MUST_CHECK qvt_status mirror_put(struct mirror *mirror, const qvt_record *record);
+void mirror_remove(struct mirror *mirror, const qvt_record_key *key);
+
+/* Copies a service, a rollout, the state of an actor type, or a block of its homes. Ignores types that are not watched. NO_MEMORY, as above. */
+QVT_MUST_CHECK qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told);
+
+/* Moves the silos of `earlier` that the mirror lacks into it. If there are any, it also moves the policies, services, states
+ * and homes that it lacks, because finds must judge these silos as before. Later changes replace them as usual. A record
+ * is left out if memory runs out. Afterwards `earlier` may only be freed. */
+void mirror_take_lost(struct mirror *mirror, struct mirror *earlier);
+
+/* Makes a new table for a dirty type. The caller gets the old one in *old, with its reference. NO_MEMORY: the type
+ * stays dirty, and *old is NULL. */
+QVT_MUST_CHECK qvt_status mirror_refresh(struct mirror *mirror, struct mirror_type *type, struct type_table **old);
+
+#endif

@@ -1,0 +1,126 @@
+/* Lets any thread read immutable objects that a loop thread replaces, without lock, allocation, system call or wait.
+ *
+ * Every thread has a reader. What the thread loads between reader_enter and reader_leave stays until it leaves. What it puts
+ * into a hold of its reader stays until the hold is given back. The loop thread gives an object that it has unlinked to
+ * retire_push. The object is freed when every thread that entered before has left, and no hold has the object.
+ *
+ * Readers belong to the process. They outlive clients, and later threads take them over. */
+#ifndef QVT_CLIENT_LIB_CACHE_READERS_H
+#define QVT_CLIENT_LIB_CACHE_READERS_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "client/lib/cache/result.h"
+
+#define READER_HOLDS 8u
+#define READER_COUNTERS 512u
+#define READER_GUESS_BITS 8u
+
+/* Has cache lines of its own. Only its thread writes to it, but any thread may give back a hold. */
+struct reader {
+    _Atomic(uint64_t) entered; /* the era in which its thread entered; 0: it is outside */
+    qvt_find_result holds[READER_HOLDS];
+    _Atomic(uint32_t) counters[READER_COUNTERS]; /* of reader_counter_take */
+    struct reader_guess {
+        uint16_t slot;  /* where the thread last found a query in a snapshot; any value is harmless */
+        bool is_steady; /* it found the query before that one there too */
+    } guesses[1u << READER_GUESS_BITS];
+    struct reader *next;
+    _Atomic(bool) is_taken;
+};
+
+/* Private to readers.c and the functions below. With this TLS model, a read calls no function. */
+extern _Thread_local struct reader *reader_mine __attribute__((tls_model("initial-exec")));
+extern _Atomic(uint64_t) reader_era;
+struct reader *reader_join(void);
+
+/* The reader of this thread; the first call of a thread may allocate. NULL: out of memory. */
+static inline struct reader *reader_of_thread(void)
+{
+    return reader_mine != NULL ? reader_mine : reader_join();
+}
+
+/* Not nested. Entering is sequentially consistent, and so are the loads of what is published and the sweep's loads of
+ * `entered`. So either the sweep sees that this thread is inside, or the thread sees what was published before. */
+static inline void reader_enter(struct reader *reader)
+{
+    atomic_store(&reader->entered, atomic_load_explicit(&reader_era, memory_order_acquire));
+}
+
+static inline void reader_leave(struct reader *reader)
+{
+    atomic_store_explicit(&reader->entered, 0, memory_order_release);
+}
+
+/* A hold that keeps nothing, or NULL when all do. This reader's thread only. */
+static inline qvt_find_result *reader_free_hold(struct reader *reader)
+{
+    for (size_t i = 0; i < READER_HOLDS; i++) {
+        if (atomic_load_explicit(&reader->holds[i].found, memory_order_acquire) == NULL) {
+            return &reader->holds[i];
+        }
+    }
+    return NULL;
+}
+
+/* The guess for the finds whose texts have these addresses. This reader's thread only. */
+static inline struct reader_guess *reader_guess_for(struct reader *reader, const char *actor_type, const char *version)
+{
+    const uint64_t addresses = (uint64_t)(uintptr_t)actor_type + 8 * (uint64_t)(uintptr_t)version;
+    return &reader->guesses[addresses * UINT64_C(0x9E3779B97F4A7C15) >> (64 - READER_GUESS_BITS)];
+}
+
+/* Adds one to a counter that reader_counter_take gave. This reader's thread only. */
+static inline void reader_count(struct reader *reader, uint32_t counter)
+{
+    uint32_t value = atomic_load_explicit(&reader->counters[counter], memory_order_relaxed);
+    atomic_store_explicit(&reader->counters[counter], value + 1, memory_order_relaxed);
+}
+
+/* A counter that nobody else uses; false: all are in use. Any thread. */
+bool reader_counter_take(uint32_t *counter);
+void reader_counter_give(uint32_t counter);
+
+/* The sum over all readers since the process began, modulo 2^32. Any thread. */
+uint32_t reader_counter_sum(uint32_t counter);
+
+/* Embedded in each object that can be retired. */
+struct retired {
+    struct retired *next;
+    uint64_t era;
+    const void *held_as; /* the found or the answer that holds refer to */
+    void (*free)(struct retired *retired);
+};
+
+/* Unlinked objects of one owner. Starts zeroed; one thread at a time. */
+struct retire_list {
+    struct retired *first;
+};
+
+/* Lists an object to be freed. The caller has unlinked it, so threads that enter from now on cannot load it. */
+void retire_push(struct retire_list *list, struct retired *retired, const void *held_as,
+                 void (*free)(struct retired *retired));
+
+/* Frees what nobody uses any more. */
+void retire_sweep(struct retire_list *list);
+
+/* For an owner that ends. Objects that are still in use are freed when their last hold is given back. */
+void retire_abandon(struct retire_list *list);
+
+/* Private to readers.c and the function below. */
+extern _Atomic(bool) retire_has_abandoned;
+void retire_sweep_abandoned(void);
+
+/* Gives back a hold of any reader, and frees the unused objects of owners that have ended. */
+static inline void reader_give_back(qvt_find_result *hold)
+{
+    atomic_store_explicit(&hold->found, NULL, memory_order_release);
+    if (atomic_load_explicit(&retire_has_abandoned, memory_order_relaxed)) {
+        retire_sweep_abandoned();
+    }
+}
+
+#endif

@@ -1,0 +1,40 @@
+/* The result of a find, as the application gets it. It is either a reader's hold on a prepared answer, or has memory of
+ * its own. */
+#ifndef QVT_CLIENT_LIB_CACHE_RESULT_H
+#define QVT_CLIENT_LIB_CACHE_RESULT_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+#include "qvt/find.h"
+#include "qvt/slice.h"
+
+struct found;
+
+/* Invariant: a hold is free exactly while found is NULL. */
+struct qvt_find_result {
+    _Atomic(struct found *) found;
+    _Atomic(const qvt_answer *) answer;
+    bool is_hold; /* it is part of a reader; constant */
+    bool has_home;
+    uint32_t holder; /* if the found has verdicts: which of its silos */
+    qvt_home home;
+};
+
+/* A result with memory of its own: takes over one reference to the found, also when it fails. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answer *answer);
+
+/* Points the hold to the found and the answer, which keeps them from being freed. Call it inside reader_enter. */
+static inline void result_hold(qvt_find_result *hold, struct found *found, const qvt_answer *answer)
+{
+    hold->has_home = false;
+    atomic_store_explicit(&hold->answer, answer, memory_order_relaxed);
+    atomic_store_explicit(&hold->found, found, memory_order_release);
+}
+
+static inline bool result_is_moving(const qvt_find_result *result)
+{
+    return result->has_home && result->home.is_moving;
+}
+
+#endif

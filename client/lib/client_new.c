@@ -1,0 +1,68 @@
+/* Makes a client, and chooses its transport: the endpoints of the options, else those of QVT_ENDPOINTS, else the local
+ * tracker. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/entropy.h"
+#include "base/trim.h"
+#include "client/lib/core/channel.h"
+#include "client/lib/core/client.h"
+#include "client/lib/core/error_log.h"
+#include "client/lib/local/transport.h"
+
+/* Silos with the same list spread over its trackers. */
+static void shuffle(const char **endpoints, size_t count)
+{
+    for (size_t i = count; i > 1; i--) {
+        size_t other = (size_t)(entropy_u64(entropy_system()) % i);
+        const char *last = endpoints[i - 1];
+        endpoints[i - 1] = endpoints[other];
+        endpoints[other] = last;
+    }
+}
+
+/* The options name no endpoint. */
+static qvt_status open_by_environment(qvt_client *client, const struct environment *environment, qvt_error *error)
+{
+    const char *cluster = client->cluster[0] != '\0' ? client->cluster : "default";
+    char *text = environment->endpoints; /* cut in place */
+    size_t most = text == NULL ? 1 : strlen(text) / 2 + 1;
+    const char **endpoints = malloc(most * sizeof *endpoints);
+    qvt_status status = QVT_NO_MEMORY;
+    if (endpoints != NULL) {
+        size_t count = text == NULL ? 0 : trim_list(text, endpoints, most);
+        log_misspelt_variables(client, cluster);
+        shuffle(endpoints, count);
+        status = count > 0                               ? channel_open(client, endpoints, count, environment, error)
+                 : client->options.without_local_tracker ? qvt_error_field(error, "endpoints",
+                                                                           "no tracker is named: set QVT_ENDPOINTS to "
+                                                                           "HOST:PORT")
+                                                         : local_transport_open(&client->link, cluster);
+    }
+    free(endpoints);
+    return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "no memory for a client") : status;
+}
+
+static qvt_status open_link(qvt_client *client, qvt_error *error)
+{
+    const qvt_client_options *options = &client->options;
+    struct environment environment = {.tls = false};
+    if (options->endpoint_count > 0 && options->endpoints != NULL) {
+        /* The variables are not read, because they may be meant for another tracker. */
+        return channel_open(client, options->endpoints, options->endpoint_count, &environment, error);
+    }
+    QVT_TRY(environment_read(&environment, error));
+    const qvt_status status = open_by_environment(client, &environment, error);
+    environment_free(&environment);
+    return status;
+}
+
+qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, qvt_error *error)
+{
+    qvt_error why;
+    qvt_error_clear(&why);
+
+    const qvt_status status = client_new(out, options, open_link, &why);
+    return log_unless_taken(options, "client not made", status, &why, error);
+}

@@ -1,0 +1,90 @@
+/* Encodes the requests that a silo makes about itself, and decodes the parts of the answers that the library needs. */
+#ifndef QVT_CLIENT_LIB_CODEC_SILO_MESSAGES_H
+#define QVT_CLIENT_LIB_CODEC_SILO_MESSAGES_H
+
+#include "qvt/answer.h"
+#include "qvt/error.h"
+#include "qvt/homes.h"
+#include "qvt/slice.h"
+#include "base/buf.h"
+#include "client/lib/codec/silo_copy.h"
+
+#define INSTANCE_ID_BYTES 16
+#define SILO_ID_BYTES (128 + 1)
+#define SILO_ADDRESS_BYTES (256 + sizeof "[]:65535")
+
+/* The incarnation that a tracker gave, and the store that knows it. */
+struct silo_grant {
+    uint64_t incarnation; /* 0: none */
+    uint32_t lease_ttl_ms;
+    char store_id[QVT_STORE_ID_MAX + 1];
+    bool has_homes; /* the tracker has kept the silo's peer port */
+};
+
+/* What a silo with homed types adds to its requests. All zero: it has none. */
+struct silo_homes {
+    const qvt_homes_options *options;
+    uint32_t peer_port;
+    const char *peer_certificate;
+    bool has_lapsed; /* for a registration */
+    bool has_ended;  /* for unregistering */
+};
+
+/* The silo that a request is about. */
+struct silo_name {
+    const char *cluster; /* "": default */
+    const char *silo_id;
+    uint64_t incarnation;
+    struct silo_homes homes;
+    bool has_crashed; /* for unregistering */
+};
+
+/* The process that has a silo id. */
+struct id_owner {
+    bool lives; /* not DEAD */
+    uint8_t instance_id[INSTANCE_ID_BYTES];
+    uint32_t lease_ttl_ms;
+    char address[SILO_ADDRESS_BYTES]; /* as silo_address_write; "": not known */
+};
+
+/* Writes HOST:PORT, or [HOST]:PORT for an IPv6 address. */
+void silo_address_write(char out[SILO_ADDRESS_BYTES], const char *host, uint32_t port);
+
+/* All append one encoded request; health and activity may be NULL. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status silo_encode_register(struct buf *out, const struct silo_name *name,
+                                               const struct silo_copy *silo,
+                                               const uint8_t instance_id[INSTANCE_ID_BYTES],
+                                               const struct silo_grant *held);
+QVT_MUST_CHECK qvt_status silo_encode_versions(struct buf *out, const struct silo_name *name,
+                                               const struct version_set *versions);
+QVT_MUST_CHECK qvt_status silo_encode_phase(struct buf *out, const struct silo_name *name, qvt_phase phase);
+
+/* What a heartbeat says of the silo. */
+struct silo_pulse {
+    const qvt_health *health;            /* NULL: nothing */
+    const qvt_activity_totals *activity; /* NULL: nothing */
+    bool is_empty;
+    uint64_t report; /* its number */
+};
+QVT_MUST_CHECK qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name,
+                                                const struct silo_pulse *pulse);
+QVT_MUST_CHECK qvt_status silo_encode_unregister(struct buf *out, const struct silo_name *name);
+QVT_MUST_CHECK qvt_status silo_encode_get(struct buf *out, const char *cluster, const char *silo_id);
+
+/* INTERNAL: no such answer, or one without incarnation or lease. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_error *error);
+
+struct silo_pulse_answer {
+    uint32_t lease_remaining_ms;
+    qvt_drain_phase drain_phase;
+    uint32_t drain_left_ms;
+    bool is_aged; /* the tracker cannot reach its store */
+    bool wants_votes;
+    char store_id[QVT_STORE_ID_MAX + 1];
+};
+QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out);
+
+/* INTERNAL: no such answer. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status silo_decode_get(qvt_slice answer, struct id_owner *out, qvt_error *error);
+
+#endif

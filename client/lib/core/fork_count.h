@@ -1,0 +1,17 @@
+/* How many forks lie between this process and the one that loaded the library. */
+#ifndef QVT_CLIENT_LIB_CORE_FORK_COUNT_H
+#define QVT_CLIENT_LIB_CORE_FORK_COUNT_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+/* Of fork_count.c. */
+extern _Atomic(uint32_t) fork_counter;
+
+/* Without a system call. Any thread. */
+static inline uint32_t fork_count(void)
+{
+    return atomic_load_explicit(&fork_counter, memory_order_relaxed);
+}
+
+#endif

@@ -1,0 +1,234 @@
+/* A named call is at first counted only in its method. When a report takes the method, or the method loses its place, its
+ * calls are added to its type. So the methods of a report are always a part of that report's sums.
+ *
+ * Each report begins with all places free. If memory is out, a call counts without its method. */
+#include "client/lib/core/method_counts.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/list.h"
+#include "base/text_hash.h"
+#include "base/utf8.h"
+#include "client/lib/codec/pack.h"
+#include "client/lib/core/call_report.h"
+#include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "rules/guard/votes.h"
+#include "rules/rollouts/rollout.h"
+
+_Static_assert((int)METHOD_NAME_MAX == (int)ENDPOINT_NAME_MAX && (int)METHOD_PLACES == (int)ENDPOINT_PLACES &&
+                   (int)METHOD_VOTES_MAX == (int)VOTES_REPORTED_MAX,
+               "the tracker takes as much");
+
+struct answer {
+    uint32_t time_ms;
+    uint16_t slot;
+    bool failed;
+};
+
+struct method {
+    struct call_type *type;
+    uint64_t weight; /* each call raises it, and calls of methods without a place lower it */
+    char name[METHOD_NAME_MAX + 1];
+    bool has_voted[ROLLOUT_SLOTS];
+    uint64_t calls[CALL_LISTS]; /* by bucket */
+    uint64_t failed[CALL_LISTS];
+    size_t vote_count;
+    struct answer votes[METHOD_VOTES_MAX];
+};
+
+struct places {
+    size_t count;
+    uint64_t hashes[METHOD_PLACES]; /* of the names */
+    struct method *methods[METHOD_PLACES];
+};
+
+struct method_counts {
+    struct method_hooks hooks;
+    struct places taken;  /* for the newest report; loop thread */
+    pthread_mutex_t lock; /* guards what follows */
+    struct places open;
+    size_t misses; /* how many calls found all places in use */
+};
+
+/* ---- reporting ---- */
+
+static void add_to_type(const struct method *method)
+{
+    struct call_stripe *stripe = &method->type->stripes[0];
+    for (size_t i = 0; i < CALL_LISTS; i++) {
+        if (method->calls[i] > 0) {
+            atomic_fetch_add(&stripe->ok[i], method->calls[i] - method->failed[i]);
+            atomic_fetch_add(&stripe->failed[i], method->failed[i]);
+        }
+    }
+}
+
+static void clear_places(struct places *places)
+{
+    while (places->count > 0) {
+        free(places->methods[--places->count]);
+    }
+}
+
+static void take_methods(struct method_hooks *hooks)
+{
+    struct method_counts *all = LIST_ENTRY(hooks, struct method_counts, hooks);
+    clear_places(&all->taken);
+    pthread_mutex_lock(&all->lock);
+    all->taken = all->open;
+    all->open.count = 0;
+    pthread_mutex_unlock(&all->lock);
+    for (size_t i = 0; i < all->taken.count; i++) {
+        add_to_type(all->taken.methods[i]);
+    }
+}
+
+static bool write_votes(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
+{
+    const struct method *method = *arg;
+    for (const struct answer *answer = method->votes; answer < method->votes + method->vote_count; answer++) {
+        quark_version_v1_Vote vote = {.slot = answer->slot, .time_ms = answer->time_ms};
+        vote.kind = (quark_version_v1_VoteKind)(answer->failed ? VOTE_KIND_FAILED : VOTE_KIND_GOOD);
+        if (!pb_encode_tag_for_field(stream, field) ||
+            !pb_encode_submessage(stream, quark_version_v1_Vote_fields, &vote)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool write_method(pb_ostream_t *stream, const pb_field_t *field, const struct method *method)
+{
+    quark_version_v1_EndpointCalls calls = {.endpoint = pack_text(method->name),
+                                            .votes = pack_with(write_votes, method),
+                                            .latency_buckets = call_report_pack_buckets(method->calls)};
+    for (size_t i = 0; i < CALL_LISTS; i++) {
+        calls.calls += method->calls[i];
+        calls.failed += method->failed[i];
+    }
+    return pb_encode_tag_for_field(stream, field) &&
+           pb_encode_submessage(stream, quark_version_v1_EndpointCalls_fields, &calls);
+}
+
+static bool write_methods(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
+{
+    const struct call_type *type = *arg;
+    const struct places *taken = &LIST_ENTRY(atomic_load(&type->owner->methods), struct method_counts, hooks)->taken;
+    for (size_t i = 0; i < taken->count; i++) {
+        if (taken->methods[i]->type == type && !write_method(stream, field, taken->methods[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void free_methods(struct method_hooks *hooks)
+{
+    struct method_counts *all = LIST_ENTRY(hooks, struct method_counts, hooks);
+    clear_places(&all->taken);
+    clear_places(&all->open);
+    pthread_mutex_destroy(&all->lock);
+    free(all);
+}
+
+/* ---- counting ---- */
+
+/* The first call makes them. NULL: out of memory. */
+static struct method_counts *methods_of(struct call_counts *counts)
+{
+    struct method_hooks *hooks = atomic_load(&counts->methods);
+    if (hooks == NULL) {
+        struct method_counts *all = calloc(1, sizeof *all);
+        if (all == NULL || pthread_mutex_init(&all->lock, NULL) != 0) {
+            free(all);
+            return NULL;
+        }
+        all->hooks = (struct method_hooks){take_methods, write_methods, free_methods};
+        if (atomic_compare_exchange_strong(&counts->methods, &hooks, &all->hooks)) {
+            return all;
+        }
+        free_methods(&all->hooks);
+    }
+    return LIST_ENTRY(hooks, struct method_counts, hooks);
+}
+
+/* If all places are in use, their methods lose weight in turn. A method whose weight reaches 0 loses its place. */
+static struct method *take_place(struct method_counts *all, uint64_t hash)
+{
+    struct places *open = &all->open;
+    const bool is_full = open->count == METHOD_PLACES;
+    const size_t place = is_full ? all->misses++ % METHOD_PLACES : open->count;
+    struct method *method = is_full ? open->methods[place] : malloc(sizeof *method);
+    if (method == NULL || (is_full && --method->weight > 0)) {
+        return NULL;
+    }
+    if (is_full) {
+        add_to_type(method);
+    } else {
+        open->methods[open->count++] = method;
+    }
+    open->hashes[place] = hash;
+    return memset(method, 0, sizeof *method);
+}
+
+/* With the lock. NULL: the method gets no place. */
+static struct method *find_method(struct method_counts *all, struct call_type *type, const char *name)
+{
+    const size_t len = strnlen(name, METHOD_NAME_MAX + 1);
+    const uint64_t hash = text_hash(name, len);
+    for (size_t i = 0; i < all->open.count; i++) {
+        struct method *method = all->open.methods[i];
+        if (all->open.hashes[i] == hash && method->type == type && strcmp(method->name, name) == 0) {
+            return method;
+        }
+    }
+    const bool is_valid = len > 0 && len <= METHOD_NAME_MAX && utf8_is_printable(qvt_slice_make(name, len));
+    struct method *method = is_valid ? take_place(all, hash) : NULL;
+    if (method != NULL) {
+        method->type = type;
+        memcpy(method->name, name, len + 1);
+    }
+    return method;
+}
+
+static void add_vote(struct method *method, const char *actor_id, uint64_t latency_us, bool failed)
+{
+    if (method->vote_count == METHOD_VOTES_MAX) {
+        return;
+    }
+    const uint32_t slot = rollout_slot(qvt_slice_text(method->type->name), qvt_slice_text(actor_id));
+    if (!method->has_voted[slot]) {
+        const uint64_t time_ms = latency_us == 0 ? 1 : (latency_us - 1) / 1000 + 1;
+        method->has_voted[slot] = true;
+        method->votes[method->vote_count++] =
+            (struct answer){time_ms > UINT32_MAX ? 0 : (uint32_t)time_ms, (uint16_t)slot, failed};
+    }
+}
+
+/* An overdue call votes, but only its type counts it. An earlier report may have counted it while it hung. */
+void method_counts_note(struct call_counts *counts, const char *actor_type, const char *actor_id, const char *name,
+                        uint64_t latency_us, bool failed)
+{
+    struct call_type *type = call_counts_own_type(counts, actor_type);
+    struct method_counts *all = methods_of(counts);
+    if (type == NULL || all == NULL) {
+        call_counts_note(counts, actor_type, latency_us, failed);
+        return;
+    }
+    const bool is_overdue = call_is_overdue(counts, latency_us);
+    pthread_mutex_lock(&all->lock);
+    struct method *method = find_method(all, type, name);
+    if (method != NULL) {
+        method->weight++;
+        add_vote(method, actor_id, latency_us, failed || is_overdue);
+    }
+    if (method == NULL || is_overdue) {
+        call_type_note(type, latency_us, failed);
+    } else {
+        method->calls[call_bucket(latency_us)]++;
+        method->failed[call_bucket(latency_us)] += failed;
+    }
+    pthread_mutex_unlock(&all->lock);
+}

@@ -1,0 +1,129 @@
+/* What the threads of a silo share. The silo's thread registers it, waits for the signal to stop, and leaves. The
+ * callback thread calls the application. */
+#ifndef QVT_CLIENT_LIB_HOST_LIFE_LIFE_H
+#define QVT_CLIENT_LIB_HOST_LIFE_LIFE_H
+
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <sys/types.h>
+#include <time.h>
+
+#include "qvt/life.h"
+#include "base/table.h"
+#include "client/lib/host/modules.h"
+#include "client/lib/codec/silo_copy.h"
+
+/* What the callback thread does. */
+enum callback_task { TASK_NONE, TASK_WARM_UP, TASK_PROGRESS, TASK_EMPTY, TASK_RETURN, TASK_END };
+
+/* How far the silo follows a drain that somebody else began.
+ *
+ *   WORKING --callers know--> EMPTYING --every actor deactivated--> EMPTIED
+ *   EMPTYING, EMPTIED --the drain is cancelled--> RETURNING --nothing under way--> WORKING */
+enum life_drain { LIFE_WORKING, LIFE_EMPTYING, LIFE_EMPTIED, LIFE_RETURNING };
+
+struct qvt_silo {
+    qvt_life_options options; /* its client and silo may be gone after the start */
+    qvt_client_options user;  /* the application's; the callbacks in life.c call its callbacks */
+    struct silo_copy *copy;
+    qvt_client *client;
+    struct homes *homes; /* NULL: it has no homed types */
+    struct module_listener modules;
+    pthread_t thread;
+    sem_t wake; /* posted when something below changes; also by signal handlers */
+    pid_t pid;  /* of the process whose signals it handles */
+    atomic_bool is_stopping;
+    atomic_bool is_signalled;
+    atomic_bool is_hurried; /* by a second signal: it waits for no actor any more */
+    atomic_bool is_superseded;
+    atomic_bool is_lease_lost;
+    atomic_bool is_alone; /* no other process of the silo id delivers, or that does not matter */
+    atomic_bool has_new_modules;
+    _Atomic(int) drain_phase;     /* qvt_drain_phase, as the tracker says */
+    atomic_uint answers;          /* how many of the `told` requests the tracker has answered */
+    _Atomic(qvt_status) answered; /* the last one */
+    _Atomic(int) phase;
+    pthread_mutex_t lock; /* guards what follows */
+    pthread_cond_t changed;
+    qvt_silo_report report;
+    unsigned under_way; /* deactivations */
+    enum callback_task task;
+    bool is_in_progress_callback; /* on_progress is under way while the silo is emptied */
+    bool has_given_up;            /* the callback thread begins no callback any more */
+    bool is_called_off; /* the callback thread begins no deactivation any more, because the drain is cancelled */
+    bool is_leaving;    /* the silo ends, so it does not go back to work */
+    bool is_abandoned;  /* the callback thread frees the silo */
+    bool is_settled;    /* ACTIVE was reached, or never will be */
+    bool is_ended;
+    qvt_error error; /* why it never became ACTIVE */
+    int64_t stopped_us;
+    /* The silo's thread alone: */
+    enum life_drain drain;
+    uint32_t pause_ms;           /* before the last attempt; 0: it succeeded */
+    int64_t deadline_us;         /* for leaving */
+    unsigned told;               /* how often it told the tracker something while it left */
+    int64_t looked_us;           /* when it last looked for a predecessor */
+    uint32_t predecessor_ttl_ms; /* the lease time of the process that had the silo id; 0: there was none */
+    /* The callback thread: */
+    pthread_t callback_thread;
+    bool has_callback_thread;
+    struct table asked; /* qvt_deactivation, by key; the callback thread's alone */
+};
+
+/* The moment after_us from now, for waits by CLOCK_MONOTONIC. */
+struct timespec life_moment(int64_t after_us);
+
+/* A signal came: the first one stops the silo, the second one ends it without waiting for actors. Async-signal-safe. */
+void life_signal(struct qvt_silo *silo);
+
+/* Frees the silo with its client. No other thread may still use it. */
+void life_destroy(struct qvt_silo *silo);
+
+/* --- silo_thread.c --- */
+
+/* The silo's thread; data is the silo. */
+void *silo_thread_run(void *data);
+
+/* --- callback_thread.c --- */
+
+/* UNAVAILABLE: there is no thread. */
+QVT_MUST_CHECK qvt_status callback_thread_start(struct qvt_silo *silo);
+
+/* Gives the callback thread a task, and does not wait. False: the silo has given up. Only the silo's thread calls this
+ * function and the next three. */
+bool callback_thread_begin(struct qvt_silo *silo, enum callback_task task);
+
+/* Whether the callback thread has done its task. silo->wake tells when. */
+bool callback_thread_is_idle(struct qvt_silo *silo);
+
+/* Has the task done, and waits for it. If the silo has given up, the calling thread does the task itself. */
+void callback_thread_do(struct qvt_silo *silo, enum callback_task task);
+
+/* Stops waiting for the task. The callback thread begins no callback afterwards. */
+void callback_thread_give_up(struct qvt_silo *silo);
+
+/* Whether a callback or a deactivation is unfinished. This function and the next two are called after the silo's thread
+ * has ended. */
+bool callback_thread_is_stuck(struct qvt_silo *silo);
+
+/* If the callback thread is stuck, it owns the silo from now on, and nobody else may touch the silo. False: it is not
+ * stuck. */
+bool callback_thread_take_silo(struct qvt_silo *silo);
+
+/* Ends the callback thread of a silo that is not stuck. */
+void callback_thread_end(struct qvt_silo *silo);
+
+/* Frees what deactivations refer to. */
+void callback_thread_forget_actors(struct qvt_silo *silo);
+
+/* --- signals.c --- */
+
+/* SIGTERM and SIGINT stop the silo from now on. FAILED_PRECONDITION: they stop another one. */
+QVT_MUST_CHECK qvt_status life_take_signals(struct qvt_silo *silo, qvt_error *error);
+
+/* Puts back what handled the signals before, where the application has not replaced our handler. Afterwards no handler
+ * uses the silo. */
+void life_give_signals(struct qvt_silo *silo);
+
+#endif

@@ -1,0 +1,588 @@
+/* The silo's thread, which takes a silo through its phases. silo_thread_run at the end of this file shows the order.
+ *
+ * The thread registers the silo, waits for a predecessor and for the warm-up, and makes the silo ACTIVE. Then it
+ * follows drains, and tells the tracker of actor types that come and go. When the silo is stopped, the thread lets the
+ * homed slots move away, has the actors deactivated, and unregisters the silo.
+ *
+ * An attempt that fails is logged and repeated after a pause. A refusal ends the silo only while it registers. The silo
+ * also ends if another process takes its id. Leaving takes no longer than deadline_ms, even if the tracker or the
+ * application does not answer. A second signal shortens it. */
+#include <string.h>
+
+#include "qvt/actor_type.h"
+#include "base/backoff.h"
+#include "base/check.h"
+#include "base/portable.h"
+#include "client/lib/core/client.h"
+#include "client/lib/core/tracker_error.h"
+#include "client/lib/host/homes/homes.h"
+#include "client/lib/host/life/life.h"
+
+/* Sleeps until something happens. False: it is later than until_us, by the monotonic clock. */
+static bool sleep_until(struct qvt_silo *silo, int64_t until_us)
+{
+    const struct timespec until = life_moment(until_us - monotonic_us());
+    return portable_sem_wait_until(&silo->wake, &until);
+}
+
+/* Enters the phase, and tells the application. The callback thread must be free. */
+static void enter_phase(struct qvt_silo *silo, qvt_phase phase)
+{
+    atomic_store(&silo->phase, (int)phase);
+    callback_thread_do(silo, TASK_PROGRESS);
+}
+
+/* --- another process with the same silo id --- */
+
+/* With QVT_LEASE_LOST_STOP, two processes of one silo id never both deliver. A new registration takes the id from the
+ * process that has it. That process finds out with its next heartbeat, or, if it reaches no tracker, when its lease is over.
+ * So the new one looks who has the id, registers, and waits for that one's lease time before it delivers. Meanwhile the old
+ * one hands its actors back.
+ *
+ * Two processes that start at the same moment may both see nobody. So each registers within SETTLE_MS after its look, and
+ * becomes ACTIVE only when as much time has passed since. If the other one has registered by then, the tracker refuses this.
+ * If the other one comes later, its look was later too, and has seen this process. */
+#define SETTLE_MS 250
+
+/* An earlier attempt of ours may have registered this process, although it seemed to fail. */
+static bool is_another(const struct id_owner *owner, const qvt_client *client)
+{
+    return owner->lives && memcmp(owner->instance_id, client->registration.instance_id, INSTANCE_ID_BYTES) != 0;
+}
+
+/* Before each attempt to register: looks who has the silo id, if two processes of one id must not both deliver. The errors
+ * are those of the tracker. */
+static qvt_status look_for_predecessor(struct qvt_silo *silo, uint32_t timeout_ms, qvt_error *error)
+{
+    struct id_owner owner;
+    if (atomic_load(&silo->is_alone)) {
+        return QVT_OK;
+    }
+    silo->looked_us = monotonic_us();
+    QVT_TRY(id_owner_find(&owner, silo->client, silo->copy->options.silo_id, timeout_ms, error));
+    if (is_another(&owner, silo->client) && owner.lease_ttl_ms > silo->predecessor_ttl_ms) {
+        silo->predecessor_ttl_ms = owner.lease_ttl_ms;
+    }
+    return QVT_OK;
+}
+
+/* If the registration came late after the look, somebody may have registered in between, with a lease like ours. */
+static uint32_t time_to_wait_ms(const struct qvt_silo *silo)
+{
+    qvt_registration own = QVT_REGISTRATION_INIT;
+    bool is_sure = monotonic_us() - silo->looked_us < SETTLE_MS * 1000;
+    if (is_sure || qvt_client_read_registration(silo->client, &own) != QVT_OK ||
+        own.lease_ttl_ms < silo->predecessor_ttl_ms) {
+        return silo->predecessor_ttl_ms;
+    }
+    return own.lease_ttl_ms;
+}
+
+static void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wait_ms)
+{
+    const struct log log = log_of(client);
+    log_write(
+        &log, LOG_INFO, "predecessor awaited", log_text("silo_id", silo_id), log_uint("wait_ms", wait_ms),
+        log_text("message", "another process may have this silo id; this one delivers when the other's lease is over"));
+}
+
+/* Right after the registration: waits until that process has stopped for sure. False: the silo has to leave before. */
+static bool await_predecessor(struct qvt_silo *silo)
+{
+    if (atomic_load(&silo->is_alone)) {
+        return true;
+    }
+    uint32_t wait_ms = time_to_wait_ms(silo);
+    if (wait_ms > 0) {
+        log_predecessor(silo->client, silo->copy->options.silo_id, wait_ms);
+    }
+    int64_t until_us = monotonic_us() + (int64_t)(wait_ms > SETTLE_MS ? wait_ms : SETTLE_MS) * 1000;
+    while (!atomic_load(&silo->is_stopping) && !atomic_load(&silo->is_superseded) && sleep_until(silo, until_us)) {}
+    return monotonic_us() >= until_us;
+}
+
+/* --- homed actors --- */
+
+#define LOOK_EVERY_US 5000
+
+/* False: the time is over, or a second signal came. */
+static bool wait_a_moment(struct qvt_silo *silo, int64_t until_us)
+{
+    (void)sleep_until(silo, monotonic_us() + LOOK_EVERY_US);
+    return monotonic_us() < until_us && !atomic_load(&silo->is_hurried);
+}
+
+/* With the local tracker, waits until the silo holds all slots, so that its first message is handled. */
+static void await_local_slots(struct qvt_silo *silo)
+{
+    const int64_t until_us = monotonic_us() + (int64_t)silo->options.start_timeout_ms * 1000;
+    while (silo->homes != NULL && qvt_client_is_local(silo->client) &&
+           host_count(silo->homes->host).report.slots < silo->homes->options.type_count * HOME_SLOTS &&
+           wait_a_moment(silo, until_us)) {}
+}
+
+/* Heartbeats keep more than half of the lease. If less than a third is left, the tracker is out of reach, and the silo
+ * needs that time to save its actors. */
+static bool is_lease_ending(struct qvt_silo *silo, const struct host_counts *counts)
+{
+    qvt_registration registration;
+    facts_read(&silo->client->facts, &registration);
+    return counts->lease_until_us - monotonic_us() < (int64_t)registration.lease_ttl_ms * 1000 / 3;
+}
+
+static bool expects_moves(struct qvt_silo *silo)
+{
+    const bool is_refused = atomic_load(&silo->answers) == silo->told && atomic_load(&silo->answered) != QVT_OK;
+    const struct host_counts counts = host_count(silo->homes->host);
+    return !is_refused && !is_lease_ending(silo, &counts) && !atomic_load(&silo->is_superseded) &&
+           (counts.report.moving_slots > 0 || peers_have_taker(silo->homes, silo->copy));
+}
+
+static void await_moves(struct qvt_silo *silo, int64_t until_us)
+{
+    while (expects_moves(silo) && wait_a_moment(silo, until_us)) {}
+}
+
+/* Waits while the slots move to other silos, at most until that moment. Then the actors that are left are saved and ended.
+ * Packets that the silo has taken are lost if it closes before their slot has arrived and moved on. So it takes none in the
+ * second half of its wait. It does take them in the first half, because a refusal makes the holder begin the move again. */
+static void close_homes(struct qvt_silo *silo, int64_t until_us)
+{
+    if (silo->homes != NULL) {
+        await_moves(silo, (silo->stopped_us + until_us) / 2);
+        host_refuse_packets(silo->homes->host);
+        await_moves(silo, until_us);
+        host_close(silo->homes->host);
+    }
+}
+
+/* Waits until all homed actors have ended. False: the time is over, or a second signal came. */
+static bool await_homes(struct qvt_silo *silo, int64_t until_us)
+{
+    while (silo->homes != NULL && !host_count(silo->homes->host).is_closed) {
+        if (!wait_a_moment(silo, until_us)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* --- a drain that somebody else began --- */
+
+/* Somebody else may drain the silo, for example with `qvtctl silo drain`. Once its callers know that, the silo
+ * deactivates its actors as at its end, and says that it is empty. It stays registered until somebody stops it or
+ * cancels the drain. */
+
+static bool must_be_empty(struct qvt_silo *silo)
+{
+    int phase = atomic_load(&silo->drain_phase);
+    return phase >= QVT_DRAIN_UNREACHABLE && phase != QVT_DRAIN_CANCELLED;
+}
+
+/* Only the silo's thread changes is_called_off. */
+static void call_off(struct qvt_silo *silo, bool is_called_off)
+{
+    pthread_mutex_lock(&silo->lock);
+    silo->is_called_off = is_called_off;
+    pthread_cond_broadcast(&silo->changed);
+    pthread_mutex_unlock(&silo->lock);
+}
+
+static void begin_drain_step(struct qvt_silo *silo, enum life_drain drain, enum callback_task task)
+{
+    silo->drain = drain;
+    (void)callback_thread_begin(silo, task);
+}
+
+/* The callback thread is free. False: there is nothing to do now. */
+static bool take_drain_step(struct qvt_silo *silo)
+{
+    const bool must = must_be_empty(silo);
+    switch (silo->drain) {
+    case LIFE_WORKING:
+        if (must) {
+            call_off(silo, false);
+            enter_phase(silo, QVT_PHASE_DRAINING);
+            begin_drain_step(silo, LIFE_EMPTYING, TASK_EMPTY);
+        }
+        return must;
+    case LIFE_EMPTYING:
+        if (silo->is_called_off) {
+            begin_drain_step(silo, LIFE_RETURNING, TASK_RETURN);
+        } else {
+            silo->drain = LIFE_EMPTIED;
+            qvt_client_set_empty(silo->client, true);
+        }
+        return true;
+    case LIFE_EMPTIED:
+        if (!must) {
+            qvt_client_set_empty(silo->client, false);
+            begin_drain_step(silo, LIFE_RETURNING, TASK_RETURN);
+        }
+        return !must;
+    case LIFE_RETURNING: break;
+    }
+    silo->drain = LIFE_WORKING;
+    enter_phase(silo, QVT_PHASE_ACTIVE);
+    return true;
+}
+
+/* Does what the drain asks for now.
+ * Waiting for the callback thread may swallow a wake-up, so everything is looked at again after each step. */
+static void follow_drain(struct qvt_silo *silo)
+{
+    do {
+        if (silo->drain == LIFE_EMPTYING && !must_be_empty(silo)) {
+            call_off(silo, true);
+        }
+    } while (callback_thread_is_idle(silo) && take_drain_step(silo));
+}
+
+/* The silo leaves now. The callback thread deactivates its actors, even if the drain was cancelled. */
+static void stop_following_drain(struct qvt_silo *silo)
+{
+    pthread_mutex_lock(&silo->lock);
+    silo->is_leaving = true;
+    silo->is_called_off = false;
+    pthread_cond_broadcast(&silo->changed);
+    pthread_mutex_unlock(&silo->lock);
+}
+
+/* --- joining and serving --- */
+
+#define PAUSE_FIRST_MS 1000u
+#define ATTEMPT_MS 5000u
+/* A tenth of the time for leaving is kept for unregistering, but no more than this. */
+#define FAREWELL_MAX_MS 1000u
+
+static void settle(qvt_silo *silo, const qvt_error *error)
+{
+    pthread_mutex_lock(&silo->lock);
+    silo->is_settled = true;
+    if (error != NULL) {
+        silo->error = *error;
+    }
+    pthread_cond_broadcast(&silo->changed);
+    pthread_mutex_unlock(&silo->lock);
+}
+
+static bool is_over(const qvt_silo *silo)
+{
+    return atomic_load(&silo->is_stopping) || atomic_load(&silo->is_superseded);
+}
+
+/* The pause doubles up to reconnect_max_ms. After a call that ran out of time it starts anew, because that call was a
+ * pause itself. */
+static uint32_t next_pause_ms(qvt_silo *silo, const qvt_error *error)
+{
+    uint32_t last_ms = error->status == QVT_DEADLINE_EXCEEDED ? 0 : silo->pause_ms;
+    silo->pause_ms = backoff_next_ms(last_ms, PAUSE_FIRST_MS, silo->user.reconnect_max_ms);
+    return error->retry_delay_ms > silo->pause_ms ? error->retry_delay_ms : silo->pause_ms;
+}
+
+/* Logs the failed attempt, and sleeps until the next one is due or something happens. */
+static void rest(qvt_silo *silo, const char *event, const qvt_error *error)
+{
+    if (is_over(silo)) {
+        return;
+    }
+    uint32_t pause_ms = next_pause_ms(silo, error);
+    log_attempt(silo->client, event, error, pause_ms);
+    (void)sleep_until(silo, monotonic_us() + (int64_t)pause_ms * 1000);
+}
+
+/* Registers the silo in its phase. When it is registered already, the tracker changes only what differs. A silo that
+ * somebody else drains is ACTIVE for the tracker. */
+static qvt_status register_with(qvt_silo *silo, const qvt_actor_version *versions, size_t count, qvt_error *error)
+{
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
+    qvt_silo_options options = silo->copy->options;
+    call.error = error;
+    call.timeout_ms = ATTEMPT_MS;
+    options.versions = versions;
+    options.version_count = count;
+    options.phase = silo->drain == LIFE_WORKING ? qvt_silo_phase(silo) : QVT_PHASE_ACTIVE;
+    return qvt_client_register(silo->client, &options, &call);
+}
+
+static void log_no_types(qvt_client *client)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "no actor types",
+              log_text("message", "nobody will find this silo: no QVT_ACTOR_TYPE is linked into the program"));
+}
+
+static bool has_crashed(const qvt_silo *silo)
+{
+    return atomic_load(&silo->client->facts.has_crashed);
+}
+
+/* Even a silo that is stopped at once makes one attempt. Otherwise the tracker would not hear of a crash at the start. */
+static bool join_cluster(qvt_silo *silo)
+{
+    const struct version_set *versions = silo->copy->versions;
+    do {
+        qvt_error error;
+        if (look_for_predecessor(silo, ATTEMPT_MS, &error) == QVT_OK &&
+            register_with(silo, versions->versions, versions->count, &error) == QVT_OK) {
+            if (versions->count == 0 && !qvt_client_is_local(silo->client)) {
+                log_no_types(silo->client);
+            }
+            silo->pause_ms = 0;
+            return true;
+        }
+        if (refusal_is_final(&error)) {
+            log_attempt(silo->client, "silo refused", &error, 0);
+            settle(silo, &error);
+            return false;
+        }
+        rest(silo, "silo not registered", &error);
+    } while (!is_over(silo));
+    return false;
+}
+
+/* RegisterSiloVersions takes at least one type. A silo that has none left registers again, without types. */
+static qvt_status offer_declared_types(qvt_silo *silo, qvt_error *error)
+{
+    qvt_declared_types *types;
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
+    call.error = error;
+    call.timeout_ms = ATTEMPT_MS;
+    QVT_TRY(qvt_declared_types_new(&types, error));
+    const qvt_actor_version *versions = qvt_declared_types_versions(types);
+    size_t count = qvt_declared_types_count(types);
+    qvt_status status =
+        count > 0 ? qvt_client_set_versions(silo->client, versions, count, &call) : register_with(silo, NULL, 0, error);
+    qvt_declared_types_free(types);
+    return status;
+}
+
+/* Tells the tracker which actor types there are, if shared libraries came or went. When the types are refused, the tracker
+ * keeps those that it has. False: try again. */
+static bool renew_types(qvt_silo *silo)
+{
+    qvt_error error;
+    if (!atomic_exchange(&silo->has_new_modules, false) || !silo->copy->are_declared) {
+        return true;
+    }
+    if (offer_declared_types(silo, &error) == QVT_OK) {
+        silo->pause_ms = 0;
+        return true;
+    }
+    if (refusal_is_final(&error)) {
+        log_attempt(silo->client, "actor types refused", &error, 0);
+        return true;
+    }
+    atomic_store(&silo->has_new_modules, true);
+    rest(silo, "actor types not registered", &error);
+    return false;
+}
+
+/* The time for leaving begins when the silo's thread sees that it has to. */
+static void note_stop(qvt_silo *silo)
+{
+    if (silo->stopped_us == 0) {
+        silo->stopped_us = monotonic_us();
+        silo->deadline_us = silo->stopped_us + (int64_t)silo->options.deadline_ms * 1000;
+    }
+}
+
+/* Waits for on_warm_up. If the silo has to leave meanwhile, this waits only until the deadline or a second signal. */
+static void warm_up(qvt_silo *silo)
+{
+    bool has_time = callback_thread_begin(silo, TASK_WARM_UP);
+    while (has_time && !callback_thread_is_idle(silo)) {
+        if (is_over(silo)) {
+            note_stop(silo);
+            has_time = !atomic_load(&silo->is_hurried) && sleep_until(silo, silo->deadline_us);
+        } else {
+            (void)sem_wait(&silo->wake);
+        }
+    }
+    if (!has_time) {
+        callback_thread_give_up(silo);
+    }
+}
+
+static bool become_active(qvt_silo *silo)
+{
+    qvt_error error;
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
+    call.error = &error;
+    await_local_slots(silo);
+    if (await_predecessor(silo)) {
+        warm_up(silo);
+    }
+    while (!is_over(silo)) {
+        if (!renew_types(silo)) {
+            continue;
+        }
+        if (qvt_client_enter_phase(silo->client, QVT_PHASE_ACTIVE, &call) == QVT_OK) {
+            silo->pause_ms = 0;
+            atomic_store(&silo->is_alone, true);
+            enter_phase(silo, QVT_PHASE_ACTIVE);
+            return true;
+        }
+        rest(silo, "silo not active", &error);
+    }
+    return false;
+}
+
+static void serve(qvt_silo *silo)
+{
+    while (!is_over(silo)) {
+        follow_drain(silo);
+        if (!is_over(silo) && renew_types(silo)) {
+            while (sem_wait(&silo->wake) != 0) {}
+        }
+    }
+}
+
+/* --- leaving --- */
+
+static uint32_t left_ms(const qvt_silo *silo)
+{
+    int64_t left_us = silo->deadline_us - monotonic_us();
+    return left_us <= 1000 ? 1 : left_us > ATTEMPT_MS * 1000 ? ATTEMPT_MS : (uint32_t)(left_us / 1000);
+}
+
+static void on_answer(void *data, const qvt_error *error)
+{
+    qvt_silo *silo = data;
+    atomic_store(&silo->answered, error->status);
+    atomic_fetch_add(&silo->answers, 1);
+    sem_post(&silo->wake);
+}
+
+/* Tells the tracker that the silo enters the phase; ENDED unregisters it. False: the call could not begin. */
+static bool announce(qvt_silo *silo, qvt_phase phase)
+{
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
+    call.timeout_ms = left_ms(silo);
+    qvt_status status = phase == QVT_PHASE_ENDED
+                            ? qvt_client_unregister_async(silo->client, &call, on_answer, silo)
+                            : qvt_client_enter_phase_async(silo->client, phase, &call, on_answer, silo);
+    silo->told += status == QVT_OK;
+    return status == QVT_OK;
+}
+
+/* Waits for the answer, but no longer than until the deadline or a second signal. Answers come in the order of the
+ * questions. was_hurried: that signal had come before the question. */
+static bool await_answer(qvt_silo *silo, bool was_hurried)
+{
+    while (atomic_load(&silo->answers) < silo->told) {
+        if ((!was_hurried && atomic_load(&silo->is_hurried)) || !sleep_until(silo, silo->deadline_us)) {
+            return false;
+        }
+    }
+    return atomic_load(&silo->answered) == QVT_OK;
+}
+
+static bool tell_tracker(qvt_silo *silo, qvt_phase phase)
+{
+    const bool was_hurried = atomic_load(&silo->is_hurried);
+    return announce(silo, phase) && await_answer(silo, was_hurried);
+}
+
+/* Waits until the callback thread is free. False: the time is over, or a second signal came. */
+static bool await_callback_thread(qvt_silo *silo, int64_t until_us)
+{
+    while (!callback_thread_is_idle(silo) && !atomic_load(&silo->is_hurried) && sleep_until(silo, until_us)) {}
+    return callback_thread_is_idle(silo);
+}
+
+/* Deactivates all actors. The callback thread may be doing so already, because of a drain. False: actors are left, and
+ * the time is over. */
+static bool drain(qvt_silo *silo, int64_t until_us)
+{
+    bool is_empty = await_callback_thread(silo, until_us) && callback_thread_begin(silo, TASK_EMPTY) &&
+                    await_callback_thread(silo, until_us);
+    if (!is_empty) {
+        callback_thread_give_up(silo);
+    }
+    return is_empty;
+}
+
+static void log_end_unheard(qvt_client *client, const char *silo_id)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "silo ends without a tracker", log_text("silo_id", silo_id),
+              log_text("message", "it tries to unregister for some seconds more; a second signal ends it sooner"));
+}
+
+static bool is_unanswered(qvt_status status)
+{
+    return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
+}
+
+/* If the tracker is out of reach, the silo still leaves: its lease ends by itself. A silo that was superseded has
+ * nothing more to say, because another process has its id. */
+static void leave(qvt_silo *silo)
+{
+    bool is_unregistered = false;
+    uint32_t farewell_ms = silo->options.deadline_ms / 10;
+    farewell_ms = farewell_ms < FAREWELL_MAX_MS ? farewell_ms : FAREWELL_MAX_MS;
+    stop_following_drain(silo);
+    if (silo->drain == LIFE_WORKING) {
+        enter_phase(silo, QVT_PHASE_DRAINING);
+    }
+    const bool was_hurried = atomic_load(&silo->is_hurried);
+    const bool is_announced =
+        !atomic_load(&silo->is_superseded) && !has_crashed(silo) && announce(silo, QVT_PHASE_DRAINING);
+    /* Half of the time is kept for saving the actors that cannot move. */
+    close_homes(silo, is_announced ? (silo->stopped_us + silo->deadline_us) / 2 : 0);
+    if (!await_answer(silo, was_hurried) && is_announced && is_unanswered(atomic_load(&silo->answered))) {
+        log_end_unheard(silo->client, silo->copy->options.silo_id);
+    }
+    const int64_t empty_by_us = silo->deadline_us - (int64_t)farewell_ms * 1000;
+    const bool is_empty = drain(silo, empty_by_us) && await_homes(silo, empty_by_us);
+    if (atomic_load(&silo->is_hurried)) {
+        silo->deadline_us = monotonic_us() + (int64_t)farewell_ms * 1000;
+    }
+    if (!atomic_load(&silo->is_superseded)) {
+        enter_phase(silo, QVT_PHASE_SHUTTING_DOWN);
+        if (is_empty && !has_crashed(silo)) {
+            (void)tell_tracker(silo, QVT_PHASE_SHUTTING_DOWN);
+        }
+        is_unregistered = tell_tracker(silo, QVT_PHASE_ENDED) && !atomic_load(&silo->is_superseded);
+    }
+    pthread_mutex_lock(&silo->lock);
+    silo->report.is_unregistered = is_unregistered;
+    silo->report.is_late = !is_empty || atomic_load(&silo->is_hurried) || monotonic_us() > silo->deadline_us;
+    pthread_mutex_unlock(&silo->lock);
+}
+
+static void end(qvt_silo *silo)
+{
+    life_give_signals(silo);
+    homes_stop(silo->homes);
+    pthread_mutex_lock(&silo->lock);
+    silo->report.phase = QVT_PHASE_ENDED;
+    silo->report.is_superseded = atomic_load(&silo->is_superseded);
+    silo->report.took_ms = silo->stopped_us == 0 ? 0 : (uint32_t)((monotonic_us() - silo->stopped_us) / 1000);
+    pthread_mutex_unlock(&silo->lock);
+    atomic_store(&silo->phase, QVT_PHASE_ENDED);
+    callback_thread_do(silo, TASK_END);
+    settle(silo, NULL);
+    pthread_mutex_lock(&silo->lock);
+    silo->is_ended = true;
+    pthread_cond_broadcast(&silo->changed);
+    pthread_mutex_unlock(&silo->lock);
+}
+
+void *silo_thread_run(void *data)
+{
+    qvt_silo *silo = data;
+    enter_phase(silo, QVT_PHASE_JOINING);
+    bool is_joined = join_cluster(silo);
+    if (is_joined && become_active(silo)) {
+        settle(silo, NULL);
+        serve(silo);
+    }
+    note_stop(silo);
+    if (is_joined) {
+        leave(silo);
+    }
+    end(silo);
+    return NULL;
+}

@@ -1,0 +1,167 @@
+/* The methods of the local tracker that only read: find, and the capabilities of silos. They run with the lock held.
+ *
+ * A find puts the silos of its actor type into a temporary mirror. So it is answered by the same code as a find in the
+ * snapshot cache. */
+#include <inttypes.h>
+
+#include "base/check.h"
+#include "client/lib/cache/found.h"
+#include "client/lib/cache/mirror.h"
+#include "client/lib/codec/decode.h"
+#include "client/lib/codec/pack.h"
+#include "client/lib/codec/field_tables.h"
+#include "client/lib/codec/silo_copy.h"
+#include "client/lib/local/call.h"
+#include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "rules/capabilities.h"
+#include "rules/validate.h"
+
+/* ---- find ---- */
+
+static qvt_status read_find(struct local_request *request, qvt_find_request *out, qvt_position *min_position)
+{
+    const char *store_id = "";
+    quark_version_v1_FindCompatibleSilosRequest message = quark_version_v1_FindCompatibleSilosRequest_init_zero;
+    *out = (qvt_find_request){.actor_type = ""};
+    message.actor_type = decode_text(&out->actor_type);
+    message.version = decode_text(&out->version);
+    message.range = decode_text(&out->range);
+    message.actor_id = decode_text(&out->actor_id);
+    message.min_position.store_id = decode_text(&store_id);
+    QVT_TRY(local_read(request, quark_version_v1_FindCompatibleSilosRequest_fields, &message));
+    decode_position(&message.min_position, store_id, min_position);
+    out->has_contract_fingerprint = message.has_contract_fingerprint;
+    out->contract_fingerprint = message.contract_fingerprint;
+    out->mode = (qvt_compatibility)message.mode;
+    out->selector = (qvt_selector)message.selector;
+    out->explain = message.explain;
+    out->limit = message.limit;
+    out->has_no_older = message.has_no_older;
+    out->no_older = message.no_older;
+    return QVT_OK;
+}
+
+static qvt_status check_min_position(const struct local_cluster *cluster, const qvt_position *wanted, qvt_error *error)
+{
+    enum resume found = local_cluster_resume(cluster, wanted);
+    if (wanted->revision == 0 || found == RESUME_LIVE || found == RESUME_WALK) {
+        return QVT_OK;
+    }
+    return qvt_error_set(error, QVT_ABORTED, "HISTORY_LOST",
+                         "min_position %" PRIu64 " is not in the history of this cluster", wanted->revision);
+}
+
+/* Puts the silos that have the type. Each gets only its version of this type, because the answer needs no other. */
+static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster *cluster, const char *actor_type)
+{
+    struct home_slot slots[HOME_BLOCK_SLOTS];
+    struct told_state homes;
+    QVT_TRY(mirror_add_type(mirror, actor_type));
+    for (size_t i = 0; local_homes_record(cluster, i, slots, &homes); i++) {
+        QVT_TRY(mirror_put_state(mirror, &homes));
+    }
+    for (size_t i = 0; i < cluster->entry_count; i++) {
+        qvt_silo_info info = cluster->entries[i].silo->info;
+        info.versions = version_find(info.versions, info.version_count, actor_type);
+        info.version_count = 1;
+        if (info.versions != NULL) {
+            QVT_TRY(mirror_put(mirror, &(qvt_record){.silo = &info}));
+        }
+    }
+    return QVT_OK;
+}
+
+/* Answers from the same kind of table as the snapshot. */
+static qvt_status place(struct found **out, const struct local_cluster *cluster, const qvt_find_request *find,
+                        qvt_error *error)
+{
+    struct mirror mirror;
+    struct type_table *none;
+    mirror_init(&mirror);
+    mirror.is_local = true;
+    qvt_status status = fill_mirror(&mirror, cluster, find->actor_type);
+    struct mirror_type *type = mirror_type(&mirror, find->actor_type);
+    if (status == QVT_OK) {
+        status = mirror_refresh(&mirror, type, &none);
+    }
+    if (status == QVT_OK) {
+        status = found_answer(out, type->table, find, error);
+    }
+    mirror_deinit(&mirror);
+    return status;
+}
+
+static qvt_status encode_result(struct buf *answer, const qvt_find_result *result)
+{
+    quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
+    for (size_t i = 0; i < qvt_find_result_count(result); i++) {
+        QVT_TRY(binder_append(answer, quark_version_v1_FindCompatibleSilosResponse_silos_tag, &found_silo_fields,
+                              qvt_find_result_silo(result, i), NULL));
+    }
+    for (size_t i = 0; i < qvt_find_result_dropped_count(result); i++) {
+        QVT_TRY(binder_append(answer, quark_version_v1_FindCompatibleSilosResponse_dropped_tag, &dropped_silo_fields,
+                              qvt_find_result_dropped(result, i), NULL));
+    }
+    response.empty_reason = (quark_version_v1_EmptyReason)qvt_find_result_empty_reason(result);
+    response.has_home = result->has_home;
+    response.home.slot = result->home.slot;
+    response.home.term = result->home.term;
+    return pack_message(answer, quark_version_v1_FindCompatibleSilosResponse_fields, &response);
+}
+
+qvt_status local_find(struct local_request *request)
+{
+    qvt_find_request find;
+    qvt_position min_position;
+    struct found *found;
+    QVT_TRY(read_find(request, &find, &min_position));
+    QVT_TRY(check_min_position(request->cluster, &min_position, request->error));
+    QVT_TRY(place(&found, request->cluster, &find, request->error));
+    qvt_find_result result = {.found = found};
+    if (found->verdicts != NULL) {
+        found_locate(found, rollout_slot(qvt_slice_text(find.actor_type), qvt_slice_text(find.actor_id)), 0, &result);
+    }
+    qvt_status status = encode_result(request->answer, &result);
+    found_unref(found);
+    return status;
+}
+
+/* ---- capabilities ---- */
+
+/* The field has the same tag in both answers. */
+static qvt_status encode_capabilities(struct buf *answer, const qvt_silo_info *info)
+{
+    const struct encode_versions versions = {info->versions, info->version_count, NULL};
+    quark_version_v1_SiloCapabilities message = quark_version_v1_SiloCapabilities_init_zero;
+    message.silo_id = pack_text(info->silo_id);
+    message.incarnation = info->incarnation;
+    message.actor_type_versions = encode_version_map(&versions);
+    return pack_field(answer, quark_version_v1_GetSiloCapabilitiesResponse_capabilities_tag,
+                      quark_version_v1_SiloCapabilities_fields, &message);
+}
+
+qvt_status local_capabilities(struct local_request *request)
+{
+    const char *silo_id = "";
+    quark_version_v1_GetSiloCapabilitiesRequest message = quark_version_v1_GetSiloCapabilitiesRequest_init_zero;
+    message.silo_id = decode_text(&silo_id);
+    QVT_TRY(local_read(request, quark_version_v1_GetSiloCapabilitiesRequest_fields, &message));
+    QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", request->error));
+    const struct local_entry *entry = local_cluster_find(request->cluster, silo_id);
+    size_t types = entry == NULL ? 0 : entry->silo->info.version_count;
+    QVT_TRY(capabilities_check(qvt_slice_text(silo_id), entry != NULL, types, request->error));
+    return encode_capabilities(request->answer, &entry->silo->info);
+}
+
+/* One page, because the answer does not leave the process. */
+qvt_status local_list_capabilities(struct local_request *request)
+{
+    const struct local_cluster *cluster = request->cluster;
+    for (size_t i = 0; i < cluster->entry_count; i++) {
+        const qvt_silo_info *info = &cluster->entries[i].silo->info;
+        if (capabilities_are_listed((enum proto_silo_status)info->status, info->version_count)) {
+            QVT_TRY(encode_capabilities(request->answer, info));
+        }
+    }
+    return QVT_OK;
+}

@@ -1,0 +1,168 @@
+/* A command of qvtctl, and what all commands share. */
+#ifndef QVT_CLIENT_QVTCTL_CLI_COMMAND_H
+#define QVT_CLIENT_QVTCTL_CLI_COMMAND_H
+
+#include <protobuf-c/protobuf-c.h>
+
+#include "base/arena.h"
+#include "base/environment.h"
+#include "client/qvtctl/cli/flags.h"
+#include "google/protobuf/duration.pb-c.h"
+#include "json/type.h"
+#include "qvt/quark/version/v1/version_tracker.methods.h"
+#include "qvt/rpc/method.h"
+
+/* Exit codes; the help documents them. */
+enum exit_code {
+    EXIT_DONE = 0,
+    EXIT_REFUSED = 1,     /* the tracker refused, or something failed */
+    EXIT_USAGE = 2,       /* wrong flags or arguments, nothing was sent */
+    EXIT_NOT_FOUND = 3,   /* what was named is not there */
+    EXIT_UNREACHABLE = 4, /* no answer in time, or no connection */
+    /* of `silo can-stop` */
+    EXIT_DEGRADED = 10,
+    EXIT_BLOCKED = 11,
+    /* of `rollout wait` */
+    EXIT_FROZEN = 20,
+    EXIT_ROLLED_BACK = 21, /* or replaced */
+    EXIT_TIME_OVER = 22,
+    /* of `release` */
+    EXIT_REPLACED = 23
+};
+
+/* Returns from the calling function unless the expression is EXIT_DONE. */
+#define EXIT_TRY(expression)                                                                                           \
+    do {                                                                                                               \
+        const enum exit_code tried = (expression);                                                                     \
+        if (tried != EXIT_DONE) {                                                                                      \
+            return tried;                                                                                              \
+        }                                                                                                              \
+    } while (0)
+
+/* Flags that every command has. */
+struct settings {
+    char *endpoints; /* "HOST:PORT,HOST:PORT" */
+    char *cluster;
+    char *output;
+    char *token_file; /* NULL: what the environment says */
+    Google__Protobuf__Duration *timeout;
+    bool has_timeout; /* it was given, so it also limits the wait for a slow look-up */
+    bool json;        /* from output: programs read it, as JSON or YAML */
+    char *sort_by;    /* this and the next two: only for lists. NULL: in the tracker's order */
+    protobuf_c_boolean watch;
+    protobuf_c_boolean fail_empty;
+    protobuf_c_boolean tls; /* also when one of the next is not NULL */
+    char *tls_ca;
+    char *tls_cert;
+    char *tls_key;
+    char *tls_server_name;
+    const struct environment *environment;
+};
+
+/* A call of the tracker, and how its answer is shown. */
+struct rpc {
+    const qvt_rpc_method *method;
+    const ProtobufCMessageDescriptor *request;
+    const struct json_message_type *answer;
+    const char *list;                           /* the answer's field with what is listed; NULL: it is no list */
+    enum exit_code (*show)(const void *answer); /* for people; not called for JSON */
+};
+
+/* The first members of an rpc: RPC(GET_SILO, get_silo). */
+#define METHOD(name) (&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_##name])
+#define RPC(method, name)                                                                                              \
+    METHOD(method), &quark__version__v1__##name##_request__descriptor, &quark_version_v1_##name##_response_json_type
+
+/* What a command works on. */
+struct invocation {
+    const struct command *command;
+    const struct settings *settings;
+    struct arena *memory;
+    char *argument;   /* NULL: not given */
+    char **arguments; /* all of them, the first one too */
+    size_t argument_count;
+    char **program;            /* the words behind --, and NULL, if the command takes a program */
+    ProtobufCMessage *request; /* of the command's RPC, with cluster, argument and flags; NULL: no RPC */
+    void *options;
+};
+
+struct command {
+    const char *words;    /* "silo list" */
+    const char *argument; /* "SILO-ID", for the help; "[SILO-ID]": may be left out; "": the command takes none */
+    bool takes_more;      /* than one argument */
+    bool takes_program;   /* behind --, with its arguments */
+    /* An empty argument or --cluster would mean the default, and the command would replace what that has. */
+    bool refuses_empty_names;
+    const char *summary; /* one line */
+    const char *details; /* more lines, each ending in \n, for the command's own help */
+    const struct flag *flags;
+    size_t options_size; /* of the struct that has the flags' options; starts zeroed */
+    struct rpc rpc;
+    const char *argument_field; /* what the argument sets in the request; NULL: nothing */
+    int preset;                 /* for a `run` that several commands share */
+    enum exit_code (*run)(const struct invocation *invocation); /* NULL: make the RPC, and show its answer */
+};
+
+extern const struct command command_actor_locate, command_actor_move, command_apply, command_homes, command_audit_list,
+    command_drain_cancel, command_drain_list, command_drain_status, command_floor_get, command_floor_set,
+    command_rollout_advance, command_rollout_approve, command_rollout_freeze, command_rollout_list,
+    command_rollout_pause, command_rollout_resume, command_rollout_rollback, command_rollout_start,
+    command_rollout_status, command_rollout_wait, command_route_haproxy, command_silo_can_stop, command_silo_ready,
+    command_silo_run, command_services, command_service_delete, command_rollout_reject, command_rollout_skip,
+    command_versions, command_release, command_release_compose, command_release_kubernetes;
+extern const struct command command_capabilities, command_cluster_create, command_cluster_delete, command_cluster_list,
+    command_completion, command_expiry_resume, command_find, command_health, command_heartbeat, command_policy_delete,
+    command_policy_get, command_policy_list, command_policy_set, command_silo_cordon, command_silo_drain,
+    command_silo_get, command_silo_list, command_silo_register, command_silo_stage, command_silo_uncordon,
+    command_silo_unregister, command_silo_update, command_snapshot_restore, command_snapshot_save,
+    command_snapshot_show, command_status, command_store_inspect, command_store_reset, command_store_upgrade,
+    command_token_new, command_watch;
+
+/* All of them, in the order of the help. Those of one group stand together, and so do those with the same first word.
+ * Among these, a command that has no second word comes last. */
+extern const struct command *const commands[];
+extern const size_t command_count;
+
+/* Returns the subject of the group, such as "silos", if the command is the first one of a group. Otherwise NULL. */
+const char *command_group_begun_by(const struct command *command);
+
+/* The flags that every command has, and those that every list has; they set members of struct settings. */
+extern const struct flag command_shared_flags[];
+extern const struct flag command_list_flags[];
+
+/* Whether the command shows a list, and so has the flags of lists. */
+bool command_is_list(const struct command *command);
+
+/* What every write may carry: who does it and why, for the audit log, and what guards it. As rows of a table, and as a whole
+ * table. */
+#define WHO_FLAGS                                                                                                      \
+    {"--who", "NAME", "who makes this change; kept in the audit log", .field = "who"},                                 \
+    {                                                                                                                  \
+        "--why", "TEXT", "why; kept in the audit log", .field = "why"                                                  \
+    }
+#define REQUEST_ID_FLAG                                                                                                \
+    {                                                                                                                  \
+        "--request-id", "ID", "makes it safe to repeat the command with the same id", .field = "request_id"            \
+    }
+#define AUDIT_FLAGS                                                                                                    \
+    WHO_FLAGS,                                                                                                         \
+        {"--if-match", "ETAG", "write only if the record still has this etag, as get prints it", .field = "if_match"}, \
+        REQUEST_ID_FLAG
+extern const struct flag command_audit_flags[];
+
+/* Whether the tracker is reached over TLS. */
+bool command_uses_tls(const struct settings *settings);
+
+/* The value of a flag for a duration, or `otherwise` if the flag was not given. */
+uint32_t command_milliseconds(const Google__Protobuf__Duration *duration, uint32_t otherwise);
+
+/* Returns "" for an option that was not given. */
+char *command_or_empty(char *text);
+
+/* Returns zeroed memory. If memory runs out, it ends qvtctl. */
+void *command_alloc(struct arena *arena, size_t size);
+
+/* Says that there is no memory, and ends qvtctl. */
+_Noreturn void command_end_without_memory(void);
+
+#endif

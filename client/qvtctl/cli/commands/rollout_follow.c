@@ -1,0 +1,642 @@
+/* qvtctl rollout status and rollout wait: the commands that follow a rollout.
+ *
+ * On a terminal or with --follow, `status` asks each second until the rollouts that it began with have ended. If the tracker
+ * goes away meanwhile, it tries again for a minute.
+ *
+ * `wait` succeeds only if the version or build is current now. It looks for the rollout by its target, so the rollout may begin
+ * later. A rollout that had ended before the wait began is no result, unless it has rejected its target: the pipeline may be
+ * deploying the same target again. Once a tracker has answered, `wait` outlasts any outage until its own time is over. */
+#include "client/qvtctl/cli/commands/rollout_follow.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/output/json.h"
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/request.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rules/guard/finding.h"
+#include "rules/rollouts/build_key.h"
+
+typedef Quark__Version__V1__GetRolloutRequest get_request;
+
+static const struct rpc GET = {RPC(GET_ROLLOUT, get_rollout), NULL, NULL};
+
+/* Asks for a rollout, as ask_tracker does. An answer always has one. */
+static const rollout_answer *ask_rollout(struct session *session, get_request *request)
+{
+    const rollout_answer *answer = ask_tracker(session, &GET, &request->base);
+    if (answer != NULL && answer->rollout == NULL) {
+        (void)qvt_error_set(&session->error, QVT_NOT_FOUND, NULL, "there is no such rollout");
+        return NULL;
+    }
+    return answer;
+}
+
+static enum exit_code show(const struct session *session, const rollout_answer *answer, const char *actor_type)
+{
+    return session->settings->json ? json_output(GET.answer, &answer->base) : rollout_show_status(answer, actor_type);
+}
+
+static bool is_version(const char *text, const struct semver *wanted)
+{
+    struct semver version;
+    return semver_read(&version, qvt_slice_text(text)) && semver_compare(&version, wanted) == 0;
+}
+
+/* ---- slots that a rollback has left behind ---- */
+
+/* A later rollout may have given the version its slots again. */
+static bool is_last_rollout(struct session *session, const rollout_message *rollout, char *actor_type)
+{
+    get_request *request = ask_new_request(session, &GET);
+    request->actor_type = actor_type;
+    const rollout_answer *last = ask_rollout(session, request);
+    return last != NULL && last->rollout->number == rollout->number;
+}
+
+/* Adds nothing if GetHomes fails, as it does for a type without homes. */
+static void add_left_behind(struct table *table, struct session *session, const rollout_message *rollout,
+                            const rollout_type_message *type)
+{
+    const char *version = rollout_target(rollout, type), *why;
+    Quark__Version__V1__GetHomesRequest *request = ask_new_request(session, &command_homes.rpc);
+    struct semver target;
+    request->actor_type = type->actor_type;
+    const Quark__Version__V1__GetHomesResponse *homes = ask_tracker(session, &command_homes.rpc, &request->base);
+    if (homes == NULL || semver_parse(&target, qvt_slice_text(version), &why) != QVT_OK) {
+        return;
+    }
+    uint32_t slots = 0, unsaved = 0;
+    for (size_t i = 0; i < homes->n_silos; i++) {
+        if (!homes->silos[i]->ended && is_version(homes->silos[i]->version, &target)) {
+            slots += homes->silos[i]->slots;
+            unsaved += homes->silos[i]->unsaved;
+        }
+    }
+    if (slots == 0 || !is_last_rollout(session, rollout, type->actor_type)) {
+        return;
+    }
+    table_add(table, "left behind");
+    table_add_styled(table, STYLE_WARNING, "%" PRIu32 " slots of %s still run %s; see `qvtctl homes %s`", slots,
+                     type->actor_type, version, type->actor_type);
+    if (unsaved > 0) {
+        table_add(table, "saves fail");
+        table_add_styled(table, STYLE_WARNING,
+                         "in %" PRIu32 " of them; `qvtctl actor move %s --from-storage` moves them unsaved", unsaved,
+                         type->actor_type);
+    }
+}
+
+/* Builds of a service may have the same versions. The tracker's warnings say which of them still have actors. */
+static void print_left_behind(struct session *session, const rollout_message *rollout)
+{
+    struct table table = TABLE_INIT(2);
+    for (size_t i = 0; !rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        add_left_behind(&table, session, rollout, rollout->actor_types[i]);
+    }
+    table_print(&table, output());
+}
+
+/* ---- status ---- */
+
+struct status_options {
+    protobuf_c_boolean follow;
+};
+
+/* The requests for the rollouts to show. */
+struct followed {
+    get_request *requests;
+    size_t count;
+};
+
+/* Older trackers know rollouts only by their types, so the request names a type beside the number. */
+static void add_followed(const struct invocation *invocation, struct followed *followed, const char *actor_type,
+                         uint64_t number)
+{
+    get_request *request =
+        request_append(invocation->memory, (void **)&followed->requests, &followed->count, sizeof *request);
+    size_t size = strlen(actor_type) + 1;
+    quark__version__v1__get_rollout_request__init(request);
+    request->actor_type = memcpy(command_alloc(invocation->memory, size), actor_type, size);
+    request->number = number;
+}
+
+/* Finds the open rollouts. If there is none, it says so. */
+static enum exit_code find_open(struct session *session, const struct invocation *invocation, struct followed *out)
+{
+    const struct rpc *rpc = &command_rollout_list.rpc;
+    Quark__Version__V1__ListRolloutsRequest *request = ask_new_request(session, rpc);
+    request->open_only = true;
+    const Quark__Version__V1__ListRolloutsResponse *list = ask_tracker(session, rpc, &request->base);
+    if (list == NULL) {
+        return ask_report(session);
+    }
+    if (list->n_rollouts == 0 && session->settings->json) {
+        return ask_show(session, rpc, list);
+    }
+    if (list->n_rollouts == 0) {
+        puts("no rollout is open");
+    }
+    for (size_t i = 0; i < list->n_rollouts; i++) {
+        const rollout_message *rollout = list->rollouts[i];
+        const rollout_type_message *first = rollout->n_actor_types > 0 ? rollout->actor_types[0] : NULL;
+        add_followed(invocation, out, rollout_names(rollout, first).owner, rollout->number);
+    }
+    return EXIT_DONE;
+}
+
+/* 0: the text is no number. */
+static uint64_t read_number(const char *text)
+{
+    errno = 0;
+    uint64_t number = strtoull(text, NULL, 10);
+    return errno == 0 && text[strspn(text, "0123456789")] == '\0' ? number : 0;
+}
+
+/* Gets the rollout, and lets the request stay with it. The name of a type may be a number too, so a type comes first. */
+static const rollout_answer *ask_followed(struct session *session, get_request *request)
+{
+    const rollout_answer *answer = ask_rollout(session, request);
+    if (session->error.status == QVT_NOT_FOUND && request->number == 0 && read_number(request->actor_type) != 0) {
+        request->number = read_number(request->actor_type);
+        request->actor_type = command_or_empty(NULL);
+        request->timeline = true;
+        answer = ask_rollout(session, request);
+    }
+    if (answer != NULL) {
+        request->number = answer->rollout->number;
+    }
+    return answer;
+}
+
+/* What one view of all followed rollouts showed. */
+struct view {
+    bool has_open;
+    bool has_failed; /* of a rollout that was open before */
+};
+
+static enum exit_code show_followed(struct session *session, const struct followed *followed, struct view *view)
+{
+    enum exit_code code = EXIT_DONE;
+    *view = (struct view){.has_open = false};
+    for (size_t i = 0; i < followed->count && code == EXIT_DONE; i++) {
+        get_request *request = &followed->requests[i];
+        bool was_open = request->number != 0;
+        const rollout_answer *answer = ask_followed(session, request);
+        if (answer == NULL) {
+            return ask_report(session);
+        }
+        view->has_open = view->has_open || rollout_is_open(answer->rollout);
+        view->has_failed = view->has_failed || (was_open && rollout_has_failed(answer->rollout));
+        code = show(session, answer, request->actor_type);
+        if (answer->rollout->state == STATE(ROLLED_BACK) && !session->settings->json && !table_has_names_only()) {
+            print_left_behind(session, answer->rollout);
+        }
+    }
+    return code;
+}
+
+/* On a terminal, each view replaces the one before. The last one shows how the rollouts ended. */
+static enum exit_code follow(struct session *session, const struct status_options *options,
+                             const struct followed *followed)
+{
+    const struct timespec pause = {.tv_sec = 1};
+    bool is_live = output_is_terminal() && !session->settings->json;
+    for (;;) {
+        struct view view;
+        if (is_live) {
+            output_clear();
+        }
+        enum exit_code code = show_followed(session, followed, &view);
+        if (code != EXIT_DONE) {
+            return code;
+        }
+        if (!view.has_open || !(is_live || options->follow) || fflush(stdout) != 0 || output_is_unread()) {
+            return options->follow && view.has_failed ? EXIT_ROLLED_BACK : EXIT_DONE;
+        }
+        arena_reset(&session->memory);
+        session->is_patient = true;
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+static enum exit_code show_status(struct session *session, const struct invocation *invocation)
+{
+    struct followed followed = {.count = 0};
+    enum exit_code code = EXIT_DONE;
+    if (invocation->argument != NULL) {
+        add_followed(invocation, &followed, invocation->argument, 0);
+    } else {
+        code = find_open(session, invocation, &followed);
+    }
+    return code == EXIT_DONE && followed.count > 0 ? follow(session, invocation->options, &followed) : code;
+}
+
+static enum exit_code run_status(const struct invocation *invocation)
+{
+    return session_run(invocation, show_status);
+}
+
+static const struct flag status_flags[] = {
+    {"--follow", NULL, "show it each second until the rollout has ended, also without a terminal",
+     OPTION(BOOL, struct status_options, follow)},
+    {.name = NULL},
+};
+
+const struct command command_rollout_status = {
+    .words = "rollout status",
+    .argument = "[TYPE, SERVICE or NUMBER]",
+    .summary = "Show how far a rollout is and what it waits for",
+    .details = "With TYPE or SERVICE, shows its last rollout. With NUMBER, shows that rollout and its timeline: steps, "
+               "findings, and\nwho did what. Without an argument, shows every open rollout.\n"
+               "A whole build has one row, and only types that need attention get more; `--output wide` shows all.\n"
+               "A service also has its five worst endpoints, with each build's votes and median time.\n"
+               "On a terminal, the view is live until the rollout has ended; Ctrl-C ends it without a change to the "
+               "rollout.\n"
+               "With --follow, the exit code is 21 if the rollout is rolled back or replaced meanwhile. In a pipeline, "
+               "use\n`rollout wait`, which also knows a result that came earlier.\n",
+    .flags = status_flags,
+    .options_size = sizeof(struct status_options),
+    .rpc = {.list = NULL},
+    .run = run_status,
+};
+
+/* ---- wait ---- */
+
+#define LOOK_EVERY_NS 500000000
+
+struct wait_options {
+    Google__Protobuf__Duration *time;
+};
+
+static bool is_awaited(const struct waiting *waiting, const char *text)
+{
+    return waiting->why_no_version == NULL && is_version(text, &waiting->version);
+}
+
+static bool is_awaited_build(const struct waiting *waiting, const build_message *build)
+{
+    return build != NULL && build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version),
+                                            qvt_slice_text(waiting->request->version));
+}
+
+/* The awaited type in the rollout. NULL: it has another target, as in the answer of an older tracker. */
+static const rollout_type_message *find_awaited(const struct waiting *waiting, const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        if (strcmp(type->actor_type, waiting->request->actor_type) == 0) {
+            return is_awaited(waiting, rollout_target(rollout, type)) ? type : NULL;
+        }
+    }
+    return NULL;
+}
+
+/* *out is NULL if there is no such rollout. */
+static qvt_status get_awaited(struct waiting *waiting, get_request *request, const rollout_answer **out)
+{
+    *out = ask_rollout(waiting->session, request);
+    return waiting->session->error.status == QVT_NOT_FOUND ? QVT_OK : waiting->session->error.status;
+}
+
+/* *out is NULL if no service has the name. An older tracker has no services, and a type may have a name that no service can have. */
+static qvt_status get_service(struct waiting *waiting, const service_message **out)
+{
+    const struct rpc *rpc = &command_services.rpc;
+    Quark__Version__V1__ListServicesRequest *request = ask_new_request(waiting->session, rpc);
+    request->name = waiting->request->actor_type;
+    request->linearizable = true;
+    const Quark__Version__V1__ListServicesResponse *list = ask_tracker(waiting->session, rpc, &request->base);
+    const qvt_status status = waiting->session->error.status;
+    *out = list != NULL && list->n_services > 0 ? list->services[0] : NULL;
+    return status == QVT_UNIMPLEMENTED || status == QVT_INVALID_ARGUMENT ? QVT_OK : status;
+}
+
+/* Whether the name is the part of the build's id before QVT_BUILD. That part stays the same if only a setting changes. */
+static bool is_first_part(const char *name, const build_message *build)
+{
+    return strncmp(build->build_id, name, strlen(name)) == 0 && build->build_id[strlen(name)] == BUILD_ID_SEPARATOR;
+}
+
+/* One name may mean several builds. The current one counts only while no unproven one of them is being deployed. */
+static void read_builds(const struct waiting *waiting, const service_message *service, struct sighting *out)
+{
+    bool has_rival = false, is_target = false;
+    const char *why_not = NULL;
+    for (size_t i = 0; i < service->n_builds; i++) {
+        const build_message *build = service->builds[i];
+        if (is_awaited_build(waiting, build)) {
+            is_target |= service_has_target(service, build);
+            has_rival |= build->standing != STANDING(PROVEN) && build->silos > 0;
+            out->is_rejected |= build->standing == STANDING(REJECTED);
+            why_not = service->settling ? "the tracker does not know yet which build is current"
+                      : build->standing == STANDING(PROVEN)
+                          ? "the build is proven, and becomes current when the current one is gone"
+                      : build->silos > 0
+                          ? "silos have the build, but another rollout is in the way, or none of them is new"
+                          : NULL;
+        } else if (is_first_part(waiting->request->version, build)) {
+            out->why_not = "this is only the first part of a build's id; give the whole id, or the value of QVT_BUILD";
+        }
+    }
+    out->why_not = why_not != NULL ? why_not : out->why_not;
+    out->is_current = is_awaited_build(waiting, service_current(service)) && !is_target && !has_rival;
+    out->is_rejected = out->is_rejected && !is_target;
+}
+
+/* The record is read after the rollout, so that it shows the result of a rollout that has just ended. */
+static qvt_status look_at_service(struct waiting *waiting, struct sighting *out)
+{
+    const service_message *service;
+    QVT_TRY(get_awaited(waiting, waiting->request, &out->answer));
+    QVT_TRY(get_service(waiting, &service));
+    out->service = service;
+    out->why_not = "no silo has the build";
+    if (service == NULL) {
+        return QVT_OK;
+    }
+    read_builds(waiting, service, out);
+    const bool has_just_ended = out->answer != NULL && rollout_is_open(out->answer->rollout) &&
+                                out->answer->rollout->number != service->rollout;
+    return has_just_ended ? get_awaited(waiting, waiting->request, &out->answer) : QVT_OK;
+}
+
+static qvt_status look_at_versions(struct waiting *waiting, struct sighting *out)
+{
+    const struct rpc *rpc = &command_versions.rpc;
+    Quark__Version__V1__ListVersionsRequest *request = ask_new_request(waiting->session, rpc);
+    bool has_current = false, is_offered = false;
+    request->actor_type = waiting->request->actor_type;
+    request->linearizable = true;
+    const Quark__Version__V1__ListVersionsResponse *list = ask_tracker(waiting->session, rpc, &request->base);
+    if (list == NULL) {
+        return waiting->session->error.status;
+    }
+    for (size_t i = 0; i < list->n_versions; i++) {
+        if (list->versions[i]->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT) {
+            out->is_current = is_awaited(waiting, list->versions[i]->version);
+            has_current = true;
+        }
+        is_offered |= list->versions[i]->silos > 0 && is_awaited(waiting, list->versions[i]->version);
+    }
+    out->is_misnamed = has_current && waiting->why_no_version != NULL;
+    out->why_not = is_offered    ? "silos offer the version, but it was current before, the policy has no steps, or "
+                                   "another rollout is in the way"
+                   : has_current ? "no silo offers the version"
+                                 : "no silo of this cluster has the type or the service";
+    return QVT_OK;
+}
+
+/* If the type belongs to a service, the tracker takes the version for the name of a build. So this also asks for the last rollout. */
+static qvt_status get_awaited_of_type(struct waiting *waiting, const rollout_answer **out)
+{
+    get_request last = *waiting->request;
+    last.version = command_or_empty(NULL);
+    QVT_TRY(get_awaited(waiting, waiting->request, out));
+    return *out == NULL ? get_awaited(waiting, &last, out) : QVT_OK;
+}
+
+/* A version can be current without a rollout, for example after a first deployment. */
+static qvt_status look_at_type(struct waiting *waiting, struct sighting *out)
+{
+    if (waiting->why_no_version == NULL) {
+        QVT_TRY(get_awaited_of_type(waiting, &out->answer));
+    }
+    const rollout_type_message *type = out->answer != NULL ? find_awaited(waiting, out->answer->rollout) : NULL;
+    out->answer = type != NULL ? out->answer : NULL;
+    if (type != NULL && rollout_is_open(out->answer->rollout)) {
+        return QVT_OK;
+    }
+    QVT_TRY(look_at_versions(waiting, out));
+    /* A new type has no other version, so its silos still serve it after its rollout has failed. */
+    if (type != NULL && rollout_has_failed(out->answer->rollout) && type->from_version[0] == '\0') {
+        out->is_current = false;
+    }
+    return QVT_OK;
+}
+
+/* The service may come into being during the wait, also between two calls of one look. */
+qvt_status waiting_look(struct waiting *waiting, struct sighting *out)
+{
+    arena_reset(&waiting->session->memory);
+    *out = (struct sighting){.answer = NULL};
+    if (!waiting->is_service) {
+        const service_message *service;
+        QVT_TRY(look_at_type(waiting, out));
+        QVT_TRY(get_service(waiting, &service));
+        waiting->is_service = service != NULL;
+    }
+    if (waiting->is_service) {
+        *out = (struct sighting){.answer = NULL};
+        QVT_TRY(look_at_service(waiting, out));
+    }
+    const rollout_message *rollout = out->answer != NULL ? out->answer->rollout : NULL;
+    if (rollout != NULL && !rollout_is_open(rollout)) {
+        waiting->ended_before = waiting->has_looked ? waiting->ended_before : rollout->number;
+        out->is_rejected |= rollout->state == STATE(ROLLED_BACK) && !rollout->undone;
+        bool is_result = out->is_current ? rollout->state == STATE(COMPLETED)
+                                         : out->is_rejected || rollout->number != waiting->ended_before;
+        out->answer = is_result ? out->answer : NULL;
+    }
+    waiting->has_looked = true;
+    waiting->is_away = false;
+    return QVT_OK;
+}
+
+/* An older tracker does not tell the kind of wait. */
+void waiting_show_progress(struct waiting *waiting, const struct sighting *sighting)
+{
+    const rollout_answer *answer = sighting->answer;
+    const rollout_message *rollout = answer != NULL ? answer->rollout : NULL;
+    const char *waits_for = answer != NULL && answer->progress != NULL ? answer->progress->waits_for : "the tracker";
+    char progress_key[sizeof waiting->progress_key];
+    struct table line = TABLE_INIT(1);
+    if (rollout != NULL) {
+        snprintf(progress_key, sizeof progress_key, "%" PRIu64 " %u %d", rollout->number, (unsigned)rollout->step,
+                 answer->progress != NULL ? (int)answer->progress->wait : -1);
+    } else {
+        snprintf(progress_key, sizeof progress_key, "%.40s", sighting->why_not);
+    }
+    if (waiting->session->settings->json || strcmp(progress_key, waiting->progress_key) == 0) {
+        return;
+    }
+    memcpy(waiting->progress_key, progress_key, sizeof progress_key);
+    if (rollout != NULL) {
+        table_add_format(&line, "rollout %" PRIu64 ", step %u/%zu: waits for %s", rollout->number,
+                         (unsigned)rollout->step + 1, rollout->n_steps, waits_for);
+    } else {
+        table_add_format(&line, "the rollout of %s to %s has not begun: %s", waiting->request->actor_type,
+                         waiting->request->version, sighting->why_not);
+    }
+    table_print(&line, stdout);
+    (void)fflush(stdout);
+}
+
+enum exit_code waiting_judge(const struct sighting *sighting)
+{
+    const rollout_message *rollout = sighting->answer != NULL ? sighting->answer->rollout : NULL;
+    return sighting->is_misnamed             ? EXIT_USAGE
+           : sighting->is_current            ? EXIT_DONE
+           : sighting->is_rejected           ? EXIT_ROLLED_BACK
+           : rollout == NULL                 ? EXIT_TIME_OVER
+           : rollout->state == STATE(FROZEN) ? EXIT_FROZEN
+           : rollout_is_open(rollout)        ? EXIT_TIME_OVER
+                                             : EXIT_ROLLED_BACK;
+}
+
+static const char *say_failure(const struct sighting *sighting)
+{
+    const rollout_message *rollout = sighting->answer != NULL ? sighting->answer->rollout : NULL;
+    if (rollout == NULL) {
+        return sighting->is_rejected ? "does not begin, because the build was rejected" : "has not begun in time";
+    }
+    return rollout->state == STATE(FROZEN)      ? "is frozen"
+           : rollout_is_open(rollout)           ? "has not ended in time, and stays open"
+           : rollout->state == STATE(COMPLETED) ? "has completed, but its target is not current any more"
+           : rollout->state == STATE(REPLACED)  ? "was replaced"
+           : rollout->undone                    ? "was undone, because its silos were gone"
+                                                : "was rolled back";
+}
+
+static const char *say_why(const struct sighting *sighting)
+{
+    if (sighting->answer == NULL) {
+        return sighting->is_rejected ? "" : sighting->why_not;
+    }
+    const Quark__Version__V1__EndpointFinding *finding = finding_of_stop(sighting->answer->rollout);
+    return finding != NULL ? finding->text : "";
+}
+
+enum exit_code waiting_show_result(const struct waiting *waiting, const struct sighting *sighting)
+{
+    rollout_answer none;
+    quark__version__v1__get_rollout_response__init(&none);
+    const get_request *request = waiting->request;
+    enum exit_code result = waiting_judge(sighting);
+    if (result == EXIT_USAGE) {
+        return report(result, "'%s' is no version: %s; and %s is an actor type, not a service",
+                      UTF8_SHORT_TEXT(request->version), waiting->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
+    }
+    if (sighting->answer != NULL) {
+        (void)show(waiting->session, sighting->answer, request->actor_type);
+    } else if (waiting->session->settings->json) {
+        (void)json_output(GET.answer, &none.base);
+    } else if (sighting->is_current) {
+        output_format("%s %s of %s is current\n", waiting->is_service ? "build" : "version", request->version,
+                      UTF8_SHORT_TEXT(request->actor_type));
+    }
+    if (result == EXIT_DONE) {
+        return EXIT_DONE;
+    }
+    (void)fflush(stdout);
+    const char *why = say_why(sighting);
+    return report(result, "the rollout of %s to %s %s%s%s", UTF8_SHORT_TEXT(request->actor_type), request->version,
+                  say_failure(sighting), why[0] != '\0' ? ": " : "", why);
+}
+
+void waiting_init(struct waiting *waiting, struct session *session, get_request *request,
+                  const Google__Protobuf__Duration *time)
+{
+    const char *why;
+    *waiting = (struct waiting){
+        .session = session,
+        .request = request,
+        .end_ms = time == NULL ? INT64_MAX : session_now_ms() + command_milliseconds(time, 0),
+        .give_up_ms = session_now_ms() + SESSION_PATIENCE_S * 1000,
+    };
+    if (semver_parse(&waiting->version, qvt_slice_text(request->version), &why) != QVT_OK) {
+        waiting->why_no_version = why;
+    }
+    /* A tracker that lags behind may still show an earlier try of the same version. */
+    request->linearizable = true;
+}
+
+void waiting_pause(void)
+{
+    (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_NS}, NULL);
+}
+
+/* If no tracker has answered at all, the endpoint is probably wrong. The command then gives up after a minute. */
+enum exit_code waiting_handle_failure(struct waiting *waiting)
+{
+    const qvt_error *error = &waiting->session->error;
+    const bool is_over = waiting_is_over(waiting);
+    if (!session_is_away(error->status) ||
+        (!waiting->has_looked && (is_over || session_now_ms() >= waiting->give_up_ms))) {
+        return report_error(error);
+    }
+    if (is_over) {
+        return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
+    }
+    if (!waiting->is_away) {
+        (void)report(EXIT_DONE, "warning: the tracker does not answer, so qvtctl tries again: %s", error->message);
+    }
+    waiting->is_away = true;
+    return EXIT_DONE;
+}
+
+static enum exit_code wait_for_rollout(struct session *session, const struct invocation *invocation)
+{
+    get_request *request = (get_request *)invocation->request;
+    struct waiting waiting;
+    struct sighting sighting;
+    request->version = invocation->arguments[1];
+    waiting_init(&waiting, session, request, ((const struct wait_options *)invocation->options)->time);
+    for (;; waiting_pause()) {
+        if (waiting_look(&waiting, &sighting) != QVT_OK) {
+            EXIT_TRY(waiting_handle_failure(&waiting));
+        } else if (waiting_is_over(&waiting) || waiting_judge(&sighting) != EXIT_TIME_OVER) {
+            return waiting_show_result(&waiting, &sighting);
+        } else {
+            waiting_show_progress(&waiting, &sighting);
+        }
+    }
+}
+
+static enum exit_code run_wait(const struct invocation *invocation)
+{
+    if (invocation->argument_count != 2 || invocation->arguments[0][0] == '\0' || invocation->arguments[1][0] == '\0') {
+        return report(EXIT_USAGE, "rollout wait: give one actor type and its version, or one service and its build");
+    }
+    if (invocation->settings->has_timeout && ((const struct wait_options *)invocation->options)->time == NULL) {
+        (void)report(EXIT_DONE,
+                     "warning: --timeout limits only each call of the tracker; to limit the wait, use --for");
+    }
+    return session_run(invocation, wait_for_rollout);
+}
+
+static const struct flag wait_flags[] = {
+    {"--for", "DURATION", "how long to wait at most; 0 looks only once (no limit)",
+     OPTION(MESSAGE, struct wait_options, time), .takes_no_time = true},
+    {.name = NULL},
+};
+
+const struct command command_rollout_wait = {
+    .words = "rollout wait",
+    .argument = "TYPE VERSION, or SERVICE BUILD",
+    .takes_more = true,
+    .summary = "For pipelines: wait until a version or build is current",
+    .details = "Also waits if the rollout has not begun yet, and while the tracker is away. If the last rollout was "
+               "undone or\n"
+               "replaced before this command began, it waits for a new one.\n"
+               "BUILD is the whole id, or the value of QVT_BUILD. A build without an id is named by its version.\n"
+               "--for limits the wait. --timeout limits only each call of the tracker.\n"
+               "  exit code 0   the version or build is current now\n"
+               "  exit code 20  the rollout is frozen\n"
+               "  exit code 21  the rollout was rolled back, or it was undone or replaced during the wait\n"
+               "  exit code 22  the time of --for is over; the rollout is left as it is\n"
+               "example: qvtctl rollout wait orders 4be1c07 --for 1h\n",
+    .flags = wait_flags,
+    .options_size = sizeof(struct wait_options),
+    .rpc = {RPC(GET_ROLLOUT, get_rollout), NULL, NULL},
+    .argument_field = "actor_type",
+    .run = run_wait,
+};

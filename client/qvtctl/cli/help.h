@@ -1,0 +1,30 @@
+/* The help texts of qvtctl, and suggestions for words that it does not know. */
+#ifndef QVT_CLIENT_QVTCTL_CLI_HELP_H
+#define QVT_CLIENT_QVTCTL_CLI_HELP_H
+
+#include "client/qvtctl/cli/command.h"
+
+#define PROGRAM "qvtctl"
+
+/* Print on stdout. */
+void help_all(void);
+void help_one(const struct command *command);
+
+/* Whether the command has this first word, and another one behind it. */
+bool help_is_in_group(const struct command *command, const char *word);
+
+/* The commands that begin with this word, such as "silo". False, and nothing is printed: no command needs another word behind
+ * this one. */
+bool help_group(const char *word);
+
+/* The command whose words are nearest to the first two that were typed, in either order. second: NULL: none was typed.
+ * NULL: none is near. */
+const struct command *nearest_command(const char *first, const char *second);
+
+/* The nearest of the flags that the parse knows; NULL: none is near. */
+const struct flag *nearest_flag(const struct flag_parse *parse, const char *name, size_t len);
+
+/* Whether the word is near to what was typed, and nearer than *least says. If so, it lowers *least. Start with SIZE_MAX. */
+bool help_is_nearer(const char *typed, const char *word, size_t *least);
+
+#endif

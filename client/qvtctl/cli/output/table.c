@@ -1,0 +1,384 @@
+/* Tables for people. Commands add cells, which are escaped and kept in one buffer. Printing sorts the rows, measures
+ * the columns, and narrows the widest ones until a list fits the terminal.
+ *
+ * An unknown column of --sort-by is wrong usage. If memory runs out, qvtctl ends. */
+#define _GNU_SOURCE /* wcwidth, strverscmp */
+#include "client/qvtctl/cli/output/table.h"
+
+#include <locale.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+#include <wchar.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/utf8.h"
+#include "client/qvtctl/cli/output/output.h"
+#include "client/qvtctl/cli/output/report.h"
+
+/* ---- adding cells ---- */
+
+static void add(struct table *table, enum style style, const char *text, const char *sorted_by)
+{
+    const char *shown = text == NULL || text[0] == '\0' ? "-" : text;
+    size_t room = strlen(shown) * 4;
+    size_t sorted_size = strlen(sorted_by) + 1;
+    struct buf *cells = &table->cells;
+    if (buf_reserve(cells, room + 2 + sorted_size) != QVT_OK) {
+        command_end_without_memory();
+    }
+    cells->data[cells->len++] = (uint8_t)style;
+    cells->len += utf8_escape(qvt_slice_text(shown), (char *)cells->data + cells->len, room);
+    cells->data[cells->len++] = '\0';
+    memcpy(cells->data + cells->len, sorted_by, sorted_size);
+    cells->len += sorted_size;
+    table->cell_count++;
+}
+
+void table_add(struct table *table, const char *text)
+{
+    add(table, STYLE_PLAIN, text, "");
+}
+
+void table_add_sorted(struct table *table, const char *text, const char *sorted_by)
+{
+    add(table, STYLE_PLAIN, text, sorted_by);
+}
+
+static void add_format(struct table *table, enum style style, const char *format, va_list list) QVT_PRINTF(3, 0);
+
+static void add_format(struct table *table, enum style style, const char *format, va_list list)
+{
+    char *text = output_make_text(format, list);
+    add(table, style, text, "");
+    free(text);
+}
+
+void table_add_format(struct table *table, const char *format, ...)
+{
+    va_list list;
+    va_start(list, format);
+    add_format(table, STYLE_PLAIN, format, list);
+    va_end(list);
+}
+
+void table_add_styled(struct table *table, enum style style, const char *format, ...)
+{
+    va_list list;
+    va_start(list, format);
+    add_format(table, style, format, list);
+    va_end(list);
+}
+
+void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time)
+{
+    static const struct {
+        int64_t below; /* in seconds */
+        int64_t unit;
+        char name;
+    } units[] = {{120, 1, 's'}, {2 * 3600, 60, 'm'}, {48 * 3600, 3600, 'h'}, {INT64_MAX, 24 * 3600, 'd'}};
+    char text[24], sorted_by[24];
+    size_t i = 0;
+    if (time == NULL) {
+        table_add(table, "");
+        return;
+    }
+    int64_t seconds = clock_wall_us(clock_system()) / 1000000 - time->seconds;
+    seconds = seconds > 0 ? seconds : 0; /* the tracker's clock may be ahead */
+    while (seconds >= units[i].below) {
+        i++;
+    }
+    snprintf(text, sizeof text, "%lld%c", (long long)(seconds / units[i].unit), units[i].name);
+    snprintf(sorted_by, sizeof sorted_by, "%lld", (long long)seconds);
+    table_add_sorted(table, text, sorted_by);
+}
+
+void table_add_header(struct table *table, const char *const *names)
+{
+    table->is_list = true;
+    for (size_t i = 0; i < table->columns; i++) {
+        add(table, STYLE_HEADER, names[i], "");
+    }
+}
+
+void table_add_pair(struct table *table, const char *name, const char *text)
+{
+    if (text != NULL && text[0] != '\0') {
+        table_add(table, name);
+        table_add(table, text);
+    }
+}
+
+/* ---- the view ---- */
+
+#define BETWEEN 2 /* blanks between two columns */
+#define NARROWEST 12
+
+static struct table_view view;
+
+struct table_view table_set_view(struct table_view wanted)
+{
+    struct table_view before = view;
+    view = wanted;
+    return before;
+}
+
+enum table_columns table_columns(void)
+{
+    return view.is_wide ? TABLE_WIDE : output_is_terminal() && !view.has_names_only ? TABLE_TERMINAL : TABLE_PLAIN;
+}
+
+bool table_has_names_only(void)
+{
+    return view.has_names_only;
+}
+
+/* ---- cells ---- */
+
+struct cell {
+    enum style style;
+    const char *text;
+    const char *sorted_by;
+};
+
+/* In the order of the table; freed by the caller. */
+static struct cell *list_cells(const struct table *table)
+{
+    struct cell *cells = calloc(table->cell_count + 1, sizeof *cells);
+    const char *at = (const char *)table->cells.data;
+    if (cells == NULL) {
+        command_end_without_memory();
+    }
+    for (size_t i = 0; i < table->cell_count; i++) {
+        const char *text = at + 1, *sorted_by = text + strlen(text) + 1;
+        cells[i] = (struct cell){(enum style)(unsigned char)at[0], text, sorted_by[0] != '\0' ? sorted_by : text};
+        at = sorted_by + strlen(sorted_by) + 1;
+    }
+    return cells;
+}
+
+/* How many bytes of the text fit into so many columns of a terminal. A character such as 漢 needs two, and one that is combined
+ * with the one before needs none. *width: what these bytes need. The locale must be UTF-8. */
+static size_t fit(const char *text, size_t columns, size_t *width)
+{
+    size_t all = strlen(text), taken = 0;
+    mbstate_t state = {0};
+    *width = 0;
+    while (taken < all) {
+        wchar_t character = 0;
+        size_t len = mbrtowc(&character, text + taken, all - taken, &state);
+        int needs = len > 0 && len <= all - taken ? wcwidth(character) : -1;
+        len = needs >= 0 ? len : 1;
+        state = needs >= 0 ? state : (mbstate_t){0};
+        size_t wider = *width + (needs >= 0 ? (size_t)needs : 1);
+        if (wider > columns) {
+            break;
+        }
+        *width = wider;
+        taken += len;
+    }
+    return taken;
+}
+
+static size_t width_of(const char *text)
+{
+    size_t width;
+    (void)fit(text, SIZE_MAX, &width);
+    return width;
+}
+
+/* ---- columns ---- */
+
+static void measure(const struct table *table, const struct cell *cells, size_t widths[TABLE_COLUMNS_MAX])
+{
+    for (size_t i = 0; i < table->cell_count; i++) {
+        size_t width = width_of(cells[i].text);
+        size_t *widest = &widths[i % table->columns];
+        *widest = width > *widest ? width : *widest;
+    }
+}
+
+/* How many columns the output has; SIZE_MAX: lines may have any length. */
+static size_t columns_of(FILE *out)
+{
+    struct winsize size = {0};
+    int descriptor = fileno(out);
+    return !view.is_wide && descriptor >= 0 && ioctl(descriptor, TIOCGWINSZ, &size) == 0 && size.ws_col > 0
+               ? size.ws_col
+               : SIZE_MAX;
+}
+
+/* Returns the widest column that may shrink, or SIZE_MAX. A column may shrink if it is not `spared`, and is wider than
+ * both `least` and its header. */
+static size_t find_widest(const struct table *table, const struct cell *header, const size_t *widths, size_t least,
+                          size_t spared)
+{
+    size_t widest = SIZE_MAX;
+    for (size_t i = 0; i < table->columns; i++) {
+        bool may_shrink = i != spared && widths[i] > least && widths[i] > width_of(header[i].text);
+        widest = may_shrink && (widest == SIZE_MAX || widths[i] >= widths[widest]) ? i : widest;
+    }
+    return widest;
+}
+
+/* Takes from the widest column until the lines fit. The names of what is listed come last, because people copy them. Returns
+ * whether a text is cut. */
+static bool narrow(const struct table *table, const struct cell *header, size_t widths[TABLE_COLUMNS_MAX],
+                   size_t columns)
+{
+    size_t all = (table->columns - 1) * BETWEEN;
+    for (size_t i = 0; i < table->columns; i++) {
+        all += widths[i];
+    }
+    const size_t whole = all;
+    for (; all > columns; all--) {
+        size_t widest = find_widest(table, header, widths, NARROWEST, table->name_column);
+        widest = widest != SIZE_MAX ? widest : find_widest(table, header, widths, NARROWEST, SIZE_MAX);
+        widest = widest != SIZE_MAX ? widest : find_widest(table, header, widths, 0, table->name_column);
+        if (widest == SIZE_MAX) {
+            break;
+        }
+        widths[widest]--;
+    }
+    return all < whole;
+}
+
+/* ---- rows ---- */
+
+struct row {
+    const struct cell *cells;
+    const char *sorted_by; /* NULL: by nothing */
+};
+
+/* Numbers within the texts count as numbers: silo-9 comes before silo-10. */
+static int compare(const void *a, const void *b)
+{
+    const struct row *left = a, *right = b;
+    int order = left->sorted_by != NULL ? strverscmp(left->sorted_by, right->sorted_by) : 0;
+    return order != 0 ? order : left->cells < right->cells ? -1 : 1;
+}
+
+/* Freed by the caller. column: what to sort by; SIZE_MAX: nothing */
+static struct row *list_rows(const struct table *table, const struct cell *cells, size_t column, size_t *count)
+{
+    *count = table->cell_count / table->columns;
+    struct row *rows = calloc(*count + 1, sizeof *rows);
+    if (rows == NULL) {
+        command_end_without_memory();
+    }
+    for (size_t i = 0; i < *count; i++) {
+        const struct cell *first = cells + i * table->columns;
+        rows[i] = (struct row){first, column != SIZE_MAX ? first[column].sorted_by : NULL};
+    }
+    size_t header = table->is_list ? 1 : 0;
+    if (column != SIZE_MAX && *count > header) {
+        qsort(rows + header, *count - header, sizeof *rows, compare);
+    }
+    return rows;
+}
+
+/* Padding is not coloured. A text that is too wide is cut, and ends with "…". */
+static void print_cell(const struct cell *cell, size_t columns, bool is_last, bool has_colours, FILE *out)
+{
+    enum style style = has_colours ? cell->style : STYLE_PLAIN;
+    size_t width;
+    size_t len = fit(cell->text, columns, &width);
+    bool is_cut = cell->text[len] != '\0';
+    if (is_cut) {
+        len = fit(cell->text, columns - 1, &width);
+        width++;
+    }
+    fprintf(out, "%s%.*s%s%s%*s", style_begin(style), (int)len, cell->text, is_cut ? "…" : "", style_end(style),
+            is_last ? 0 : (int)(columns - width + BETWEEN), "");
+}
+
+static void print_names(const struct table *table, const struct row *rows, size_t count, FILE *out)
+{
+    const char *last = NULL;
+    for (size_t i = 1; i < count; i++) {
+        const char *name = rows[i].cells[table->name_column].text;
+        if (last == NULL || strcmp(name, last) != 0) {
+            fprintf(out, "%s\n", name);
+        }
+        last = name;
+    }
+}
+
+static void print_rows(const struct table *table, const struct cell *cells, const struct row *rows, size_t count,
+                       FILE *out)
+{
+    size_t widths[TABLE_COLUMNS_MAX] = {0};
+    bool has_colours = style_is_on(out);
+    measure(table, cells, widths);
+    bool is_cut = table->is_list && narrow(table, cells, widths, columns_of(out));
+    for (size_t i = 0; i < count; i++) {
+        for (size_t column = 0; column < table->columns; column++) {
+            print_cell(&rows[i].cells[column], widths[column], column + 1 == table->columns, has_colours, out);
+        }
+        fputc('\n', out);
+    }
+    if (is_cut) {
+        report_hint("texts that end with … are cut; -o wide shows them whole");
+    }
+}
+
+/* ---- tables ---- */
+
+/* Texts are UTF-8, whatever the user's locale is. Frees the table. */
+static void print(struct table *table, size_t sorted_column, bool has_names_only, FILE *out)
+{
+    QVT_ASSERT(table->columns > 0 && table->columns <= TABLE_COLUMNS_MAX);
+    locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+    locale_t before = uselocale(utf8);
+    size_t count;
+    struct cell *cells = list_cells(table);
+    struct row *rows = list_rows(table, cells, sorted_column, &count);
+    if (has_names_only) {
+        print_names(table, rows, count, out);
+    } else {
+        print_rows(table, cells, rows, count, out);
+    }
+    free(rows);
+    free(cells);
+    buf_deinit(&table->cells);
+    (void)uselocale(before);
+    if (utf8 != (locale_t)0) {
+        freelocale(utf8);
+    }
+}
+
+void table_print(struct table *table, FILE *out)
+{
+    print(table, SIZE_MAX, false, out);
+}
+
+/* False: there is no such column, which was reported. */
+static bool find_column(const struct table *table, const char *name, size_t *column)
+{
+    struct cell *cells = list_cells(table);
+    char names[256] = "";
+    for (*column = 0; *column < table->columns && strcasecmp(cells[*column].text, name) != 0; (*column)++) {
+        utf8_append(names, sizeof names, " %s", cells[*column].text);
+    }
+    free(cells);
+    if (*column == table->columns) {
+        (void)report(EXIT_USAGE, "--sort-by: there is no column '%s'; there are:%s%s", name, names,
+                     table_columns() == TABLE_WIDE ? "" : ", and more with -o wide");
+    }
+    return *column < table->columns;
+}
+
+enum exit_code table_show(struct table *table)
+{
+    size_t column = SIZE_MAX;
+    if (table->is_list && view.sort_by != NULL && !find_column(table, view.sort_by, &column)) {
+        buf_deinit(&table->cells);
+        return EXIT_USAGE;
+    }
+    print(table, column, table->is_list && view.has_names_only, output());
+    return EXIT_DONE;
+}

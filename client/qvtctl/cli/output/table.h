@@ -1,0 +1,73 @@
+/* Rows of text in aligned columns. What peers sent is escaped, so that it cannot steer a terminal. */
+#ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_TABLE_H
+#define QVT_CLIENT_QVTCTL_CLI_OUTPUT_TABLE_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "qvt/status.h"
+#include "base/buf.h"
+#include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/cli/output/output.h"
+#include "google/protobuf/timestamp.pb-c.h"
+
+#define TABLE_COLUMNS_MAX 12
+
+/* Start from TABLE_INIT. */
+struct table {
+    size_t columns;
+    struct buf cells; /* row after row, the header first; each is a style, a text and what it is sorted by */
+    size_t cell_count;
+    bool is_list;       /* it has a header */
+    size_t name_column; /* which column has the names of what is listed */
+};
+
+#define TABLE_INIT(column_count)                                                                                       \
+    {                                                                                                                  \
+        (column_count), BUF_INIT, 0, false, 0                                                                          \
+    }
+
+/* How table_show prints lists. A struct of zeros: all columns, as wide as they are. */
+struct table_view {
+    bool is_wide;        /* the user asked for more columns, and for whole texts */
+    bool has_names_only; /* prints only the column of the names, each name once, without the header */
+    const char *sort_by; /* a column's name in any case; NULL: the rows stay in order */
+};
+
+/* Sets the view for all later tables. Returns the old one. */
+struct table_view table_set_view(struct table_view view);
+
+/* Which columns lists have. Programs may count on those of PLAIN. */
+enum table_columns { TABLE_PLAIN, TABLE_TERMINAL, TABLE_WIDE };
+enum table_columns table_columns(void);
+
+/* Whether only names are printed, and nothing beside the table. */
+bool table_has_names_only(void);
+
+/* Adds the next cell; an empty text shows as "-". */
+void table_add(struct table *table, const char *text);
+void table_add_format(struct table *table, const char *format, ...) QVT_PRINTF(2, 3);
+
+/* As table_add_format, with a colour where the output has colours. */
+void table_add_styled(struct table *table, enum style style, const char *format, ...) QVT_PRINTF(3, 4);
+
+/* Adds a text that is sorted by another one. */
+void table_add_sorted(struct table *table, const char *text, const char *sorted_by);
+
+/* Adds how long ago that was, "5m"; "-" for NULL. */
+void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time);
+
+/* Adds the header: as many names as there are columns. */
+void table_add_header(struct table *table, const char *const *names);
+
+/* Adds a row of two: a name, and a text that is left out with it when it is empty. */
+void table_add_pair(struct table *table, const char *name, const char *text);
+
+/* Prints and frees. */
+void table_print(struct table *table, FILE *out);
+
+/* Prints where commands print, as the view says, and frees. A terminal gets no lines that are too long: texts that are cut
+ * end with "…". USAGE: there is no column to sort by. */
+enum exit_code table_show(struct table *table);
+
+#endif

@@ -1,0 +1,205 @@
+/* Slots with the same build and schema form a group. Each server gets a tier and a rank for the group. The servers of each rank then
+ * ask for its slots as in rules/routes.c, until the slots are full. Nothing here can fail. */
+#include "client/qvtctl/proxy/choice.h"
+
+#include "rules/routes.h"
+
+/* The tiers of the servers for one slot, best first. */
+enum tier {
+    TIER_RESCUER, /* lost silos, if the owner's build is rejected */
+    TIER_OWN,
+    TIER_CURRENT,
+    TIER_PROVEN,
+    TIER_UNTRIED,
+    TIER_NEVER_HEARD, /* its record may be days old, and another program may have its address */
+    TIER_REJECTED,
+    TIER_FALLBACK,
+    TIER_FOR_TESTERS,
+    TIER_FAILING_OWN,
+    TIER_FAILING,
+    TIER_FAILING_FALLBACK,
+    TIER_NONE
+};
+
+/* The ranks within a tier. The rank of a rescuer is its grade instead. */
+enum { RANK_HEALTHY, RANK_UNHEALTHY, RANK_LOST, RANKS };
+
+struct choosing {
+    struct plan_slot *slots;
+    const struct known *known;
+    const struct choice_server *servers;
+    uint16_t count;
+    double capacity; /* how many slots maxLoad allows a silo */
+    struct {
+        uint64_t key;
+        uint32_t load; /* it is the first server of so many slots */
+        uint8_t rank;
+        uint8_t tier; /* for the group */
+    } of[PLAN_SERVERS_MAX];
+    bool is_in_group[QVT_ROUTES_SLOTS]; /* the slots that are being filled; they have the same build and schema */
+};
+
+static const struct known_silo *owner_of(const struct known *known, uint32_t slot)
+{
+    return known->slots[slot].owner == KNOWN_NONE ? NULL : &known->silos[known->slots[slot].owner];
+}
+
+static bool is_same_build(const struct known_silo *a, const struct known_silo *b)
+{
+    return a == b || (a != NULL && b != NULL && a->build == b->build);
+}
+
+/* The size of the service is that of its largest build. The tracker's size would leave the lost silos out. */
+static void rank_silos(struct choosing *choosing)
+{
+    const struct choice_server *servers = choosing->servers;
+    uint32_t size = 1, heard = 0, all = 0;
+    for (uint16_t i = 0; i < choosing->count && servers[i].silo != NULL; i++) {
+        const struct known_silo *silo = servers[i].silo;
+        if (i == 0 || !is_same_build(silo, servers[i - 1].silo)) {
+            heard = all = 0;
+            for (const struct choice_server *other = servers; other < servers + choosing->count; other++) {
+                const bool counts =
+                    is_same_build(silo, other->silo) && other->silo->was_heard && !other->silo->is_closed;
+                all += counts;
+                heard += counts && other->silo->contact == CONTACT_HEARD;
+            }
+        }
+        const bool is_needed = silo->was_heard && all > choosing->known->max_load * heard;
+        choosing->of[i].rank = silo->contact != CONTACT_HEARD && !is_needed ? RANK_LOST
+                               : silo->is_unhealthy                         ? RANK_UNHEALTHY
+                                                                            : RANK_HEALTHY;
+        choosing->of[i].key = routes_key(qvt_slice_text(silo->id));
+        size = all > size ? all : size;
+    }
+    choosing->capacity = choosing->known->max_load * QVT_ROUTES_SLOTS / size;
+}
+
+static enum tier tier_of(const struct known *known, uint32_t slot, const struct choice_server *server)
+{
+    static const enum tier by_grade[] = {TIER_CURRENT, TIER_PROVEN, TIER_UNTRIED, TIER_REJECTED};
+    const struct known_silo *silo = server->silo, *owner = owner_of(known, slot);
+    if (silo == NULL) {
+        return known->is_one_way ? TIER_NONE : server->is_failing ? TIER_FAILING_FALLBACK : TIER_FALLBACK;
+    }
+    if (silo->is_closed || !known_reads_slot(known, silo, slot)) {
+        return TIER_NONE;
+    }
+    if (server->is_failing) {
+        return is_same_build(silo, owner) ? TIER_FAILING_OWN : TIER_FAILING;
+    }
+    if (known_is_for_testers(known, silo)) {
+        return TIER_FOR_TESTERS;
+    }
+    const bool may_be_lost = silo->contact != CONTACT_HEARD || known->is_stale;
+    if (may_be_lost && silo->grade != GRADE_REJECTED && owner != NULL) {
+        if (owner->grade == GRADE_REJECTED) {
+            return TIER_RESCUER;
+        }
+        if (!silo->was_heard) {
+            return TIER_NEVER_HEARD;
+        }
+    }
+    return is_same_build(silo, owner) ? TIER_OWN : by_grade[silo->grade];
+}
+
+static bool lists(const struct plan_slot *slot, uint16_t server)
+{
+    uint16_t place = 0;
+    while (place < slot->count && slot->servers[place] != server) {
+        place++;
+    }
+    return place < slot->count;
+}
+
+/* Adds the servers of one tier and rank to the group's slots, until each has so many places. */
+static void add_servers(struct choosing *choosing, unsigned tier, unsigned rank, unsigned places)
+{
+    uint16_t asking[PLAN_SERVERS_MAX], count = 0;
+    uint32_t open = 0;
+    for (uint16_t i = 0; i < choosing->count; i++) {
+        if (choosing->of[i].tier == tier &&
+            rank == (tier == TIER_RESCUER ? (unsigned)choosing->servers[i].silo->grade : choosing->of[i].rank)) {
+            asking[count++] = i;
+        }
+    }
+    for (uint32_t number = 0; count > 0 && number < QVT_ROUTES_SLOTS; number++) {
+        open += choosing->is_in_group[number] && choosing->slots[number].count < places;
+    }
+    for (uint32_t round = 0; round < QVT_ROUTES_SLOTS && open > 0; round++) {
+        for (uint16_t i = 0; i < count; i++) {
+            const uint32_t number = routes_wish(choosing->of[asking[i]].key, round);
+            struct plan_slot *slot = &choosing->slots[number];
+            uint32_t *load = &choosing->of[asking[i]].load;
+            const bool is_full = tier == TIER_RESCUER && slot->count == 0 && *load >= choosing->capacity;
+            if (choosing->is_in_group[number] && slot->count < places && !is_full && !lists(slot, asking[i])) {
+                *load += slot->count == 0;
+                slot->servers[slot->count++] = asking[i];
+                open -= slot->count == places;
+            }
+        }
+    }
+    /* Beyond maxLoad, a rescuer still serves if the rejected build does not answer. */
+    for (uint16_t i = 0; tier == TIER_RESCUER && i < count; i++) {
+        choosing->of[asking[i]].tier = TIER_NEVER_HEARD;
+    }
+}
+
+/* The best tier leaves a place for the next one, and all leave one for the fallback. So a request gets an answer even if a whole
+ * build has died since the last check. */
+static void fill_group(struct choosing *choosing, uint32_t first)
+{
+    unsigned best = TIER_NONE, worst = 0, for_fallback = 0;
+    for (uint16_t i = 0; i < choosing->count; i++) {
+        const unsigned tier = choosing->of[i].tier = (uint8_t)tier_of(choosing->known, first, &choosing->servers[i]);
+        best = tier < best ? tier : best;
+        worst = tier > worst && tier < TIER_FALLBACK ? tier : worst;
+        for_fallback |= tier == TIER_FALLBACK;
+    }
+    for (unsigned tier = best; tier < TIER_NONE; tier++) {
+        const unsigned left = tier < TIER_FALLBACK ? for_fallback + (tier == best && best < worst) : 0;
+        for (unsigned rank = 0; rank < RANKS; rank++) {
+            add_servers(choosing, tier, rank, PLAN_PLACES - left);
+        }
+    }
+}
+
+static uint16_t server_of(const struct choosing *choosing, const struct known_silo *silo)
+{
+    for (uint16_t i = 0; silo != NULL && i < choosing->count; i++) {
+        if (choosing->servers[i].silo == silo) {
+            return i;
+        }
+    }
+    return PLAN_NO_SERVER;
+}
+
+void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *known,
+                 const struct choice_server *servers, uint16_t count)
+{
+    struct choosing choosing = {.slots = slots, .known = known, .servers = servers, .count = count};
+    bool is_done[QVT_ROUTES_SLOTS] = {false};
+    rank_silos(&choosing);
+    for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
+        slots[number] = (struct plan_slot){.blamed = PLAN_NO_SERVER, .move = known->slots[number].move};
+    }
+    for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
+        const struct known_silo *owner = owner_of(known, number);
+        struct plan_slot *slot = &slots[number];
+        if (known->has_homes) {
+            slot->servers[0] = server_of(&choosing, owner);
+            slot->count = slot->servers[0] != PLAN_NO_SERVER;
+        } else if (!is_done[number]) {
+            for (uint32_t other = 0; other < QVT_ROUTES_SLOTS; other++) {
+                choosing.is_in_group[other] = is_same_build(owner, owner_of(known, other)) &&
+                                              known->slots[other].schema == known->slots[number].schema;
+                is_done[other] |= choosing.is_in_group[other];
+            }
+            fill_group(&choosing, number);
+        }
+        if (slot->count > 0 && !is_same_build(owner, servers[slot->servers[0]].silo)) {
+            const uint16_t left = server_of(&choosing, owner);
+            slot->blamed = left != PLAN_NO_SERVER && servers[left].is_failing ? left : PLAN_NO_SERVER;
+        }
+    }
+}

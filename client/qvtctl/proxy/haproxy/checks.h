@@ -1,0 +1,15 @@
+/* Reads the results of HAProxy's checks, and lets it probe the silos at which requests hang. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHECKS_H
+#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHECKS_H
+
+#include "client/qvtctl/proxy/haproxy/worker.h"
+
+/* Sets the health of the roster's entries, and sets *is_changed if one of them changes. An entry keeps its health until this
+ * process has checked its server. The errors are those of socket.h. */
+QVT_MUST_CHECK qvt_status checks_follow(struct worker *worker, const struct plan *plan, struct roster *roster,
+                                        bool *is_changed, qvt_error *error);
+
+/* Sets is_connected in the roster, from this process and all older ones. */
+QVT_MUST_CHECK qvt_status checks_note_connections(struct worker *newest, struct roster *roster, qvt_error *error);
+
+#endif

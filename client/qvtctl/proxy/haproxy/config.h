@@ -1,0 +1,54 @@
+/* HAProxy's configuration for one actor type. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CONFIG_H
+#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CONFIG_H
+
+#include <stdio.h>
+
+#include "client/qvtctl/proxy/haproxy/names.h"
+#include "google/protobuf/duration.pb-c.h"
+
+enum { HAPROXY_NAME_MAX = 256, HAPROXY_OPTIONS_MAX = 1000 };
+
+/* HAProxy waits at most so long for a request's body, before it passes the request on. */
+enum { HAPROXY_UPLOAD_WAIT_MS = 100 };
+
+/* The flags of `route haproxy` that shape the configuration. Everything is borrowed. */
+struct haproxy_config {
+    const char *actor_type;
+    const char *backend;
+    const char *socket;
+    const char *folder; /* has the files of files.h */
+    const char *listen;
+    const char *server_options; /* may be empty */
+    protobuf_c_boolean is_grpc;
+    protobuf_c_boolean is_run; /* qvtctl runs this HAProxy */
+    protobuf_c_boolean has_pins;
+    bool pins_by_cookie, pins_by_header;
+
+    /* The other members are NULL or 0 if their flag was not given. The first five say where requests have the actor's id. */
+    const char *header;
+    uint32_t path_segment;
+    const char *query;
+    const char *cookie;
+    protobuf_c_boolean by_client_address;
+    const char *cookie_attributes;
+    const char *check_path;
+    char *fallback;
+    char *listen_options;
+    const char *status_listen;
+    const char *access_log;
+    const char *include;
+    uint32_t max_connections;
+    Google__Protobuf__Duration *connect_timeout, *client_timeout, *server_timeout, *header_timeout;
+};
+
+/* An id in the path or the query names a room: something whose users must all be on one silo. */
+static inline bool haproxy_config_has_rooms(const struct haproxy_config *config)
+{
+    return config->path_segment > 0 || config->query != NULL;
+}
+
+/* own_lines go to the end of the frontend. From a line `global` on, they go before it. */
+void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_slice own_lines);
+
+#endif

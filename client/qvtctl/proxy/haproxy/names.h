@@ -1,0 +1,73 @@
+/* The names in HAProxy's configuration. Names from the tracker are encoded, so that they mean nothing to HAProxy. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_NAMES_H
+#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_NAMES_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+
+/* The map has a server's name for each slot, or one of these two words: no silo serves the slot, or the slot is held. */
+#define HAPROXY_NO_SERVER "-"
+#define HAPROXY_WAIT "qvt:wait"
+
+/* These are the map's further keys. A later place of a slot has one + for each place before it, as in 113++. */
+#define HAPROXY_DIGEST_KEY "1024" /* has the digest of the other entries */
+#define HAPROXY_READY_KEY "ready" /* exists if some slot has a server */
+#define HAPROXY_HOMES_KEY "homes" /* exists if the type has homes */
+#define HAPROXY_READS "/reads"    /* behind a held slot: has the server for GET and HEAD */
+
+/* The map's keys for pins and testers, and their values:
+ *   SERVER        TAG.ROLLOUT, with which the pins of its new users begin
+ *   SERVER/build  its BUILD
+ *   TAG           the server, if its pins hold for all slots
+ *   BUILD/TAG     the server, if its pins hold at least for the slots of its build
+ *   tester/TOKEN  the server for testers. Later places have a + each, as for a slot
+ *   tester/       any text, if the proxy knows the rollouts */
+#define HAPROXY_BUILD "/build"
+#define HAPROXY_TESTERS "tester/"
+
+/* What the log says of a request's user. For a pin that holds, it has the pin's rollout instead. */
+#define HAPROXY_USER_TESTER "tester"
+#define HAPROXY_USER_NEW "new"       /* the answer has the user's first pin */
+#define HAPROXY_USER_BROKEN "broken" /* the request's pin did not hold */
+#define HAPROXY_USER_ISSUED "issued" /* without pins: the silo has answered with a new id */
+
+/* A second environment variable has this suffix. Its value has `cookie` or `header` if pins travel there, and `rooms`. */
+#define HAPROXY_AFFINITY "_AFFINITY"
+
+/* The servers of the configuration. */
+#define HAPROXY_NEXT_SERVER "qvt:next"       /* with a number; leads back into HAProxy, for another try */
+#define HAPROXY_OPTIONS_SERVER "qvt:options" /* gets no requests; it loads the files of the server options */
+#define HAPROXY_RESCUE_SERVER "qvt:rescue"   /* the fallback, for the time in which nobody fills the map */
+
+/* The other sections have these texts behind the backend's name. */
+#define HAPROXY_IN ":in"
+#define HAPROXY_AGAIN ":again"
+#define HAPROXY_PROBES ":probes"
+#define HAPROXY_STREAMS ":streams"
+/* The table of that section has the keys SLOT/SERVER/CLIENT:PORT/REQUEST-NUMBER[/room[USER]]|USER|ID|NEW-ID|PATH.
+ * As in the log, ID and NEW-ID are only lengths: of the request's id, and of an id that the proxy has made for it. */
+
+/* Short names for the things that belong to one backend. */
+struct haproxy_names {
+    char file[64];                            /* its files have this name, with .map and .lua */
+    char ring[sizeof "qvt.0123456789abcdef"]; /* the ring buffer with the log of its requests */
+    char variable[sizeof "QVT_01234567"];     /* the environment variable with FALLBACK;SERVER-OPTIONS */
+    char earlier_map[80];                     /* its map, in a configuration of 0.3.0 or earlier */
+};
+
+struct haproxy_names haproxy_names_of(const char *backend);
+
+uint64_t haproxy_hash(const char *seed, const char *text);
+
+/* Whether the text is not empty, and has only letters, digits, `.`, `-`, `_` and the `others`. */
+bool haproxy_is_plain(const char *text, const char *others);
+
+/* Appends the text. Each byte that is not plain becomes a colon and two hex digits. Ends qvtctl if memory runs out. */
+void haproxy_encode(struct buf *out, const char *text);
+
+/* Whether the server is one of the configuration, and not one that qvtctl has added. */
+bool haproxy_is_own_server(const char *name);
+bool haproxy_is_next_server(const char *name);
+
+#endif

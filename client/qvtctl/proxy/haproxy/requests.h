@@ -1,0 +1,35 @@
+/* Counts the requests that HAProxy logs, for the silo that got each of them.
+ *
+ * The lines come from a ring buffer, over a connection to the runtime API. A datagram socket would lose lines, because Linux
+ * queues only 10 datagrams for it by default. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_REQUESTS_H
+#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_REQUESTS_H
+
+#include "client/qvtctl/proxy/haproxy/config.h"
+#include "client/qvtctl/proxy/haproxy/socket.h"
+#include "client/qvtctl/proxy/roster.h"
+
+enum { REQUESTS_DROP_MS = 1500 }; /* a stream that ends sooner was dropped */
+
+/* Starts zeroed. */
+struct requests {
+    struct haproxy_socket socket;
+    const char *backend;
+    bool is_open;
+    size_t len;
+    char text[65536]; /* begins with a line that is not complete */
+};
+
+/* Connects unless it is open. Only requests that end from then on are counted. The errors are those of socket.h. */
+QVT_MUST_CHECK qvt_status requests_open(struct requests *requests, const struct haproxy_config *config,
+                                        uint32_t timeout_ms, qvt_error *error);
+
+void requests_close(struct requests *requests);
+
+/* Counts the lines that have come, and never waits. False: there were none. Closes the connection if it has ended. */
+bool requests_count(struct requests *requests, const struct plan *plan, struct roster *roster, int64_t now_ms);
+
+/* Casts a good vote for a stream that has stayed open. `details` is its key from USER on (see names.h), and gets changed. */
+void requests_vote_for_stream(struct roster *roster, const char *server, uint16_t slot, char *details);
+
+#endif

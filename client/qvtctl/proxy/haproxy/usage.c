@@ -1,0 +1,351 @@
+/* The survey begins with `show sess`, which lists each open request with its server. HAProxy stops all its threads for that
+ * command. So each request that has read the map from before the last change is in the list, and in the stick tables.
+ *
+ * The list also has the requests that wait to repeat a connection. HAProxy 2.6 does not count these for their server. It would
+ * let us delete that server, and then crash (haproxy #2298). */
+#include "client/qvtctl/proxy/haproxy/usage.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/minmax.h"
+#include "client/qvtctl/cli/command.h"
+
+enum { LONG_REQUEST_S = 2 };
+
+/* An open request of the backend. */
+struct session_line {
+    const char *id;
+    const char *client; /* ADDRESS:PORT */
+    const char *server;
+    enum { FATE_STAYS, FATE_ENDS_IF_DOOMED, FATE_ENDS } fate;
+};
+
+struct survey {
+    struct haproxy_socket *socket;
+    const char *backend;
+    const struct plan *plan;
+    struct roster *roster;
+    qvt_error *error;
+    struct buf text;               /* the answer to `show sess` */
+    struct buf lines;              /* the memory of `sessions` */
+    struct session_line *sessions; /* in the order of their clients */
+    size_t count;
+    struct buf doomed; /* the request numbers of the streams to close, as uint32_t */
+    bool is_busy;
+    int64_t vote_from, vote_below, seen_below; /* request numbers, for usage_vote */
+};
+
+static void append(struct buf *list, const void *item, size_t size)
+{
+    if (buf_append(list, item, size) != QVT_OK) {
+        command_end_without_memory();
+    }
+}
+
+/* Takes the answer away from the socket, so that it outlives the next command. */
+static char *keep_answer(struct survey *survey)
+{
+    survey->text = survey->socket->received;
+    survey->socket->received = (struct buf)BUF_INIT;
+    return survey->socket->answer;
+}
+
+/* Cuts the line at the end of the value that follows the name, and lets *rest point behind it. NULL: it has no such name. */
+static char *cut_value(char **rest, const char *name)
+{
+    char *value = strstr(*rest, name);
+    if (value == NULL) {
+        return NULL;
+    }
+    value += strlen(name);
+    *rest = value + strcspn(value, " ");
+    if (**rest != '\0') {
+        *(*rest)++ = '\0';
+    }
+    return value;
+}
+
+/* The clients of a Unix socket have no address and no port. */
+static const char *client_of(const char *text)
+{
+    return text == NULL || strncmp(text, "unix:", strlen("unix:")) == 0 ? ":" : text;
+}
+
+static int compare_clients(const void *a, const void *b)
+{
+    return strcmp(((const struct session_line *)a)->client, ((const struct session_line *)b)->client);
+}
+
+/* The age is as in 7s or 2m3s. */
+static bool must_cut(const struct plan *plan, const struct roster_entry *entry, const char *age)
+{
+    char *unit;
+    if (!entry->cuts_requests || age == NULL || (strtol(age, &unit, 10) < LONG_REQUEST_S && *unit == 's')) {
+        return false;
+    }
+    for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
+        if (slot->is_held && slot->count > 0 && strcmp(plan->servers[slot->servers[0]].name, entry->server) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A line is: 0x55e1c8: proto=tcpv4 src=10.0.0.1:5000 fe=NAME be=NAME srv=NAME, and more. */
+static void read_session(struct survey *survey, char *line)
+{
+    char *rest = line;
+    const char *client = cut_value(&rest, "src="), *backend = cut_value(&rest, "be=");
+    struct session_line session = {line, client_of(client), cut_value(&rest, "srv="), FATE_STAYS};
+    survey->is_busy |= backend != NULL && strcmp(backend, "<NONE>") != 0;
+    if (backend != NULL && session.server != NULL && strcmp(backend, survey->backend) == 0) {
+        struct roster_entry *entry = roster_find(survey->roster, session.server);
+        line[strcspn(line, ":")] = '\0';
+        if (entry != NULL) {
+            entry->open++;
+            session.fate = must_cut(survey->plan, entry, cut_value(&rest, " age=")) ? FATE_ENDS : FATE_STAYS;
+        }
+        append(&survey->lines, &session, sizeof session);
+    }
+}
+
+static qvt_status read_sessions(struct survey *survey)
+{
+    char *rest;
+    QVT_TRY(haproxy_ask(survey->socket, survey->error, "show sess"));
+    QVT_TRY(haproxy_expect(survey->socket, "0x", survey->error));
+    for (char *line = strtok_r(keep_answer(survey), "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+        read_session(survey, line);
+    }
+    survey->sessions = (void *)survey->lines.data;
+    survey->count = survey->lines.len / sizeof *survey->sessions;
+    if (survey->count > 0) {
+        qsort(survey->sessions, survey->count, sizeof *survey->sessions, compare_clients);
+    }
+    return QVT_OK;
+}
+
+/* Calls the function for each entry of the table that open requests use. */
+static qvt_status read_table(struct survey *survey, const char *suffix,
+                             void (*take)(struct survey *survey, char *key, long requests))
+{
+    char *rest;
+    QVT_TRY(haproxy_ask(survey->socket, survey->error, "show table %s%s data.conn_cur gt 0", survey->backend, suffix));
+    QVT_TRY(haproxy_expect(survey->socket, "# table", survey->error));
+    for (char *line = strtok_r(survey->socket->answer, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
+        char *key = cut_value(&line, "key=");
+        const char *requests = cut_value(&line, "conn_cur=");
+        if (key != NULL && requests != NULL) {
+            take(survey, key, strtol(requests, NULL, 10));
+        }
+    }
+    return QVT_OK;
+}
+
+static void take_slot(struct survey *survey, char *key, long requests)
+{
+    (void)requests;
+    survey->roster->is_quiet[strtoul(key, NULL, 10) % QVT_ROUTES_SLOTS] = false;
+}
+
+/* With HTTP/2, a client has many requests on one connection, so the request's number tells which one is the stream. A configuration
+ * of 0.3.0 gives no number, and shows one of HAProxy's own servers for a stream that had to wait or was refused. */
+static void doom_sessions(struct survey *survey, const char *client, const char *server, const char *number)
+{
+    const struct session_line wanted = {.client = client}, *const end = survey->sessions + survey->count;
+    struct session_line *each = bsearch(&wanted, survey->sessions, survey->count, sizeof wanted, compare_clients);
+    while (each != NULL && each > survey->sessions && compare_clients(each - 1, &wanted) == 0) {
+        each--;
+    }
+    for (; each != NULL && each < end && compare_clients(each, &wanted) == 0; each++) {
+        if (strcmp(each->server, server) == 0 || haproxy_is_own_server(each->server)) {
+            each->fate = number == NULL || each->fate == FATE_ENDS ? FATE_ENDS : FATE_ENDS_IF_DOOMED;
+        }
+    }
+    if (number != NULL) {
+        append(&survey->doomed, &(uint32_t){(uint32_t)strtoul(number, NULL, 10)}, sizeof(uint32_t));
+    }
+}
+
+/* `room` is the last part of the stream's key, or NULL. A room that no other silo can take stays where it is. */
+static bool must_close(const struct survey *survey, const struct plan_slot *slot, const char *server, const char *room)
+{
+    const struct roster_entry *entry = roster_find(survey->roster, server);
+    const struct plan_server *first = slot->count == 0 ? NULL : &survey->plan->servers[slot->servers[0]];
+    if (slot->is_held && !survey->roster->is_new) {
+        return true;
+    }
+    if (entry != NULL && entry->is_rolled_back && (first == NULL || first->build != entry->build)) {
+        return true;
+    }
+    if (entry != NULL && entry->is_draining && entry->is_unused && entry->pinned_ms != 0) {
+        return true; /* the drain has ended the pins, and --on-drain comes next */
+    }
+    return room != NULL && first != NULL && strcmp(first->name, server) != 0 && !haproxy_is_next_server(server) &&
+           (strstr(room, HAPROXY_USER_TESTER) == NULL || survey->plan->tester_token[0] == '\0');
+}
+
+/* The parts of a key of the streams' table. A missing part is NULL. */
+struct stream_key {
+    uint16_t slot;
+    char *server, *client, *request, *room, *details;
+};
+
+static struct stream_key read_stream_key(char *text)
+{
+    char *rest;
+    struct stream_key key = {.details = strchr(text, '|')};
+    if (key.details != NULL) {
+        *key.details++ = '\0';
+    }
+    key.slot = (uint16_t)(strtoul(text, &text, 10) % QVT_ROUTES_SLOTS);
+    key.server = strtok_r(text, "/", &rest);
+    key.client = strtok_r(NULL, "/", &rest);
+    key.request = strtok_r(NULL, "/", &rest);
+    key.room = strtok_r(NULL, "/", &rest);
+    return key;
+}
+
+static void take_stream(struct survey *survey, char *text, long requests)
+{
+    const struct stream_key key = read_stream_key(text);
+    if (key.client == NULL || survey->count == 0) {
+        return;
+    }
+    struct roster_entry *entry = roster_find(survey->roster, key.server);
+    const struct plan_slot *slot = &survey->plan->slots[key.slot];
+    if (must_close(survey, slot, key.server, key.room)) {
+        doom_sessions(survey, client_of(key.client), key.server, key.request);
+    } else if (entry != NULL && !slot->is_held) {
+        entry->open -= requests;
+    }
+}
+
+static bool is_doomed(const struct survey *survey, char *details)
+{
+    const char *text = cut_value(&details, " id=");
+    const uint32_t *numbers = (const void *)survey->doomed.data,
+                   number = text == NULL ? 0 : (uint32_t)strtoul(text, NULL, 10);
+    for (size_t i = 0; text != NULL && i < survey->doomed.len / sizeof *numbers; i++) {
+        if (numbers[i] == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The answers do not matter, because the next survey tries again. */
+static qvt_status close_doomed(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct session_line *session = &survey->sessions[i];
+        bool ends = session->fate == FATE_ENDS;
+        if (session->fate == FATE_ENDS_IF_DOOMED) {
+            QVT_TRY(haproxy_ask(survey->socket, survey->error, "show sess %.100s", session->id));
+            ends = is_doomed(survey, survey->socket->answer);
+        }
+        if (ends) {
+            QVT_TRY(haproxy_ask(survey->socket, survey->error, "shutdown session %.100s", session->id));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status delete_unused(struct survey *survey, const struct buf *servers)
+{
+    for (size_t at = 0; at < servers->len; at += strlen((const char *)servers->data + at) + 1) {
+        const char *name = (const char *)servers->data + at;
+        size_t user = 0;
+        while (user < survey->count && strcmp(survey->sessions[user].server, name) != 0) {
+            user++;
+        }
+        if (user == survey->count) {
+            QVT_TRY(haproxy_ask(survey->socket, survey->error, "del server %s/%.1000s", survey->backend, name));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status run_survey(struct survey *survey, const struct worker *worker)
+{
+    QVT_TRY(read_sessions(survey));
+    if (worker->printed_by != PRINTED_BY_0_2) {
+        QVT_TRY(read_table(survey, "", take_slot));
+        QVT_TRY(read_table(survey, HAPROXY_STREAMS, take_stream));
+        QVT_TRY(close_doomed(survey));
+    }
+    return delete_unused(survey, &worker->others);
+}
+
+qvt_status usage_survey(struct worker *newest, const struct plan *plan, struct roster *roster, bool *is_busy,
+                        qvt_error *error)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->open = 0;
+    }
+    for (size_t i = 0; i < QVT_ROUTES_SLOTS; i++) {
+        roster->is_quiet[i] = plan->slots[i].is_held || plan->slots[i].count == 0;
+    }
+    for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
+        struct survey survey = {.socket = &worker->socket,
+                                .backend = worker->config->backend,
+                                .plan = plan,
+                                .roster = roster,
+                                .error = error};
+        const qvt_status status = run_survey(&survey, worker);
+        buf_deinit(&survey.text);
+        buf_deinit(&survey.lines);
+        buf_deinit(&survey.doomed);
+        QVT_TRY(status);
+        *is_busy |= survey.is_busy;
+    }
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->is_idle = roster->entries[i]->open <= 0;
+        roster->entries[i]->is_cleared = roster->entries[i]->is_idle && roster->entries[i]->is_rolled_back;
+    }
+    return QVT_OK;
+}
+
+static void vote_for_stream(struct survey *survey, char *text, long requests)
+{
+    (void)requests;
+    const struct stream_key key = read_stream_key(text);
+    const int64_t number = key.request == NULL ? -1 : (int64_t)(uint32_t)strtoul(key.request, NULL, 10);
+    survey->seen_below = later_of(survey->seen_below, number + 1);
+    if (number >= survey->vote_from && number < survey->vote_below) {
+        requests_vote_for_stream(survey->roster, key.server, key.slot, key.details);
+    }
+}
+
+qvt_status usage_vote(struct worker *worker, struct roster *roster, bool is_for_all, qvt_error *error)
+{
+    const bool is_first = worker->voted_rollout != roster->voter.rollout;
+    struct survey survey = {.socket = &worker->socket,
+                            .backend = worker->config->backend,
+                            .roster = roster,
+                            .error = error,
+                            .vote_from = is_for_all ? 0 : worker->voted_below,
+                            .vote_below = is_first ? 0 : worker->seen_below};
+    QVT_TRY(read_table(&survey, HAPROXY_STREAMS, vote_for_stream));
+    worker->voted_rollout = roster->voter.rollout;
+    worker->voted_below = is_first ? survey.seen_below : worker->seen_below;
+    worker->seen_below = survey.seen_below;
+    return QVT_OK;
+}
+
+/* The roster has more entries than the plan while a silo that has left the plan may have requests. */
+bool usage_is_wanted(const struct worker *newest, const struct plan *plan, const struct roster *roster)
+{
+    bool is_wanted = newest->others.len > 0 || roster->count > plan->server_count;
+    for (size_t i = 0; i < roster->count; i++) {
+        const struct roster_entry *entry = roster->entries[i];
+        is_wanted |= entry->is_draining && !entry->takes_pins && !(entry->is_unused && entry->is_idle);
+        is_wanted |= entry->is_rolled_back && !entry->is_cleared;
+    }
+    for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
+        is_wanted |= slot->is_held || (slot->move != 0 && slot->count == 0);
+    }
+    return is_wanted;
+}

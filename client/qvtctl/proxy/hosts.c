@@ -1,0 +1,142 @@
+#include "client/qvtctl/proxy/hosts.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/session.h"
+#include "rpc/net/lookup.h"
+#include "rules/address.h"
+
+enum { PATIENCE_MS = 2000, REFRESH_MS = 30000, RETRY_MS = 2000 };
+
+struct host_name {
+    struct list node;
+    struct hosts *hosts;
+    struct net_lookup *lookup; /* NULL: none is under way */
+    uint64_t incarnation;
+    int64_t asked_ms;
+    bool has_failed;
+    bool is_used;
+    char ip[INET6_ADDRSTRLEN]; /* "": none yet */
+    char name[ADDRESS_TEXT_MAX + 1];
+};
+
+/* Keeps the address that the name has, as long as it is among the answers, because name servers rotate them. */
+static void choose_ip(struct host_name *host, const struct net_answer *answer)
+{
+    char best[INET6_ADDRSTRLEN] = "", ip[INET6_ADDRSTRLEN];
+    for (size_t i = 0; i < answer->count; i++) {
+        const struct sockaddr_storage *address = &answer->addresses[i];
+        if (uv_ip_name((const struct sockaddr *)address, ip, sizeof ip) != 0) {
+            continue;
+        }
+        if (strcmp(ip, host->ip) == 0) {
+            return;
+        }
+        if (best[0] == '\0' || (address->ss_family == AF_INET && strchr(best, ':') != NULL)) {
+            memcpy(best, ip, sizeof best);
+        }
+    }
+    memcpy(host->ip, best, sizeof best);
+}
+
+static void note_failure(struct host_name *host, const char *why)
+{
+    if (!host->has_failed) {
+        (void)report(EXIT_DONE, "warning: cannot look up the address \"%s\": %s", host->name, why);
+    }
+    host->has_failed = true;
+}
+
+/* An earlier answer is not used, because a new incarnation often has a new address. */
+static void on_answer(void *data, const struct net_answer *answer)
+{
+    struct host_name *host = data;
+    if (!answer->is_final) {
+        return;
+    }
+
+    host->lookup = NULL;
+    if (answer->failure == NULL) {
+        choose_ip(host, answer);
+    } else {
+        note_failure(host, answer->failure);
+    }
+    host->hosts->on_looked_up(host->hosts->data);
+}
+
+static void look_up(struct host_name *host)
+{
+    host->asked_ms = session_now_ms();
+    if (net_lookup_start(&host->lookup, host->hosts->loop, host->name, 0, on_answer, host) != QVT_OK) {
+        command_end_without_memory();
+    }
+}
+
+static struct host_name *find_name(struct hosts *hosts, const char *name, uint64_t incarnation)
+{
+    for (struct list *node = hosts->names.next; node != &hosts->names; node = node->next) {
+        struct host_name *host = LIST_ENTRY(node, struct host_name, node);
+        if (host->incarnation == incarnation && strcmp(host->name, name) == 0) {
+            return host;
+        }
+    }
+    struct host_name *host = malloc(sizeof *host);
+    if (host == NULL) {
+        command_end_without_memory();
+    }
+    *host = (struct host_name){.hosts = hosts, .incarnation = incarnation};
+    memcpy(host->name, name, strlen(name) + 1);
+    list_push_back(&hosts->names, &host->node);
+    look_up(host);
+    return host;
+}
+
+static bool read_ip(int family, const char *text, char ip[INET6_ADDRSTRLEN])
+{
+    struct in6_addr bytes;
+    return inet_pton(family, text, &bytes) == 1 && inet_ntop(family, &bytes, ip, INET6_ADDRSTRLEN) != NULL;
+}
+
+enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN])
+{
+    char name[ADDRESS_TEXT_MAX + 1];
+    name[address_normalize(qvt_slice_text(silo->address), name)] = '\0';
+    if (read_ip(AF_INET, name, ip) || read_ip(AF_INET6, name, ip)) {
+        return HOST_KNOWN;
+    }
+    struct host_name *host = find_name(hosts, name, silo->incarnation);
+    const bool is_known = host->ip[0] != '\0';
+    const int64_t age_ms = session_now_ms() - host->asked_ms;
+    host->is_used = true;
+    if (host->lookup == NULL && age_ms >= (is_known && !is_failing ? REFRESH_MS : RETRY_MS)) {
+        look_up(host);
+    }
+    memcpy(ip, host->ip, sizeof host->ip);
+    return is_known ? HOST_KNOWN : !host->has_failed && age_ms < PATIENCE_MS ? HOST_PENDING : HOST_UNKNOWN;
+}
+
+void hosts_forget_unused(struct hosts *hosts)
+{
+    for (struct list *node = hosts->names.next, *next; node != &hosts->names; node = next) {
+        struct host_name *host = LIST_ENTRY(node, struct host_name, node);
+        next = node->next;
+        if (host->is_used || host->lookup != NULL) {
+            host->is_used = false;
+        } else {
+            list_remove(node);
+            free(host);
+        }
+    }
+}
+
+void hosts_deinit(struct hosts *hosts)
+{
+    for (struct list *node = hosts->names.next, *next; node != &hosts->names; node = next) {
+        struct host_name *host = LIST_ENTRY(node, struct host_name, node);
+        next = node->next;
+        net_lookup_cancel(host->lookup);
+        free(host);
+    }
+}

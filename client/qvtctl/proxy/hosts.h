@@ -1,0 +1,34 @@
+/* The IP addresses of silos. A proxy may not look up the names of servers that are added while it runs, so qvtctl does. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_HOSTS_H
+#define QVT_CLIENT_QVTCTL_PROXY_HOSTS_H
+
+#include <uv.h>
+
+#include "base/list.h"
+#include "qvt/find.h"
+
+struct hosts {
+    struct list names; /* struct host_name */
+    uv_loop_t *loop;
+    void (*on_looked_up)(void *data); /* called when a look-up has ended */
+    void *data;
+};
+
+enum host_state {
+    HOST_KNOWN,
+    HOST_PENDING, /* the first look-up has only just begun */
+    HOST_UNKNOWN  /* the name has no address, or its first look-up takes long */
+};
+
+/* Writes the silo's IP address if it is known. Never waits. It looks a name up for each new incarnation, and again from time to
+ * time, or soon if the silo is failing its checks.
+ * If a later look-up fails, the last address stays. If a name has both kinds of addresses, it gets the one for IPv4. */
+enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN]);
+
+/* Forgets the names that nobody has asked for since the last call. Names that are being looked up stay. */
+void hosts_forget_unused(struct hosts *hosts);
+
+/* Cancels the look-ups. The loop must turn once more to free them. */
+void hosts_deinit(struct hosts *hosts);
+
+#endif

@@ -1,0 +1,189 @@
+#include "client/qvtctl/proxy/known.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/text_hash.h"
+#include "client/lib/cache/routes.h"
+#include "client/qvtctl/cli/command.h"
+
+struct known *known_new(size_t room)
+{
+    struct known *known = calloc(1, known_size(room));
+    if (known == NULL) {
+        command_end_without_memory();
+    }
+    for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
+        known->slots[slot].owner = KNOWN_NONE;
+    }
+    return known;
+}
+
+static int compare_with_silo(const void *id, const void *silo)
+{
+    return strcmp(id, ((const struct known_silo *)silo)->id);
+}
+
+static uint32_t index_of(const struct known *known, const char *id)
+{
+    const struct known_silo *silo = bsearch(id, known->silos, known->count, sizeof *silo, compare_with_silo);
+    return silo == NULL ? KNOWN_NONE : (uint32_t)(silo - known->silos);
+}
+
+static bool is_closed(const struct placement_candidate *silo)
+{
+    return silo->scheduling == SCHEDULING_CORDONED || silo->scheduling == SCHEDULING_DRAINING;
+}
+
+/* A DEAD silo is suspect if its lease has expired, and not if it has unregistered or reported a crash. */
+static bool may_serve(const struct placement_question *question, struct placement_candidate silo)
+{
+    uint32_t order, chosen;
+    enum proto_drop_reason drop;
+    enum proto_empty_reason empty;
+    silo.status = silo.status == SILO_STATUS_DEAD && silo.suspect ? SILO_STATUS_ACTIVE : silo.status;
+    silo.scheduling = is_closed(&silo) ? SCHEDULING_SCHEDULABLE : silo.scheduling;
+    placement_answer(question, &silo, 1, &order, &drop, &chosen, &empty);
+    return chosen == 1;
+}
+
+static enum grade grade_of(const struct placement_state *state, const struct placement_candidate *silo)
+{
+    if (state != NULL && state->current != NULL && placement_follows_type(silo) &&
+        !placement_is(state->current, silo->version)) {
+        return placement_was_rolled_back(state, silo->version) ? GRADE_REJECTED : GRADE_UNTRIED;
+    }
+    if (silo->build == NULL || silo->build->standing == STANDING_PROVEN) {
+        return silo->build == NULL || silo->build->trust == 0 ? GRADE_CURRENT : GRADE_PROVEN;
+    }
+    return silo->build->standing == STANDING_REJECTED ? GRADE_REJECTED : GRADE_UNTRIED;
+}
+
+static void add_silo(struct known *known, const struct type_table *table, uint32_t index, const struct known *earlier)
+{
+    const struct placement_candidate *candidate = &table->candidates[index];
+    const struct cached_silo *record = table->hosts[index].silo;
+    const char *version = table->hosts[index].version->version;
+    struct known_silo *silo = &known->silos[known->count++];
+    snprintf(silo->id, sizeof silo->id, "%s", record->silo_id);
+    snprintf(silo->address, sizeof silo->address, "%s", record->address);
+    silo->port = record->port;
+    silo->incarnation = record->incarnation;
+    silo->build = placement_follows_type(candidate) ? text_hash(version, strlen(version)) : record->build_key;
+    silo->pinned_build = record->build_key ^ text_hash(version, strlen(version));
+    silo->grade = grade_of(rollout_state_placement(table->state), candidate);
+    silo->schema = candidate->has_schema ? candidate->schema : state_schema_make(0, UINT32_MAX, 0);
+    silo->is_target = candidate->build != NULL && candidate->build->is_target;
+    silo->is_unhealthy = record->unhealthy;
+    silo->is_closed = is_closed(candidate);
+    silo->contact = record->status == SILO_STATUS_DEAD        ? CONTACT_EXPIRED
+                    : record->suspect && table->slots == NULL ? CONTACT_SUSPECT
+                                                              : CONTACT_HEARD;
+    const uint32_t before = index_of(earlier, silo->id);
+    const bool is_same = before != KNOWN_NONE && earlier->silos[before].incarnation == silo->incarnation;
+    silo->was_heard = silo->contact != CONTACT_EXPIRED || (is_same && earlier->silos[before].was_heard);
+    silo->is_forgotten = silo->contact != CONTACT_HEARD && is_same && earlier->silos[before].is_forgotten;
+}
+
+/* Merges the table's silos with the earlier ones that it lacks. Returns whether it has kept one of those. */
+static bool add_silos(struct known *known, const struct type_table *table, const struct placement_question *question,
+                      const struct known *earlier)
+{
+    const bool is_loss = earlier->is_stale || known->store != earlier->store || known->revision < earlier->revision;
+    const uint32_t floor = question->state == NULL ? 0 : question->state->state_floor;
+    const struct known_silo *old = earlier->silos, *end = old + earlier->count;
+    bool has_missing = false;
+    for (uint32_t i = 0; i < table->count || old < end;) {
+        const int order = old == end ? -1 : i == table->count ? 1 : strcmp(table->hosts[i].silo->silo_id, old->id);
+        if (order <= 0 && (known->has_homes ? table->candidates[i].status != SILO_STATUS_DEAD
+                                            : may_serve(question, table->candidates[i]))) {
+            add_silo(known, table, i, earlier);
+        } else if (order > 0 && !old->is_forgotten && (is_loss || old->contact != CONTACT_HEARD) &&
+                   (floor == 0 || state_schema_reads(&old->schema, floor))) {
+            memcpy(&known->silos[known->count], old, sizeof *old);
+            known->silos[known->count++].contact = CONTACT_MISSING;
+            has_missing = true;
+        }
+        i += order <= 0;
+        old += order >= 0;
+    }
+    return has_missing;
+}
+
+/* The tracker cannot tell that a missing silo has lost its address, and one of 0.3.0 does not tell it of an expired silo. A living
+ * silo that has lost its address is closed, and its pins must not lead to the other silo. */
+static void forget_displaced(struct known_silo *silo, const struct type_table *table)
+{
+    const bool is_gone = silo->contact >= CONTACT_EXPIRED,
+               may_be_displaced = is_gone || (silo->is_closed && table->slots == NULL);
+    for (uint32_t i = 0; i < table->count && may_be_displaced && !silo->is_forgotten; i++) {
+        const struct cached_silo *other = table->hosts[i].silo;
+        silo->is_forgotten =
+            ((is_gone && other->status != SILO_STATUS_DEAD) || other->incarnation > silo->incarnation) &&
+            other->port == silo->port && strcmp(other->address, silo->address) == 0;
+    }
+}
+
+/* A tracker that has lost its data may take a rejected build for the current one. It may also reject the build of a missing silo. */
+static void keep_rejections(struct known *known, const struct known *from)
+{
+    for (const struct known_silo *other = from->silos; other < from->silos + from->count; other++) {
+        for (uint32_t i = 0; other->grade == GRADE_REJECTED && i < known->count; i++) {
+            if (known->silos[i].build == other->build && !known->silos[i].is_target) {
+                known->silos[i].grade = GRADE_REJECTED;
+            }
+        }
+    }
+}
+
+/* The tracker takes the slots from a one-way target that has no silo, but their states are still in the target's schema. */
+static void add_slots(struct known *known, const qvt_routes *routes, const struct known *earlier)
+{
+    bool has_target = false;
+    for (uint32_t i = 0; i < known->count; i++) {
+        has_target |=
+            known->silos[i].is_target && !known->silos[i].is_closed && known->silos[i].contact == CONTACT_HEARD;
+    }
+    for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
+        struct known_slot *slot = &known->slots[number];
+        const struct known_slot *old = &earlier->slots[number];
+        const qvt_found_silo *first = qvt_routes_silo(routes, number, 0);
+        const uint32_t kept = old->owner == KNOWN_NONE ? KNOWN_NONE : index_of(known, earlier->silos[old->owner].id);
+        const bool is_kept = first == NULL && kept != KNOWN_NONE && known->silos[kept].contact == CONTACT_MISSING;
+        slot->owner = is_kept ? kept : first == NULL ? KNOWN_NONE : index_of(known, first->silo_id);
+        slot->move = is_kept ? old->move : qvt_routes_move(routes, number);
+        if (known->is_one_way && slot->owner != KNOWN_NONE && known->silos[slot->owner].is_target) {
+            slot->schema = known->silos[slot->owner].schema.writes;
+        } else if (known->is_one_way && !has_target) {
+            slot->schema = old->schema;
+        }
+    }
+}
+
+struct known *known_read(const qvt_routes *routes, const qvt_find_request *request, const struct known *earlier)
+{
+    const struct type_table *table = routes->table;
+    const qvt_position *position = &routes->answer.position;
+    struct known *known = known_new((size_t)table->count + earlier->count);
+    struct placement_asked asked;
+    QVT_ASSERT(found_read_question(&asked, table, request, NULL) == QVT_OK);
+    known->revision = position->revision;
+    known->store = text_hash(position->store_id, strlen(position->store_id));
+    known->is_stale = routes->answer.is_stale;
+    known->max_load = table->max_load > 0 ? table->max_load : ROUTES_MAX_LOAD_DEFAULT;
+    known->has_homes = table->slots != NULL || (earlier->has_homes && routes->routes->silo_count == 0);
+    known->is_one_way = table->is_one_way;
+    known->rollout = table->rollout;
+    if (add_silos(known, table, &asked.question, earlier) || known->is_stale) {
+        known->is_one_way |= earlier->is_one_way;
+        keep_rejections(known, earlier);
+        keep_rejections(known, known);
+    }
+    for (uint32_t i = 0; i < known->count; i++) {
+        forget_displaced(&known->silos[i], table);
+    }
+    add_slots(known, routes, earlier);
+    return known;
+}

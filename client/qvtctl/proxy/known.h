@@ -1,0 +1,76 @@
+/* What a proxy knows of the silos of its type: what the tracker says, and which silos the tracker has lost. It is one block of
+ * memory without pointers, so that it can be saved as it is. All functions are pure. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_KNOWN_H
+#define QVT_CLIENT_QVTCTL_PROXY_KNOWN_H
+
+#include "qvt/routes.h"
+#include "rules/address.h"
+#include "rules/rollouts/rollout_plan.h"
+#include "rules/validate.h"
+
+#define KNOWN_NONE UINT32_MAX
+
+/* How much a build is trusted, best first. */
+enum grade { GRADE_CURRENT, GRADE_PROVEN, GRADE_UNTRIED, GRADE_REJECTED };
+
+/* What the tracker knows of a silo. A silo that it does not hear is called lost. */
+enum contact { CONTACT_HEARD, CONTACT_SUSPECT, CONTACT_EXPIRED, CONTACT_MISSING };
+
+/* If you change one of these structs, raise FORMAT in known_file.c. */
+struct known_silo {
+    uint64_t incarnation;
+    uint64_t build;        /* a hash of its build and its version */
+    uint64_t pinned_build; /* unlike `build`, it stays the same when the tracker records or loses the service */
+    uint32_t port;
+    enum grade grade;
+    enum contact contact;
+    struct state_schema schema; /* a silo that declares none reads all */
+    bool is_target, is_unhealthy;
+    bool is_closed; /* it is cordoned or drains, so only its pinned users may reach it */
+    bool was_heard; /* this proxy has known the silo before it expired */
+    /* It is lost, and has failed a check or lost its address. This ends if the tracker hears it again. */
+    bool is_forgotten;
+    char id[SILO_ID_MAX + 1];
+    char address[ADDRESS_TEXT_MAX + 1];
+};
+
+struct known {
+    uint64_t revision;
+    uint64_t store; /* a hash of the store's id */
+    double max_load;
+    bool has_homes, is_one_way;
+    bool is_stale; /* as qvt_answer.is_stale */
+    struct type_rollout rollout;
+    uint32_t count;
+    struct known_slot {
+        uint64_t move;   /* as qvt_routes_move */
+        uint32_t owner;  /* the index of the first silo of its route, or KNOWN_NONE */
+        uint32_t schema; /* the schema in which a one-way target saves the slot's states, or 0 */
+    } slots[QVT_ROUTES_SLOTS];
+    /* The silos that a find could list if they were heard and not closed, in the order of their ids. */
+    struct known_silo silos[];
+};
+
+static inline size_t known_size(size_t count)
+{
+    return sizeof(struct known) + count * sizeof(struct known_silo);
+}
+
+static inline bool known_reads_slot(const struct known *known, const struct known_silo *silo, size_t slot)
+{
+    return known->slots[slot].schema == 0 || state_schema_reads(&silo->schema, known->slots[slot].schema);
+}
+
+/* Whether the silo belongs to a target at 0 %. */
+static inline bool known_is_for_testers(const struct known *known, const struct known_silo *silo)
+{
+    return known->rollout.is_for_testers && silo->build == known->rollout.target_key;
+}
+
+/* Has no silos, but room for so many. The caller frees it, here and below. */
+struct known *known_new(size_t room);
+
+/* Reads the routes that were made for the request. Takes what the tracker has lost from `earlier`. */
+struct known *known_read(const qvt_routes *routes, const qvt_find_request *request, const struct known *earlier);
+
+#endif

@@ -1,0 +1,129 @@
+#include "client/qvtctl/proxy/known_file.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/qvtctl/cli/output/report.h"
+#include "rules/slot_hash.h"
+
+#define FORMAT "qvt-routes 2\n"
+
+struct head {
+    char format[16];
+    uint64_t subject, checksum;
+};
+
+/* Hashes all bytes from this offset on. */
+static uint64_t hash_known(const struct known *known, size_t offset)
+{
+    const struct slot_key key = slot_key_make(qvt_slice_text(FORMAT));
+    return slot_hash(&key, qvt_slice_make((const char *)known + offset, known_size(known->count) - offset));
+}
+
+static bool is_whole(const struct known *known, size_t count, uint64_t checksum)
+{
+    bool is_valid = known->count == count && hash_known(known, 0) == checksum;
+    for (size_t slot = 0; is_valid && slot < QVT_ROUTES_SLOTS; slot++) {
+        is_valid = known->slots[slot].owner < count || known->slots[slot].owner == KNOWN_NONE;
+    }
+    for (const struct known_silo *silo = known->silos; is_valid && silo < known->silos + count; silo++) {
+        is_valid =
+            silo->grade <= GRADE_REJECTED && silo->id[SILO_ID_MAX] == '\0' && silo->address[ADDRESS_TEXT_MAX] == '\0';
+    }
+    return is_valid;
+}
+
+/* Returns why the file is of no use, or NULL. */
+static const char *read_known(struct known_file *file, FILE *stream, size_t size, struct known **out)
+{
+    struct head head;
+    if (fread(&head, sizeof head, 1, stream) != 1 || memcmp(head.format, FORMAT, sizeof FORMAT) != 0) {
+        return "it has no routes that this qvtctl can read";
+    }
+    if (head.subject != file->subject) {
+        return "it is for another cluster, type, version or range";
+    }
+    const size_t least = sizeof head + known_size(0),
+                 count = size < least ? 0 : (size - least) / sizeof(struct known_silo);
+    struct known *known = known_new(count);
+    if (fread(known, known_size(count), 1, stream) != 1 || fgetc(stream) != EOF ||
+        !is_whole(known, count, head.checksum)) {
+        free(known);
+        return "it is damaged";
+    }
+    file->saved = hash_known(known, sizeof known->revision);
+    *out = known;
+    return NULL;
+}
+
+/* mkstemp gives the mode 0600. -1: errno says why. */
+static int make_temporary(const struct known_file *file, char name[PATH_MAX])
+{
+    errno = ENAMETOOLONG;
+    return snprintf(name, PATH_MAX, "%s.XXXXXX", file->path) < PATH_MAX ? mkstemp(name) : -1;
+}
+
+enum exit_code known_file_open(struct known_file *file, const char *path, const char *cluster,
+                               const qvt_find_request *request, struct known **out)
+{
+    const char *const parts[] = {cluster, request->version, request->range};
+    const struct slot_key key = slot_key_make(qvt_slice_text(request->actor_type));
+    char temporary[PATH_MAX];
+    struct stat found;
+    *file = (struct known_file){.path = path};
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        file->subject = file->subject * 31 + slot_hash(&key, qvt_slice_text(parts[i]));
+    }
+    const bool exists = stat(path, &found) == 0;
+    if (path[0] == '\0' || (exists && !S_ISREG(found.st_mode))) {
+        return report(EXIT_USAGE, "--state \"%s\" is not a regular file", path);
+    }
+    const int descriptor = make_temporary(file, temporary);
+    if (descriptor < 0) {
+        return report(EXIT_USAGE, "--state %s cannot be written: %s", path, strerror(errno));
+    }
+    (void)close(descriptor);
+    (void)unlink(temporary);
+    if (!exists) {
+        return EXIT_DONE;
+    }
+    FILE *stream = fopen(path, "re");
+    const char *why = stream == NULL ? strerror(errno) : read_known(file, stream, (size_t)found.st_size, out);
+    if (stream != NULL) {
+        (void)fclose(stream);
+    }
+    return why == NULL ? EXIT_DONE
+                       : report(EXIT_DONE, "warning: --state %s is not used, and will be replaced: %s", path, why);
+}
+
+/* There is no fsync, because it would delay the routes. The checksum shows if a crash of the machine has damaged the file. */
+void known_file_save(struct known_file *file, const struct known *known)
+{
+    const uint64_t content = hash_known(known, sizeof known->revision);
+    char temporary[PATH_MAX];
+    if (content == file->saved) {
+        return;
+    }
+    const struct head head = {FORMAT, file->subject, hash_known(known, 0)};
+    const int descriptor = make_temporary(file, temporary);
+    bool is_saved = descriptor >= 0;
+    if (is_saved) {
+        errno = ENOSPC; /* a short write sets none */
+        is_saved = write(descriptor, &head, sizeof head) == (ssize_t)sizeof head &&
+                   write(descriptor, known, known_size(known->count)) == (ssize_t)known_size(known->count);
+        is_saved = close(descriptor) == 0 && is_saved && rename(temporary, file->path) == 0;
+    }
+    if (!is_saved && !file->has_warned) {
+        (void)report(EXIT_DONE, "warning: --state %s cannot be written: %s", file->path, strerror(errno));
+    }
+    if (!is_saved && descriptor >= 0) {
+        (void)unlink(temporary);
+    }
+    file->has_warned = !is_saved;
+    file->saved = is_saved ? content : file->saved;
+}

@@ -1,0 +1,73 @@
+#include "client/qvtctl/proxy/pins.h"
+
+#include <string.h>
+
+#include "rules/slot_hash.h"
+
+/* The incarnation is no part of the tag, because a program keeps its logins if its silo has to register again. */
+static uint64_t tag_of(const struct known_silo *silo)
+{
+    const struct slot_key key = slot_key_make(qvt_slice_text("pin"));
+    return (slot_hash(&key, qvt_slice_text(silo->id)) ^ silo->pinned_build) >> 16;
+}
+
+/* The oldest silo comes first, so that a tester keeps a login while further silos join. */
+static void add_testers_servers(struct plan *plan, const struct known *known, const struct choice_server *servers)
+{
+    for (uint64_t last = 0; plan->testers.count < PLAN_PLACES;) {
+        uint16_t next = PLAN_NO_SERVER;
+        for (uint16_t i = 0; i < plan->server_count && servers[i].silo != NULL; i++) {
+            const struct known_silo *silo = servers[i].silo;
+            if (silo->build == known->rollout.target_key && !silo->is_closed && !servers[i].is_failing &&
+                silo->incarnation > last &&
+                (next == PLAN_NO_SERVER || silo->incarnation < servers[next].silo->incarnation)) {
+                next = i;
+            }
+        }
+        if (next == PLAN_NO_SERVER) {
+            return;
+        }
+        plan->testers.servers[plan->testers.count++] = next;
+        last = servers[next].silo->incarnation;
+    }
+}
+
+static bool reads_all_slots(const struct known *known, const struct known_silo *silo)
+{
+    for (size_t slot = 0; known->is_one_way && slot < QVT_ROUTES_SLOTS; slot++) {
+        if (!known_reads_slot(known, silo, slot)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum pin_rule rule_of(const struct plan *plan, const struct known *known, const struct known_silo *silo)
+{
+    if (silo->grade != GRADE_REJECTED && !known_is_for_testers(known, silo) && reads_all_slots(known, silo)) {
+        return PINS_HOLD;
+    }
+    for (const struct plan_server *other = plan->servers; other < plan->servers + plan->server_count; other++) {
+        if (other->has_slots && other->build == silo->build) {
+            return PINS_FOLLOW_BUILD;
+        }
+    }
+    return plan->testers.count > 0 && known_is_for_testers(known, silo) ? PINS_FOLLOW_BUILD : PINS_END;
+}
+
+/* If all checks fail, another silo would be no better, so the pins hold. */
+void pins_plan(struct plan *plan, const struct known *known, const struct choice_server *servers)
+{
+    bool has_passing = false;
+    if (known->rollout.tester_token[0] != '\0' && !known->has_homes) {
+        memcpy(plan->tester_token, known->rollout.tester_token, sizeof plan->tester_token - 1);
+        add_testers_servers(plan, known, servers);
+    }
+    for (uint16_t i = 0; i < plan->server_count; i++) {
+        has_passing |= plan->servers[i].has_slots && !servers[i].is_failing;
+    }
+    for (uint16_t i = 0; plan->has_pins && i < plan->server_count && servers[i].silo != NULL; i++) {
+        plan->servers[i].tag = tag_of(servers[i].silo);
+        plan->servers[i].pins = servers[i].is_failing && has_passing ? PINS_END : rule_of(plan, known, servers[i].silo);
+    }
+}

@@ -1,0 +1,10 @@
+/* Decides which silos keep their pinned users, and which ones get the testers. Pure. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_PINS_H
+#define QVT_CLIENT_QVTCTL_PROXY_PINS_H
+
+#include "client/qvtctl/proxy/choice.h"
+
+/* Call this when the plan has its slots, and has_slots of its servers. `servers` is as for choice_make. */
+void pins_plan(struct plan *plan, const struct known *known, const struct choice_server *servers);
+
+#endif

@@ -1,0 +1,24 @@
+/* Drains and stops the builds that a release has made needless. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_LOSERS_H
+#define QVT_CLIENT_QVTCTL_RELEASE_LOSERS_H
+
+#include "client/qvtctl/release/release.h"
+
+struct losers {
+    struct loser *items;
+    size_t count;
+};
+
+void losers_add(struct losers *losers, const struct release *release, const char *build);
+
+/* The other builds that had silos at the last look. */
+struct losers losers_find_running(const struct release *release);
+
+/* Stops each build when it has no share and has drained. EXIT_ROLLED_BACK or EXIT_REPLACED: the release's own build was current,
+ * and is not any more. Each failure was reported. */
+enum exit_code losers_stop(struct release *release, struct losers *losers);
+
+/* Lets a build serve again if all its silos drain. The drain of only some silos is an operator's, so it stays. */
+enum exit_code losers_cancel_drains(struct release *release, const struct build_state *build);
+
+#endif

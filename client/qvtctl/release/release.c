@@ -1,0 +1,347 @@
+/* Starts a build, follows its rollout, and hands the result to losers.c. */
+#include "client/qvtctl/release/release.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/silo.h"
+#include "client/qvtctl/cli/output/output.h"
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/losers.h"
+#include "rules/rollouts/build_key.h"
+#include "rules/validate.h"
+
+enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY = 6 /* looks */ };
+
+#define STATUS(name) QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_##name
+
+static int64_t start_timeout_ms(const struct release *release)
+{
+    return command_milliseconds(release->start_timeout, START_TIMEOUT_MS);
+}
+
+void release_name_service(struct release *release, char *variable, char *name)
+{
+    if (release->service == NULL) {
+        release->service = variable[0] != '\0' ? variable : name;
+    }
+}
+
+struct tool release_tool(const struct release *release, const char *name)
+{
+    return (struct tool){.memory = release->memory, .name = name, .timeout_ms = start_timeout_ms(release)};
+}
+
+void release_say(const struct release *release, const char *format, ...)
+{
+    va_list arguments;
+    if (release->invocation->settings->json) {
+        return;
+    }
+    va_start(arguments, format);
+    char *text = output_make_text(format, arguments);
+    va_end(arguments);
+    output_format("%s\n", text);
+    free(text);
+    (void)fflush(stdout);
+}
+
+/* ---- asking the tracker ---- */
+
+static qvt_status list_silos(struct release *release)
+{
+    static Quark__Version__V1__SiloStatus living[] = {STATUS(JOINING), STATUS(ACTIVE), STATUS(SHUTTING_DOWN)};
+    struct session *session = release->waiting.session;
+    Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, &command_silo_list.rpc);
+    request->statuses = living;
+    request->n_statuses = sizeof living / sizeof living[0];
+    request->linearizable = true;
+    const Quark__Version__V1__ListSilosResponse *list = ask_tracker(session, &command_silo_list.rpc, &request->base);
+    if (list == NULL) {
+        return session->error.status;
+    }
+    release->silos = list->silos;
+    for (size_t i = 0; i < list->n_silos; i++) {
+        if (strcmp(list->silos[i]->service, release->service) == 0) {
+            release->silos[release->silo_count++] = list->silos[i];
+        }
+    }
+    return QVT_OK;
+}
+
+/* The list of a large cluster is costly, so a release does without it while its rollout is open. */
+static qvt_status look_once(struct release *release)
+{
+    const bool is_first = !release->waiting.has_looked;
+    release->silo_count = 0;
+    QVT_TRY(waiting_look(&release->waiting, &release->seen));
+    return is_first || !release_find(release, release->build).is_target ? list_silos(release) : QVT_OK;
+}
+
+enum exit_code release_look(struct release *release)
+{
+    while (look_once(release) != QVT_OK) {
+        EXIT_TRY(waiting_handle_failure(&release->waiting));
+        waiting_pause();
+        release->patient_since_ms = session_now_ms();
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
+{
+    static char why[] = "qvtctl release";
+    struct session *session = release->waiting.session;
+    *(char **)request_field(&session->memory, request, "why").member = why;
+    const bool is_done = ask_tracker(session, rpc, request) != NULL || silo_is_gone(&session->error);
+    return is_done ? EXIT_DONE : waiting_handle_failure(&release->waiting);
+}
+
+/* The tracker answers with the types in the order of their names. */
+static uint64_t key_of(const silo_message *silo)
+{
+    struct build_key key = build_key_begin(qvt_slice_text(silo->service), qvt_slice_text(silo->build_id));
+    for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
+        const Quark__Version__V1__AssemblyVersionInfo *info = silo->actor_type_versions[i]->value;
+        build_key_add(&key, qvt_slice_text(silo->actor_type_versions[i]->key),
+                      qvt_slice_text(info != NULL ? info->version : ""));
+    }
+    return key.value;
+}
+
+static void add_silos(struct build_state *state, const struct release *release, uint64_t key)
+{
+    for (size_t i = 0; i < release->silo_count; i++) {
+        if (key_of(release->silos[i]) == key) {
+            *(silo_message **)request_append(&release->waiting.session->memory, (void **)&state->silos,
+                                             &state->silo_count, sizeof(silo_message *)) = release->silos[i];
+        }
+    }
+}
+
+struct build_state release_find(const struct release *release, const char *name)
+{
+    const service_message *service = release->seen.service;
+    struct build_state state = {.record = NULL};
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        const build_message *build = service->builds[i];
+        if (build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version), qvt_slice_text(name))) {
+            state.record = state.record != NULL ? state.record : build;
+            state.is_current |= build == service_current(service);
+            state.is_target |= service_has_target(service, build);
+            state.slots += build->slots;
+            state.eligible += build->silos;
+            add_silos(&state, release, build->key);
+        }
+    }
+    return state;
+}
+
+/* ---- a build that the tracker knows already ---- */
+
+static enum exit_code skip_steps(struct release *release)
+{
+    Quark__Version__V1__ControlBuildRequest *request =
+        ask_new_request(release->waiting.session, &command_rollout_skip.rpc);
+    request->service = release->service;
+    request->build = release->build;
+    request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
+    release_say(release, "build %s is proven, so it takes no steps", release->build);
+    const enum exit_code code = release_write(release, &command_rollout_skip.rpc, &request->base);
+    release->has_skipped = !release->waiting.is_away;
+    if (code == EXIT_REFUSED && release->platform->stop == NULL) {
+        return report(EXIT_DONE, "warning: the build will become current only when the later one is gone");
+    }
+    return code;
+}
+
+static enum exit_code start_rollout(struct release *release)
+{
+    struct session *session = release->waiting.session;
+    ProtobufCMessage *request = ask_new_request(session, &command_rollout_start.rpc);
+    *(char **)request_field(&session->memory, request, "rollout.actor_types.actor_type").member = release->service;
+    *(char **)request_field(&session->memory, request, "rollout.target_version").member = release->build;
+    return release_write(release, &command_rollout_start.rpc, request);
+}
+
+static enum exit_code report_later_rollout(const struct release *release)
+{
+    return report(EXIT_REPLACED,
+                  "the rollout of a later build is open, so this release stops nothing; to go back to build %s, run "
+                  "`qvtctl rollout rollback %s` first",
+                  release->build, UTF8_WORD(qvt_slice_text(release->service)));
+}
+
+/* The tracker starts no rollout by itself for a proven build, or for silos that are left from an earlier try. */
+static enum exit_code ask_for_rollout(struct release *release, const struct build_state *own)
+{
+    const service_message *service = release->seen.service;
+    if (own->record == NULL || own->silo_count == 0 || service->settling) {
+        return EXIT_DONE;
+    }
+    const bool stops = release->platform->stop != NULL;
+    EXIT_TRY(stops ? losers_cancel_drains(release, own) : EXIT_DONE);
+    if (own->is_current || own->is_target || own->eligible == 0) {
+        return EXIT_DONE;
+    }
+    if (own->record->standing == STANDING(PROVEN)) {
+        return release->has_skipped ? EXIT_DONE : skip_steps(release);
+    }
+    return !stops || own->record->left_at == NULL ? EXIT_DONE
+           : service->rollout == 0                ? start_rollout(release)
+                                                  : report_later_rollout(release);
+}
+
+/* ---- following the rollout ---- */
+
+/* EXIT_TIME_OVER: there is no result yet. A build can be current before any of its silos serves. */
+static enum exit_code judge(const struct sighting *seen, const struct build_state *own)
+{
+    const enum exit_code result = waiting_judge(seen);
+    if (result == EXIT_ROLLED_BACK && !seen->is_rejected && seen->answer->rollout->state != STATE(ROLLED_BACK)) {
+        return EXIT_REPLACED;
+    }
+    return result == EXIT_USAGE || (result == EXIT_DONE && own->eligible == 0) ? EXIT_TIME_OVER : result;
+}
+
+/* NULL: the build has the silos that it needs. */
+static const char *find_lack(const struct sighting *seen, const struct build_state *own)
+{
+    const Quark__Version__V1__RolloutProgress *progress = seen->answer != NULL ? seen->answer->progress : NULL;
+    if (progress != NULL && progress->wait == QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_SILOS) {
+        return progress->waits_for;
+    }
+    return own->eligible > 0 ? NULL : own->record != NULL ? "a silo that passes its check" : "a silo that registers";
+}
+
+static enum exit_code give_up(struct release *release, const char *lack)
+{
+    const bool is_over = waiting_is_over(&release->waiting);
+    release->platform->show_log(release);
+    return report(is_over ? EXIT_TIME_OVER : EXIT_REFUSED,
+                  "build %s of %s has not come up within %s, and nothing was stopped; the tracker waits for %s",
+                  release->build, release->service, is_over ? "--for" : "--start-timeout", lack);
+}
+
+static enum exit_code ask_platform(struct release *release, const struct build_state *own)
+{
+    const struct platform *platform = release->platform;
+    if (platform->is_replaced != NULL && platform->is_replaced(release)) {
+        return report(EXIT_REPLACED, "a later release has replaced build %s", release->build);
+    }
+    return platform->start_stopped != NULL && own->is_current ? platform->start_stopped(release) : EXIT_DONE;
+}
+
+/* Silos need a moment to start, so missing silos are reported only after QUIET_MS. */
+static void show_progress(struct release *release, const struct build_state *own, const char *lack)
+{
+    const bool lasts = lack != NULL && session_now_ms() - release->patient_since_ms >= QUIET_MS;
+    if (lasts && !release->has_told_of_lack) {
+        release_say(release, "the tracker waits for %s", lack);
+    }
+    release->has_told_of_lack = lasts;
+    if (lack == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
+        waiting_show_progress(&release->waiting, &release->seen);
+    }
+}
+
+static enum exit_code follow(struct release *release)
+{
+    release->patient_since_ms = session_now_ms();
+    for (unsigned looks = 1;; looks++, waiting_pause()) {
+        EXIT_TRY(release_look(release));
+        const struct build_state own = release_find(release, release->build);
+        const enum exit_code result = judge(&release->seen, &own);
+        const char *lack = find_lack(&release->seen, &own);
+        const bool is_over = waiting_is_over(&release->waiting);
+        if (result != EXIT_TIME_OVER || (is_over && lack == NULL)) {
+            (void)waiting_show_result(&release->waiting, &release->seen);
+            return result;
+        }
+        EXIT_TRY(looks % ASK_PLATFORM_EVERY == 0 ? ask_platform(release, &own) : EXIT_DONE);
+        if (lack == NULL) {
+            release->patient_since_ms = session_now_ms();
+        } else if (is_over || session_now_ms() - release->patient_since_ms >= start_timeout_ms(release)) {
+            return give_up(release, lack);
+        }
+        show_progress(release, &own, lack);
+        EXIT_TRY(ask_for_rollout(release, &own));
+    }
+}
+
+/* ---- the whole release ---- */
+
+static enum exit_code finish(struct release *release, struct losers *losers, bool has_won)
+{
+    const struct platform *platform = release->platform;
+    EXIT_TRY(platform->stop != NULL ? losers_stop(release, losers) : EXIT_DONE);
+    return platform->finish != NULL ? platform->finish(release, has_won) : EXIT_DONE;
+}
+
+/* Returns EXIT_ROLLED_BACK even if the build cannot be stopped. */
+static enum exit_code take_back(struct release *release)
+{
+    struct losers own = {.count = 0};
+    losers_add(&own, release, release->build);
+    release->platform->show_log(release);
+    (void)finish(release, &own, false);
+    return EXIT_ROLLED_BACK;
+}
+
+static enum exit_code start(struct release *release)
+{
+    if (release->platform->start == NULL || release->seen.is_rejected) {
+        return EXIT_DONE;
+    }
+    EXIT_TRY(release->platform->start(release));
+    const bool has_later =
+        release->seen.is_current && release->seen.service != NULL && release->seen.service->rollout != 0;
+    return has_later ? report_later_rollout(release) : EXIT_DONE;
+}
+
+static enum exit_code run(struct session *session, const struct invocation *invocation)
+{
+    struct release *release = invocation->options;
+    Quark__Version__V1__GetRolloutRequest *request =
+        (void *)request_new_message(release->memory, command_rollout_wait.rpc.request);
+    request->actor_type = release->service;
+    request->version = release->build;
+    waiting_init(&release->waiting, session, request, release->time);
+    EXIT_TRY(release_look(release));
+    /* A build that starts after this moment belongs to a later release. */
+    struct losers others = losers_find_running(release);
+    release_say(release, "releasing build %s of %s%s", release->build, release->service,
+                release->seen.is_current ? ", which is current already" : "");
+    EXIT_TRY(start(release));
+    enum exit_code result = follow(release);
+    if (result == EXIT_DONE) {
+        result = finish(release, &others, true);
+    } else if (result == EXIT_FROZEN) {
+        release->platform->show_log(release);
+    }
+    return result == EXIT_ROLLED_BACK ? take_back(release) : result;
+}
+
+enum exit_code release_run(const struct invocation *invocation, const struct platform *platform)
+{
+    struct release *release = invocation->options;
+    qvt_error error;
+    release->platform = platform;
+    release->invocation = invocation;
+    release->memory = invocation->memory;
+    EXIT_TRY(platform->prepare(release));
+    if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
+        validate_build_id(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
+        (void)report_error(&error);
+        return EXIT_USAGE;
+    }
+
+    /* main.c has warned of the argument. */
+    if (release->service != invocation->argument) {
+        report_odd_service(release->service);
+    }
+    return session_run(invocation, run);
+}

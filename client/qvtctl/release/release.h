@@ -1,0 +1,103 @@
+/* One run of `qvtctl release`. docs/reference/release.md has the rules.
+ *
+ * A release keeps no state of its own. It reads what is left to do from the tracker and the platform, so it can run again. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
+#define QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
+
+#include "client/qvtctl/cli/commands/rollout_follow.h"
+#include "client/qvtctl/release/tool.h"
+
+typedef Quark__Version__V1__SiloInfo silo_message;
+
+struct release;
+
+/* What starts and stops the silos. Each function reports its own failure. Only `prepare` and `show_log` are required. */
+struct platform {
+    /* Checks the input, and sets the release's service and build. */
+    enum exit_code (*prepare)(struct release *release);
+    /* Starts those silos of the build that do not run yet. */
+    enum exit_code (*start)(struct release *release);
+    /* Runs every few seconds while the build is current and does not serve. Its silos may have been ending during `start`. */
+    enum exit_code (*start_stopped)(struct release *release);
+    /* Whether somebody has deployed another build since `prepare`. The release asks every few seconds. */
+    bool (*is_replaced)(struct release *release);
+    void (*show_log)(struct release *release);
+    /* Stops a build that has drained. NULL: the platform replaces builds by itself. */
+    enum exit_code (*stop)(struct release *release, const char *build);
+    /* Does the rest, after the build has become current or was rolled back. */
+    enum exit_code (*finish)(struct release *release, bool has_won);
+};
+
+/* The options of each platform's command begin with this struct. */
+struct release {
+    const struct platform *platform;
+    struct arena *memory;
+    const struct invocation *invocation;
+    char *service;
+    char *build;
+    Google__Protobuf__Duration *time;
+    Google__Protobuf__Duration *start_timeout;
+    Google__Protobuf__Duration *drain_time;
+    protobuf_c_boolean keep;
+
+    struct waiting waiting;
+    bool has_told_of_lack;
+    bool has_skipped;         /* the tracker has answered the request to skip the steps */
+    int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
+    /* These three are valid until the next release_look. */
+    struct sighting seen;
+    silo_message **silos; /* those of the service that live */
+    size_t silo_count;
+};
+
+#define RELEASE_OPTION(kind, member) OPTION(kind, struct release, member)
+#define RELEASE_TIME_FLAGS                                                                                             \
+    {"--for", "DURATION", "how long to wait at most (no limit)", RELEASE_OPTION(MESSAGE, time),                        \
+     .takes_no_time = true},                                                                                           \
+    {                                                                                                                  \
+        "--start-timeout", "DURATION", "how long the build may lack silos, and each command may take (5m)",            \
+            RELEASE_OPTION(MESSAGE, start_timeout)                                                                     \
+    }
+#define RELEASE_STOP_FLAGS                                                                                             \
+    {"--keep", NULL, "leave the old build running as a standby", RELEASE_OPTION(BOOL, keep)},                          \
+    {                                                                                                                  \
+        "--drain-time", "DURATION", "how long a drain may take (60s, or longer with pinned users)",                    \
+            RELEASE_OPTION(MESSAGE, drain_time)                                                                        \
+    }
+#define RELEASE_SERVICE_FLAG                                                                                           \
+    {                                                                                                                  \
+        "--service", "NAME", "the service at the tracker (the container's QVT_SERVICE, else the argument)",            \
+            RELEASE_OPTION(STRING, service)                                                                            \
+    }
+
+enum exit_code release_run(const struct invocation *invocation, const struct platform *platform);
+
+/* Takes the first of these that is set: --service, the container's variable, and the platform's name. */
+void release_name_service(struct release *release, char *variable, char *name);
+
+/* A tool without words. */
+struct tool release_tool(const struct release *release, const char *name);
+
+/* Prints a line of progress. */
+void release_say(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
+
+/* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
+enum exit_code release_look(struct release *release);
+
+/* Sends a request that changes something. EXIT_DONE also if the tracker is away, because the next look shows what is missing. */
+enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
+
+/* What the last look has shown of the builds that a name means. */
+struct build_state {
+    const build_message *record; /* the most trusted of them; NULL: the tracker knows none */
+    bool is_current;
+    bool is_target;
+    uint32_t slots;
+    uint32_t eligible;
+    silo_message **silos; /* that live */
+    size_t silo_count;
+};
+
+struct build_state release_find(const struct release *release, const char *name);
+
+#endif

@@ -1,0 +1,97 @@
+/* qvtctl release SERVICE BUILD: commands of the user start and stop the silos. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/release.h"
+#include "rules/rollouts/build_key.h"
+
+struct shell {
+    struct release release;
+    char *start;
+    char *stop;
+    char *logs;
+};
+
+/* The names reach the command only as variables, so the shell never reads them as code. */
+static struct tool new_shell(const struct release *release, const char *flag, const char *build)
+{
+    struct tool tool = release_tool(release, flag);
+    if (setenv("QVT_SERVICE", release->service, 1) != 0 || setenv("QVT_BUILD", build, 1) != 0) {
+        command_end_without_memory();
+    }
+    tool_add(&tool, WORDS("/bin/sh", "-c"));
+    return tool;
+}
+
+static enum exit_code prepare(struct release *release)
+{
+    const struct shell *shell = (struct shell *)release;
+    const struct invocation *invocation = release->invocation;
+    if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0' ||
+        command_or_empty(shell->start)[0] == '\0' || command_or_empty(shell->stop)[0] == '\0') {
+        return report(
+            EXIT_USAGE,
+            "release: give `compose SERVICE`, `kubernetes DEPLOYMENT`, or `SERVICE BUILD` with --start and --stop");
+    }
+    release->service = invocation->arguments[0];
+    release->build = invocation->arguments[1];
+    return EXIT_DONE;
+}
+
+static enum exit_code start(struct release *release)
+{
+    const size_t running = release_find(release, release->build).silo_count;
+    const struct tool tool = new_shell(release, "--start", release->build);
+    const bool has_all = running > 0 && running >= release->seen.service->size;
+    return has_all ? EXIT_DONE : tool_run(&tool, WORDS(((struct shell *)release)->start));
+}
+
+static void show_log(struct release *release)
+{
+    const char *command = ((struct shell *)release)->logs;
+    const struct tool tool = new_shell(release, "--logs", release->build);
+    if (command != NULL) {
+        tool_show_log(&tool, WORDS(command), release->build);
+    }
+}
+
+/* If the program puts an id of its own before QVT_BUILD, the command still gets what --start has got. */
+static enum exit_code stop(struct release *release, const char *build)
+{
+    const build_message *own = release_find(release, release->build).record;
+    const char *separator = strrchr(build, BUILD_ID_SEPARATOR);
+    const bool has_prefix = separator != NULL && own != NULL && strcmp(build_name(own), release->build) != 0;
+    const struct tool tool = new_shell(release, "--stop", has_prefix ? separator + 1 : build);
+    return tool_run(&tool, WORDS(((struct shell *)release)->stop));
+}
+
+static enum exit_code run(const struct invocation *invocation)
+{
+    static const struct platform platform = {.prepare = prepare, .start = start, .show_log = show_log, .stop = stop};
+    return release_run(invocation, &platform);
+}
+
+static const struct flag flags[] = {
+    {"--start", "COMMAND", "starts the silos of $QVT_BUILD beside the others, and returns",
+     OPTION(STRING, struct shell, start)},
+    {"--stop", "COMMAND", "stops the silos of $QVT_BUILD", OPTION(STRING, struct shell, stop)},
+    {"--logs", "COMMAND", "prints the log of $QVT_BUILD", OPTION(STRING, struct shell, logs)},
+    RELEASE_TIME_FLAGS,
+    RELEASE_STOP_FLAGS,
+    {.name = NULL},
+};
+
+const struct command command_release = {
+    .words = "release",
+    .argument = "SERVICE BUILD",
+    .takes_more = true,
+    .summary = "Start a build with your own commands, follow its rollout, and stop the loser",
+    .details =
+        "Each COMMAND runs in /bin/sh, with $QVT_SERVICE and $QVT_BUILD. If you run the release again, it goes on.\n"
+        "`release compose` and `release kubernetes` need no commands.\n"
+        "example: qvtctl release orders 4be1c07 --start ./start.sh --stop ./stop.sh\n",
+    .flags = flags,
+    .options_size = sizeof(struct shell),
+    .run = run,
+};

@@ -1,0 +1,36 @@
+/* Runs one of the user's programs, such as docker or kubectl, and waits for its end. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_TOOL_H
+#define QVT_CLIENT_QVTCTL_RELEASE_TOOL_H
+
+#include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/cli/document.h"
+
+#define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define LOG_LINES "20"
+
+struct tool {
+    struct arena *memory;
+    const char *name;   /* for errors, which never show the words */
+    int64_t timeout_ms; /* of each run */
+    char **words;       /* each run begins with these */
+    size_t count;
+};
+
+void tool_add(struct tool *tool, const char *const *words);
+
+/* Adds nothing if the value is NULL. */
+void tool_add_flag(struct tool *tool, const char *flag, const char *value);
+
+/* Runs the tool with further words. All its output goes to stderr. EXIT_DONE; otherwise the failure was reported. */
+enum exit_code tool_run(const struct tool *tool, const char *const *words);
+
+/* The same, but reads its stdout as YAML or JSON. *out is NULL if it has printed nothing. */
+enum exit_code tool_read(const struct tool *tool, const char *const *words, const struct document_node **out);
+
+/* Runs it, and prints nothing. */
+bool tool_succeeds(const struct tool *tool, const char *const *words);
+
+/* Runs it, and prints the last LOG_LINES of its output on stderr, as the log of `owner`. */
+void tool_show_log(const struct tool *tool, const char *const *words, const char *owner);
+
+#endif

@@ -1,0 +1,209 @@
+#include "client/qvtctl/wrapper/lookout.h"
+
+#include <string.h>
+
+#include "base/minmax.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+
+enum {
+    PAUSE_MS = 50,
+    FAILURE_PAUSE_MS = 500,
+    PINS_PAUSE_MS = 700,
+    NO_PINS_PAUSE_MS = 5000,
+    START_MS = 60000,
+    SILOS_MAX = 1000
+};
+
+void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo)
+{
+    *lookout = (struct lookout){.silo = silo, .began_ms = session_now_ms()};
+    lookout->views = command_alloc(invocation->memory, silo->version_count * sizeof *lookout->views);
+    async_call_init(&lookout->call, invocation);
+}
+
+static void hear_proxies(struct proxies_view *view, const Quark__Version__V1__GetProxiesResponse *answer)
+{
+    view->is_complete = !answer->incomplete;
+    view->has_proxies = answer->proxies > 0;
+    if (answer->n_silos > 0) {
+        view->is_draining = answer->silos[0]->draining;
+        view->is_routed = answer->silos[0]->routed;
+        view->is_busy = answer->silos[0]->busy;
+    }
+    for (size_t i = 0; i < answer->n_quiet_moves; i++) {
+        view->quiet_moves[answer->quiet_moves[i]->slot % HOME_SLOTS] = answer->quiet_moves[i]->target_term;
+    }
+}
+
+/* A tracker of an earlier release says nothing of pins, and keeps none in a drain. */
+static void hear_pins(struct lookout *lookout, struct proxies_view *view, const Quark__Version__V1__ProxiedSilo *silo)
+{
+    const Quark__Version__V1__PinnedUsers *users = silo->pinned_users;
+    const int64_t at_ms = lookout->asked_ms;
+    if (users == NULL) {
+        lookout->drain = (struct lookout_drain){at_ms, 0, silo->draining ? DRAIN_PINS_ENDED : DRAIN_PINS_UNSPECIFIED};
+        return;
+    }
+    const int64_t due_ms = users->drain_left != NULL ? at_ms + command_milliseconds(users->drain_left, 0) : 0;
+    lookout->drain = (struct lookout_drain){at_ms, due_ms, (enum proto_drain_pins)users->drain};
+    if (users->idle != NULL) {
+        lookout->pinned_ms = later_of(1, session_now_ms() - command_milliseconds(users->idle, 0));
+    }
+    if (view->is_complete) {
+        view->pins = (struct pins_view){at_ms - command_milliseconds(users->report_age, 0),
+                                        users->proxies_digest,
+                                        view->has_proxies,
+                                        users->lacks_reports,
+                                        users->taken,
+                                        users->connected,
+                                        silo->rolled_back};
+    }
+}
+
+static enum others judge_others(const Quark__Version__V1__ListSilosResponse *answer, const char *own_id)
+{
+    enum others others = OTHERS_NONE;
+    for (size_t i = 0; i < answer->n_silos && others != OTHERS_WELL; i++) {
+        const Quark__Version__V1__SiloInfo *silo = answer->silos[i];
+        const bool is_well = silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE && !silo->unhealthy &&
+                             !silo->suspect &&
+                             silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
+        if (strcmp(silo->silo_id, own_id) != 0) {
+            others = is_well ? OTHERS_WELL : OTHERS_UNWELL;
+        }
+    }
+    return others;
+}
+
+void lookout_hear(struct lookout *lookout)
+{
+    struct async_call *call = &lookout->call;
+    if (!async_call_take(call, false) || call->method == METHOD(DRAIN_SILO)) {
+        return;
+    }
+    const void *answer = call->answer;
+    if (call->method == METHOD(LIST_SILOS)) {
+        lookout->others = answer == NULL ? OTHERS_UNKNOWN : judge_others(answer, lookout->silo->silo_id);
+        return;
+    }
+    struct proxies_view *view = &lookout->views[lookout->type];
+    const Quark__Version__V1__GetProxiesResponse *proxies = answer;
+    const bool has_failed = answer == NULL && call->error.status != QVT_UNIMPLEMENTED;
+    lookout->has_failed = has_failed && lookout->is_urgent;
+    *view =
+        (struct proxies_view){.asked_ms = has_failed ? 0 : lookout->asked_ms, .is_complete = true, .pins = view->pins};
+    if (answer != NULL) {
+        hear_proxies(view, answer);
+    }
+    if (proxies != NULL && proxies->n_silos > 0) {
+        hear_pins(lookout, view, proxies->silos[0]);
+    }
+}
+
+static bool may_ask(const struct lookout *lookout, int64_t *asked_ms, int64_t pause_ms, int64_t now_ms)
+{
+    const bool may = !lookout->call.is_running && now_ms - *asked_ms >= pause_ms;
+    *asked_ms = may ? now_ms : *asked_ms;
+    return may;
+}
+
+static char *copy_text(struct lookout *lookout, const char *name)
+{
+    return memcpy(command_alloc(&lookout->call.memory, strlen(name) + 1), name, strlen(name));
+}
+
+/* A proxy often starts just after its silos. Later, a silo without a proxy that pins users asks seldom. */
+static int64_t pause_ms_of(const struct lookout *lookout, bool is_urgent, int64_t now_ms)
+{
+    if (is_urgent) {
+        return lookout->has_failed ? FAILURE_PAUSE_MS : PAUSE_MS;
+    }
+    const bool has_pins = lookout->pinned_ms != 0 || lookout_pins(lookout).proxies_digest != 0;
+    return has_pins || now_ms - lookout->began_ms < START_MS ? PINS_PAUSE_MS : NO_PINS_PAUSE_MS;
+}
+
+/* An urgent read is linearizable, because the answer must show the drain that has caused a move. */
+void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_urgent, int64_t now_ms)
+{
+    struct async_call *call = &lookout->call;
+    if (!may_ask(lookout, &lookout->asked_ms, pause_ms_of(lookout, is_urgent, now_ms), now_ms)) {
+        return;
+    }
+    Quark__Version__V1__GetProxiesRequest *request = command_alloc(&call->memory, sizeof *request);
+    quark__version__v1__get_proxies_request__init(request);
+    lookout->type = (lookout->type + 1) % lookout->silo->version_count;
+    request->cluster = call->settings.cluster;
+    request->actor_type = copy_text(lookout, lookout->silo->versions[lookout->type].actor_type);
+    request->incarnations = command_alloc(&call->memory, sizeof incarnation);
+    request->incarnations[request->n_incarnations++] = incarnation;
+    request->linearizable = lookout->is_urgent = is_urgent;
+    async_call_send(call, METHOD(GET_PROXIES), &request->base, &quark__version__v1__get_proxies_response__descriptor);
+}
+
+void lookout_ask_others(struct lookout *lookout, int64_t now_ms)
+{
+    static Quark__Version__V1__SiloStatus living[] = {QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING,
+                                                      QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE};
+    struct async_call *call = &lookout->call;
+    if (!may_ask(lookout, &lookout->others_asked_ms, PAUSE_MS, now_ms)) {
+        return;
+    }
+    Quark__Version__V1__ListSilosRequest *request = command_alloc(&call->memory, sizeof *request);
+    quark__version__v1__list_silos_request__init(request);
+    request->cluster = call->settings.cluster;
+    request->actor_type = copy_text(lookout, lookout->silo->versions[0].actor_type);
+    request->statuses = living;
+    request->n_statuses = sizeof living / sizeof living[0];
+    request->page_size = SILOS_MAX;
+    request->linearizable = true;
+    async_call_send(call, METHOD(LIST_SILOS), &request->base, &quark__version__v1__list_silos_response__descriptor);
+}
+
+void lookout_tell_pins(struct lookout *lookout, uint64_t incarnation, enum proto_drain_pins pins, int64_t left_ms)
+{
+    struct async_call *call = &lookout->call;
+    if (call->is_running || lookout->drain.pins == DRAIN_PINS_UNSPECIFIED || lookout->drain.pins >= pins) {
+        return;
+    }
+    Quark__Version__V1__DrainSiloRequest *request = command_alloc(&call->memory, sizeof *request);
+    quark__version__v1__drain_silo_request__init(request);
+    request->cluster = call->settings.cluster;
+    request->silo_id = copy_text(lookout, lookout->silo->silo_id);
+    request->incarnation = incarnation;
+    request->pins = (Quark__Version__V1__DrainPins)pins;
+    request->timeout = command_alloc(&call->memory, sizeof *request->timeout);
+    google__protobuf__duration__init(request->timeout);
+    request->timeout->seconds = shorter_of(later_of(left_ms, 0) / 1000 + 1, DRAIN_TIMEOUT_MAX_S);
+    lookout->drain.pins = pins;
+    async_call_send(call, METHOD(DRAIN_SILO), &request->base, &quark__version__v1__drain_silo_response__descriptor);
+}
+
+struct pins_view lookout_pins(const struct lookout *lookout)
+{
+    struct pins_view all = lookout->views[0].pins;
+    for (size_t i = 1; i < lookout->silo->version_count; i++) {
+        const struct pins_view *pins = &lookout->views[i].pins;
+        all.reported_ms = earlier_of(all.reported_ms, pins->reported_ms);
+        all.proxies_digest ^= pins->proxies_digest;
+        all.has_proxies |= pins->has_proxies;
+        all.lacks_reports |= pins->lacks_reports;
+        all.is_taken |= pins->is_taken;
+        all.is_connected |= pins->is_connected;
+        all.is_rolled_back |= pins->is_rolled_back;
+    }
+    return all;
+}
+
+struct proxies_summary lookout_summary(const struct lookout *lookout, int64_t since_ms)
+{
+    struct proxies_summary summary = {.is_known = true};
+    for (const struct proxies_view *view = lookout->views; view < lookout->views + lookout->silo->version_count;
+         view++) {
+        const bool counts = view->asked_ms >= since_ms && view->is_complete;
+        summary.is_known &= counts;
+        summary.is_draining |= counts && view->is_draining;
+        summary.is_routed |= counts && view->is_routed;
+        summary.is_busy |= counts && view->is_busy;
+    }
+    return summary;
+}

@@ -1,0 +1,75 @@
+/* Asks the tracker what the wrapper cannot see itself: whether proxies still use its silo, and how the other silos are. All of it
+ * belongs to the wrapper's thread. Moments are those of session_now_ms. */
+#ifndef QVT_CLIENT_QVTCTL_WRAPPER_LOOKOUT_H
+#define QVT_CLIENT_QVTCTL_WRAPPER_LOOKOUT_H
+
+#include "qvt/silo.h"
+#include "client/qvtctl/cli/async_call.h"
+#include "rules/drains/drain.h"
+#include "rules/homes/home.h"
+
+/* The last complete answer about pinned users. The message PinnedUsers explains the members. */
+struct pins_view {
+    int64_t reported_ms; /* the proxies have reported all users before this moment */
+    uint64_t proxies_digest;
+    bool has_proxies, lacks_reports, is_taken, is_connected, is_rolled_back;
+};
+
+/* The last answer about the proxies of one actor type. A tracker of an earlier release knows no proxies. */
+struct proxies_view {
+    int64_t asked_ms; /* when the wrapper asked; 0: there is no answer */
+    bool is_complete; /* the tracker knows all proxies */
+    bool has_proxies;
+    struct pins_view pins;
+    bool is_draining;                 /* the silo is DRAINING */
+    bool is_routed;                   /* some proxy may send new requests to the silo */
+    bool is_busy;                     /* some proxy may have an open request on it */
+    uint64_t quiet_moves[HOME_SLOTS]; /* the term of the slot's move, if all proxies report it as quiet */
+};
+
+/* The other living silos of the silo's first type. */
+enum others { OTHERS_UNKNOWN, OTHERS_NONE, OTHERS_UNWELL, OTHERS_WELL };
+
+struct lookout {
+    struct async_call call;
+    const qvt_silo_options *silo;
+    struct proxies_view *views;   /* one for each of the silo's types */
+    bool has_failed;              /* the last urgent question about proxies got no answer */
+    bool is_urgent;               /* the last question was urgent */
+    int64_t pinned_ms;            /* when a proxy last saw a pinned user of the silo; 0: never */
+    struct lookout_drain {        /* the last answer about the silo's drain */
+        int64_t asked_ms, due_ms; /* due_ms is 0 unless an operator has fixed the time */
+        enum proto_drain_pins pins;
+    } drain;
+    enum others others; /* WELL: at least one is offered and healthy. The wrapper clears it */
+    size_t type;        /* the index of the type that the last question about proxies named */
+    int64_t began_ms, asked_ms, others_asked_ms;
+};
+
+/* Call this before the invocation opens a session. The lookout must not move. The silo is borrowed. */
+void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo);
+
+/* Takes the answer that has come. */
+void lookout_hear(struct lookout *lookout);
+
+/* Each of these asks, unless a question is under way or was asked a moment ago. If the question is not urgent, the pause
+ * is up to 5 s. */
+void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_urgent, int64_t now_ms);
+void lookout_ask_others(struct lookout *lookout, int64_t now_ms);
+
+/* Tells the tracker what the drain does with pins, and how long it may still take. It does so once after each answer that shows an
+ * earlier value. */
+void lookout_tell_pins(struct lookout *lookout, uint64_t incarnation, enum proto_drain_pins pins, int64_t left_ms);
+
+/* The pins of all types as one. */
+struct pins_view lookout_pins(const struct lookout *lookout);
+
+/* The views of all types as one, without quiet_moves. Only those count that are complete, and were asked for since that moment. */
+struct proxies_summary {
+    bool is_known; /* the views of all types count */
+    bool is_draining, is_routed, is_busy;
+};
+
+struct proxies_summary lookout_summary(const struct lookout *lookout, int64_t since_ms);
+
+#endif

@@ -1,0 +1,35 @@
+/* The file that tells the program which slots its silo holds: {"until":SECONDS-SINCE-1970,"slots":{"TYPE":[0,7]}}.
+ * A reader never sees half of it. Any thread may call these functions. */
+#ifndef QVT_CLIENT_QVTCTL_WRAPPER_SLOTS_FILE_H
+#define QVT_CLIENT_QVTCTL_WRAPPER_SLOTS_FILE_H
+
+#include <pthread.h>
+
+#include "qvt/homes.h"
+#include "base/arena.h"
+#include "rules/homes/home.h"
+
+struct slots_file {
+    const char *path;
+    char *temporary; /* the path of the next version */
+    const qvt_silo_options *silo;
+    pthread_mutex_t lock;     /* guards what follows, and both files */
+    bool (*held)[HOME_SLOTS]; /* the slots that the silo holds, for each of its types */
+    bool is_frozen;
+    bool has_complained;
+};
+
+/* Writes a file without slots. path and silo are borrowed. False: it cannot be written, or another process writes it.
+ * That was reported. */
+bool slots_file_init(struct slots_file *file, struct arena *memory, const char *path, const qvt_silo_options *silo);
+
+/* Writes the slots that the silo holds of one type. If the file cannot be written, it is deleted. */
+void slots_file_set(struct slots_file *file, const qvt_held_slots *held);
+
+/* Writes that the silo holds no slot. Does nothing for NULL. */
+void slots_file_clear(struct slots_file *file);
+
+/* While the file is frozen, slots_file_set does nothing. Does nothing for NULL. */
+void slots_file_freeze(struct slots_file *file, bool is_frozen);
+
+#endif

@@ -1,0 +1,48 @@
+/* How a drain goes from phase to phase, as pure functions. The tracker keeps the phase in the silo's Drain record. */
+#ifndef QVT_RULES_DRAINS_DRAIN_H
+#define QVT_RULES_DRAINS_DRAIN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "quark/version/v1/upgrade.fields.h"
+
+#define DRAIN_TIMEOUT_US INT64_C(60000000) /* unless the request names another */
+#define DRAIN_TIMEOUT_MAX_S INT64_C(86400)
+
+/* A silo with this label keeps its pins in a drain, until it ends them with DrainSilo. */
+#define DRAIN_LABEL_HOLD_PINS "qvt/hold-pins"
+
+/* Whether the silo drains now: the drain has begun and not ended. */
+static inline bool drain_runs(enum proto_drain_phase phase)
+{
+    return phase >= DRAIN_PHASE_ANNOUNCED && phase <= DRAIN_PHASE_EMPTYING;
+}
+
+/* Whether the drain has not ended. */
+static inline bool drain_is_open(enum proto_drain_phase phase)
+{
+    return phase == DRAIN_PHASE_QUEUED || drain_runs(phase);
+}
+
+/* The phase's name in the contract without its prefix, such as "EMPTYING"; "" for an unknown one. Static. */
+const char *drain_phase_name(enum proto_drain_phase phase);
+
+/* How many silos may drain when another drain that can wait begins, the new one included. living: silos that are not DEAD. */
+uint32_t drain_most_at_once(uint32_t living);
+
+/* What is known of a silo whose drain runs. */
+struct drain_facts {
+    enum proto_drain_phase phase;
+    bool lives;          /* the incarnation that drains is not DEAD */
+    bool is_draining;    /* its scheduling is still DRAINING */
+    bool is_unreachable; /* no caller that respects the cache time calls it any more */
+    bool is_told;        /* the silo was told that it is UNREACHABLE */
+    bool is_empty;       /* it said so after it had become UNREACHABLE */
+    bool is_late;        /* its time is over */
+};
+
+/* The phase that follows from the facts; the present one if nothing changes. */
+enum proto_drain_phase drain_next(const struct drain_facts *facts);
+
+#endif

@@ -1,0 +1,498 @@
+/* Decides whether the target version of a rollout has more failed or slow calls than the current version.
+ *
+ * Speed is judged at three marks of the current version's calls. A call is slow if it takes longer than their 99th
+ * percentile, or twice as long as their 90th percentile, or twice as long as their median. The target is worse if its
+ * odds of a bad call are clearly larger, chance does not explain that, and the whole type has more bad calls than
+ * usual. If the current version has too few calls now, its past calls are used, and the difference must be larger.
+ *
+ * With too little evidence, the target is not worse. An outage that is over is left out of the baseline. */
+#include "rules/guard/comparison.h"
+
+#include <math.h>
+
+#define REPORTED_MAX (UINT64_C(1) << 40)
+
+/* How many times larger the target's odds of a bad call must be. The past had another load, so it takes a larger ratio. */
+#define RATIO_MIN 1.5
+#define RATIO_TO_PAST_MIN 3
+
+/* Calls count as harmed only if so much larger a share of them fails. */
+#define HARM_MIN 0.005
+
+/* Fewer calls of the current version prove nothing about speed. They may all be of one quick kind. */
+#define TIMED_MIN 20
+
+/* ---- sums ---- */
+
+static uint64_t count_from(const struct comparison_calls *calls, size_t first_bucket)
+{
+    uint64_t count = 0;
+    for (size_t i = first_bucket; i < COMPARISON_BUCKETS; i++) {
+        count += calls->buckets[i];
+    }
+    return count;
+}
+
+uint64_t comparison_count_timed(const struct comparison_calls *calls)
+{
+    return count_from(calls, 0);
+}
+
+void comparison_join(struct comparison_calls *sum, const struct comparison_calls *calls)
+{
+    sum->ok += calls->ok;
+    sum->failed += calls->failed;
+    sum->pinned += calls->pinned;
+    sum->pinned_timed += calls->pinned_timed;
+    sum->left_out += calls->left_out;
+    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        sum->buckets[i] += calls->buckets[i];
+    }
+}
+
+void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides)
+{
+    comparison_join(&sum->target, &sides->target);
+    comparison_join(&sum->current, &sides->current);
+}
+
+static uint64_t gain(uint64_t now, uint64_t before)
+{
+    return now > before ? now - before : 0;
+}
+
+uint64_t comparison_count_placed(const struct comparison_calls *calls)
+{
+    return gain(comparison_count(calls), calls->pinned);
+}
+
+struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
+                                               const struct comparison_calls *before)
+{
+    struct comparison_calls calls = {.ok = gain(sum->ok, before->ok), .failed = gain(sum->failed, before->failed)};
+    calls.pinned = gain(sum->pinned, before->pinned);
+    calls.pinned_timed = gain(sum->pinned_timed, before->pinned_timed);
+    calls.left_out = gain(sum->left_out, before->left_out);
+    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        calls.buckets[i] = gain(sum->buckets[i], before->buckets[i]);
+    }
+    return calls;
+}
+
+struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before)
+{
+    return (struct comparison_sides){comparison_calls_since(&sum->target, &before->target),
+                                     comparison_calls_since(&sum->current, &before->current)};
+}
+
+static struct comparison_calls drop_latencies(const struct comparison_calls *calls, uint64_t kept, bool drops_slowest)
+{
+    struct comparison_calls out = *calls;
+    uint64_t surplus = gain(comparison_count_timed(calls), kept);
+    if (surplus > 0) {
+        out.pinned_timed = (uint64_t)llround((double)calls->pinned_timed * (double)kept / (double)(kept + surplus));
+    }
+    for (size_t i = 0; surplus > 0 && i < COMPARISON_BUCKETS; i++) {
+        const size_t bucket = drops_slowest ? COMPARISON_BUCKETS - 1 - i : i;
+        out.buckets[bucket] = gain(calls->buckets[bucket], surplus);
+        surplus = gain(surplus, calls->buckets[bucket]);
+    }
+    return out;
+}
+
+struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target)
+{
+    return calls->failed == 0 ? *calls : drop_latencies(calls, calls->ok, is_target);
+}
+
+/* A sum above the number of calls shows that they are counted in all later buckets too. */
+static bool is_cumulative(uint64_t calls, const uint64_t *buckets, size_t bucket_count)
+{
+    uint64_t counted = 0;
+    for (size_t i = 0; i < bucket_count && counted <= calls; i++) {
+        counted += buckets[i] <= calls ? buckets[i] : calls + 1;
+    }
+    return counted > calls;
+}
+
+static uint64_t cut(uint64_t reported)
+{
+    return reported < REPORTED_MAX ? reported : REPORTED_MAX;
+}
+
+void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
+                    size_t bucket_count)
+{
+    bool cumulative = is_cumulative(cut(ok) + cut(failed), buckets, bucket_count);
+    uint64_t before = 0;
+    calls->ok += cut(ok);
+    calls->failed += cut(failed);
+    for (size_t i = 0; i < bucket_count; i++) {
+        size_t bucket = i < COMPARISON_BUCKETS ? i : COMPARISON_BUCKETS - 1;
+        calls->buckets[bucket] += gain(cut(buckets[i]), before);
+        before = cumulative && buckets[i] > before ? buckets[i] : before;
+    }
+}
+
+/* ---- shares of bad calls ---- */
+
+struct share {
+    double bad;
+    double all;
+};
+
+/* Which calls are bad. */
+struct measure {
+    enum comparison_verdict kind;
+    size_t first_slow; /* the first bucket of slow calls */
+};
+
+/* A latency of the current version that speed is judged at. */
+struct mark {
+    double above;       /* this share of the calls may take longer */
+    unsigned doublings; /* a call is slow if it takes so many doublings longer */
+};
+
+static const struct mark MARKS[] = {{0.01, 0}, {0.1, 1}, {0.5, 1}};
+
+/* Failures have no marks, so they are judged once. */
+static size_t count_marks(const struct comparison_test *test)
+{
+    return test->kind == COMPARISON_SLOWER && !test->is_tail_only ? sizeof MARKS / sizeof MARKS[0] : 1;
+}
+
+/* The first bucket of slow calls; 0: no latency is known. A tail of exactly the mark's share must not fall on either side by
+ * chance, so it may be three standard deviations larger. */
+static size_t find_first_slow(const struct comparison_calls *calls, struct mark mark)
+{
+    double timed = (double)comparison_count_timed(calls), above = timed * mark.above;
+    double most = above < 1 ? 0 : fmin(above + 3 * sqrt(above), timed - 1);
+    size_t first = COMPARISON_BUCKETS;
+    uint64_t slow = 0;
+    while (first > 0 && (double)(slow + calls->buckets[first - 1]) <= most) {
+        slow += calls->buckets[--first];
+    }
+    return first == 0 ? 0 : first + mark.doublings;
+}
+
+static uint64_t least_ms_of(size_t bucket)
+{
+    return bucket == 0 ? 0 : UINT64_C(1) << (bucket - 1);
+}
+
+static struct measure measure_by(const struct comparison_calls *control, const struct comparison_test *test,
+                                 size_t mark)
+{
+    size_t first = test->kind == COMPARISON_SLOWER ? find_first_slow(control, MARKS[mark]) : 0;
+    while (first > 0 && first < COMPARISON_BUCKETS && least_ms_of(first) < test->tolerance.latency_ms) {
+        first++;
+    }
+    return (struct measure){test->kind, first};
+}
+
+static struct share share_of(const struct comparison_calls *calls, struct measure measure)
+{
+    if (measure.kind == COMPARISON_SLOWER) {
+        return (struct share){(double)count_from(calls, measure.first_slow), (double)comparison_count_timed(calls)};
+    }
+    return (struct share){(double)calls->failed, (double)comparison_count(calls)};
+}
+
+static struct share both(struct share a, struct share b)
+{
+    return (struct share){a.bad + b.bad, a.all + b.all};
+}
+
+double comparison_surprise(double seen, double expected)
+{
+    return seen > 0 ? seen * log(seen / expected) : 0;
+}
+
+/* The log-likelihood ratio of two shares against one. It is 0 unless the first share is the larger one. */
+static double evidence(struct share a, struct share b)
+{
+    if (a.bad * b.all <= b.bad * a.all) {
+        return 0;
+    }
+    double pooled = (a.bad + b.bad) / (a.all + b.all);
+    return comparison_surprise(a.bad, a.all * pooled) + comparison_surprise(a.all - a.bad, a.all * (1 - pooled)) +
+           comparison_surprise(b.bad, b.all * pooled) + comparison_surprise(b.all - b.bad, b.all * (1 - pooled));
+}
+
+double comparison_evidence(double bad, double all, double other_bad, double other_all)
+{
+    return evidence((struct share){bad, all}, (struct share){other_bad, other_all});
+}
+
+static double odds(struct share share)
+{
+    return (share.bad + 0.5) / (share.all - share.bad + 0.5);
+}
+
+static bool is_larger(struct share a, struct share b, double ratio, double needed)
+{
+    return a.bad >= COMPARISON_BAD_MIN && odds(a) >= ratio * odds(b) && evidence(a, b) >= needed;
+}
+
+static bool is_hopeless(struct share target)
+{
+    return target.bad >= 4 * COMPARISON_BAD_MIN && target.bad >= 0.9 * target.all;
+}
+
+/* ---- pins ---- */
+
+/* How many of `all` calls remain if each newcomer has at most as many pinned calls as in the judged calls. It counts one
+ * newcomer more, so that some calls remain if there was none. */
+static uint64_t count_matching(uint64_t all, uint64_t pinned, uint64_t judged, uint64_t judged_pinned)
+{
+    const double placed = (double)gain(all, pinned), judged_placed = (double)gain(judged, judged_pinned);
+    const double most =
+        judged_placed == 0 ? (double)all : placed + (placed + 1) * (double)judged_pinned / judged_placed;
+    return most < (double)all ? (uint64_t)most : all;
+}
+
+/* Newcomers log in, so their calls may be slower and fail more often. If the control has a smaller part of newcomers
+ * than the judged calls, it loses its best calls until the parts are equal. This excuses no hopeless version. */
+static struct comparison_calls match_newcomers(const struct comparison_calls *control,
+                                               const struct comparison_calls *judged)
+{
+    if (control->pinned == 0 || is_hopeless(share_of(judged, (struct measure){.kind = COMPARISON_FAILS_MORE}))) {
+        return *control;
+    }
+    const uint64_t all =
+        count_matching(comparison_count(control), control->pinned, comparison_count(judged), judged->pinned);
+    const uint64_t timed = count_matching(comparison_count_timed(control), control->pinned_timed,
+                                          comparison_count_timed(judged), judged->pinned_timed);
+    struct comparison_calls out = drop_latencies(control, timed, false);
+    out.ok = gain(all, out.failed);
+    out.failed = all - out.ok;
+    return out;
+}
+
+/* ---- the comparison ---- */
+
+static struct comparison count_bad_calls(const struct comparison_calls *target, const struct comparison_calls *current,
+                                         size_t slow)
+{
+    bool has_few = comparison_count(target) < COMPARISON_CALLS_MIN || comparison_count(current) < COMPARISON_CALLS_MIN;
+    return (struct comparison){
+        .verdict = has_few ? COMPARISON_TOO_FEW : COMPARISON_NOT_WORSE,
+        .target_calls = comparison_count(target),
+        .target_failed = target->failed,
+        .target_slow = slow == 0 ? 0 : count_from(target, slow),
+        .current_calls = comparison_count(current),
+        .current_failed = current->failed,
+        .current_slow = count_from(current, slow),
+        .slow_above_ms = least_ms_of(slow),
+    };
+}
+
+/* The result counts slow calls at the first mark where the target has clearly more of them. If no mark shows that, it uses the first one. */
+struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current)
+{
+    const struct comparison_test test = {.kind = COMPARISON_SLOWER};
+    for (size_t mark = 0; mark < count_marks(&test); mark++) {
+        struct measure measure = measure_by(current, &test, mark);
+        if (is_larger(share_of(target, measure), share_of(current, measure), RATIO_MIN, COMPARISON_EVIDENCE)) {
+            return count_bad_calls(target, current, measure.first_slow);
+        }
+    }
+    return count_bad_calls(target, current, find_first_slow(current, MARKS[0]));
+}
+
+/* The current version is a control if it has at least this part of the target's calls. */
+#define CONTROL_PART 10
+
+bool comparison_has_control(const struct comparison_sides *sides)
+{
+    const struct comparison_calls current = match_newcomers(&sides->current, &sides->target);
+    return comparison_count(&current) * CONTROL_PART >= comparison_count(&sides->target);
+}
+
+/* The calls of the current version during the rollout, and those of the baseline. */
+static struct comparison_calls join_past(const struct comparison_past *past, bool with_baseline)
+{
+    struct comparison_calls calls = past->steps.current;
+    comparison_join(&calls, &past->lately);
+    if (with_baseline) {
+        comparison_join(&calls, &past->baseline);
+    }
+    return calls;
+}
+
+/* The calls of a cold control say nothing about speed. */
+static bool uses_control(const struct comparison_sides *sides, const struct comparison_test *test)
+{
+    const struct comparison_calls current = match_newcomers(&sides->current, &sides->target);
+    const bool is_cold = test->kind == COMPARISON_SLOWER &&
+                         comparison_count_timed(&current) * CONTROL_PART < comparison_count_timed(&sides->target);
+    return (comparison_has_control(sides) && !is_cold && !test->adds_past) ||
+           (test->takes_any_control && comparison_count(&sides->current) > 0);
+}
+
+/* The calls that the target is compared with. */
+static struct comparison_calls find_control(const struct comparison_sides *sides, const struct comparison_past *past,
+                                            const struct comparison_test *test, bool with_baseline)
+{
+    struct comparison_calls control = sides->current;
+    if (!uses_control(sides, test)) {
+        const struct comparison_calls before = join_past(past, with_baseline);
+        comparison_join(&control, &before);
+    }
+    return control;
+}
+
+static struct share whole_type(const struct comparison_sides *sides, struct measure measure)
+{
+    return both(share_of(&sides->target, measure), share_of(&sides->current, measure));
+}
+
+/* Whether the baseline has an outage that is over. Such a baseline would excuse a bad version. It shows in that the whole type has
+ * had fewer bad calls since: in the earlier steps, or in the first step itself. */
+static bool is_baseline_spoiled(const struct comparison_sides *sides, const struct comparison_past *past,
+                                const struct comparison_test *test, size_t mark)
+{
+    bool is_first = comparison_count(&past->steps.current) == 0;
+    const struct comparison_sides *since = is_first ? sides : &past->steps;
+    struct measure measure = measure_by(&since->current, test, mark);
+    return comparison_count(&since->current) > 0 &&
+           is_larger(share_of(&past->baseline, measure), whole_type(since, measure),
+                     is_first ? RATIO_MIN : RATIO_TO_PAST_MIN, test->needed);
+}
+
+/* Actors that had bad calls before they moved are not the target's fault. So the bad calls of the whole type must have grown. */
+static bool adds_bad_calls(struct share target, struct share current, struct share usual, double needed)
+{
+    struct share whole = both(target, current);
+    double excess = target.bad - target.all * current.bad / current.all;
+    bool outweighs_current = excess >= 0.25 * current.bad;
+    if (usual.all == 0) {
+        return outweighs_current;
+    }
+    double expected = whole.all * usual.bad / usual.all;
+    /* A short past can prove no growth, however many calls follow it. */
+    bool is_certain = evidence(whole, usual) >= needed / 3 || (usual.all < whole.all && outweighs_current);
+    return excess >= 0.25 * expected && whole.bad - expected >= 0.5 * excess && is_certain;
+}
+
+static double rate_of(struct share share)
+{
+    return share.all == 0 ? 0 : share.bad / share.all;
+}
+
+static bool is_worse_than(const struct comparison_sides *sides, struct share current, struct share usual,
+                          const struct comparison_test *test, struct measure measure)
+{
+    struct share target = share_of(&sides->target, measure);
+    if (test->kind == COMPARISON_FAILS_MORE && rate_of(target) - rate_of(current) <= test->tolerance.failures) {
+        return false;
+    }
+    if (current.all == 0) {
+        return test->kind == COMPARISON_FAILS_MORE && is_hopeless(target);
+    }
+    if (!uses_control(sides, test)) {
+        return is_larger(target, current, RATIO_TO_PAST_MIN, test->needed);
+    }
+    if (is_hopeless(target) && current.bad >= 0.2 * current.all && is_larger(target, current, 50, test->needed)) {
+        return true; /* the current version has so many bad calls that their sum hardly grows */
+    }
+    return is_larger(target, current, RATIO_MIN, test->needed) && adds_bad_calls(target, current, usual, test->needed);
+}
+
+/* A control with few latencies needs the past to agree with it. */
+static bool is_slower_than_past(const struct comparison_sides *sides, const struct comparison_past *past,
+                                const struct comparison_test *test, size_t mark)
+{
+    const struct comparison_calls before = join_past(past, true), matched = match_newcomers(&before, &sides->target);
+    const struct measure measure = measure_by(&matched, test, mark);
+    return comparison_count_timed(&before) >= TIMED_MIN &&
+           is_larger(share_of(&sides->target, measure), share_of(&matched, measure), RATIO_TO_PAST_MIN, test->needed);
+}
+
+bool comparison_is_worse(const struct comparison_sides *sides, const struct comparison_past *past,
+                         const struct comparison_test *test, struct comparison *out)
+{
+    bool is_speed = test->kind == COMPARISON_SLOWER;
+    if ((is_speed ? comparison_count_timed(&sides->target) : sides->target.failed) < COMPARISON_BAD_MIN) {
+        return false;
+    }
+    for (size_t mark = 0; mark < count_marks(test); mark++) {
+        bool is_spoiled = is_baseline_spoiled(sides, past, test, mark);
+        const struct comparison_calls control = find_control(sides, past, test, !is_spoiled);
+        const struct comparison_calls matched = match_newcomers(&control, &sides->target);
+        struct measure measure = measure_by(&matched, test, mark);
+        struct share usual = is_spoiled ? whole_type(&past->steps, measure) : share_of(&past->baseline, measure);
+        if (past->baseline.pinned > comparison_count_placed(&past->baseline)) {
+            usual = (struct share){0, 0}; /* pinned users do not move, so their bad calls excuse nothing */
+        }
+        if (is_worse_than(sides, share_of(&matched, measure), usual, test, measure) &&
+            (!is_speed || comparison_count_timed(&control) >= TIMED_MIN ||
+             is_slower_than_past(sides, past, test, mark))) {
+            *out = is_speed ? count_bad_calls(&sides->target, &control, measure.first_slow)
+                            : comparison_make(&sides->target, &control);
+            out->verdict = test->kind;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
+                            const struct comparison_test *test)
+{
+    const struct comparison_calls earlier = join_past(past, true), before = match_newcomers(&earlier, current);
+    for (size_t mark = 0; mark < count_marks(test); mark++) {
+        struct measure measure = measure_by(&before, test, mark);
+        if (is_larger(share_of(current, measure), share_of(&before, measure), RATIO_TO_PAST_MIN, test->needed)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool comparison_is_harmed(const struct comparison_calls *calls, const struct comparison_calls *usual,
+                          const struct comparison_test *test)
+{
+    const struct measure failures = {.kind = COMPARISON_FAILS_MORE};
+    const struct comparison_calls matched = match_newcomers(usual, calls);
+    const struct share now = share_of(calls, failures), before = share_of(&matched, failures);
+    return rate_of(now) - rate_of(before) > fmax(HARM_MIN, test->tolerance.failures) &&
+           is_larger(now, before, RATIO_TO_PAST_MIN, test->needed);
+}
+
+bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other, double needed)
+{
+    const struct measure failures = {.kind = COMPARISON_FAILS_MORE};
+    return is_larger(share_of(calls, failures), share_of(other, failures), RATIO_MIN, needed);
+}
+
+double comparison_share_failed(const struct comparison_calls *calls)
+{
+    return rate_of(share_of(calls, (struct measure){.kind = COMPARISON_FAILS_MORE}));
+}
+
+static bool is_outage(const struct comparison_calls *part, const struct comparison_calls *sum)
+{
+    static const struct comparison_test FAILS = {.kind = COMPARISON_FAILS_MORE, .needed = COMPARISON_EVIDENCE};
+    static const struct comparison_test SLOW = {.kind = COMPARISON_SLOWER, .needed = COMPARISON_EVIDENCE};
+    const struct comparison_calls others = comparison_calls_since(sum, part);
+    const struct comparison_past rest = {.baseline = comparison_drop_failed_latencies(&others, false)};
+    return comparison_is_troubled(part, &rest, &FAILS) || comparison_is_troubled(part, &rest, &SLOW);
+}
+
+struct comparison_calls comparison_sum_usual(const struct comparison_calls *const *parts, size_t count)
+{
+    struct comparison_calls sum = {.ok = 0}, usual = {.ok = 0};
+    for (size_t i = 0; i < count; i++) {
+        comparison_join(&sum, parts[i]);
+    }
+    if (count == 0 || is_outage(parts[count - 1], &sum)) {
+        return sum;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!is_outage(parts[i], &sum)) {
+            comparison_join(&usual, parts[i]);
+        }
+    }
+    return usual;
+}

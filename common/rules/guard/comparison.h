@@ -1,0 +1,156 @@
+/* Whether a new version serves its calls worse than the current one. Pure. */
+#ifndef QVT_RULES_GUARD_COMPARISON_H
+#define QVT_RULES_GUARD_COMPARISON_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "quark/version/v1/upgrade.fields.h"
+
+/* Bucket i counts the calls that took at least 2^(i-1) ms and less than 2^i ms. The last one also counts all longer calls. */
+enum { COMPARISON_BUCKETS = 24 };
+
+/* With so many calls of both versions, the versions count as compared. A finding may need fewer. */
+#define COMPARISON_CALLS_MIN 200u
+
+/* No finding rests on fewer bad calls. */
+#define COMPARISON_BAD_MIN 5u
+
+/* Chance hardly explains a difference with this log-likelihood ratio. */
+#define COMPARISON_EVIDENCE 9
+
+/* The calls of one version. A call of unknown latency is in no bucket. */
+struct comparison_calls {
+    uint64_t ok;
+    uint64_t failed;
+    uint64_t buckets[COMPARISON_BUCKETS];
+    uint64_t pinned;       /* how many of the calls came with a proxy's pin */
+    uint64_t pinned_timed; /* the same for the calls in the buckets */
+    uint64_t left_out;     /* further calls, which are not compared: of earlier users, testers and broken pins */
+};
+
+static inline size_t comparison_bucket_of(uint64_t ms)
+{
+    size_t bucket = 0;
+    while (bucket + 1 < COMPARISON_BUCKETS && ms >> bucket > 0) {
+        bucket++;
+    }
+    return bucket;
+}
+
+/* The calls of both versions in the same time. */
+struct comparison_sides {
+    struct comparison_calls target;
+    struct comparison_calls current;
+};
+
+/* The calls before those that are compared. */
+struct comparison_past {
+    struct comparison_calls baseline; /* of the current version, before the rollout */
+    struct comparison_sides steps;    /* in the earlier steps */
+    struct comparison_calls lately;   /* of the current version, earlier in this step */
+};
+
+/* The contract's Verdict. Its UNSPECIFIED has a meaning here, which the name says. */
+enum comparison_verdict {
+    COMPARISON_TOO_FEW = VERDICT_UNSPECIFIED, /* one of the versions has too few calls */
+    COMPARISON_NOT_WORSE = VERDICT_NOT_WORSE,
+    COMPARISON_FAILS_MORE = VERDICT_FAILS_MORE,
+    COMPARISON_SLOWER = VERDICT_SLOWER,
+    COMPARISON_ANSWERS_DIFFER = VERDICT_ANSWERS_DIFFER, /* rules/guard/votes.h */
+    COMPARISON_CRASHES = VERDICT_CRASHES,               /* rules/guard/crashes.h */
+    COMPARISON_STOPPED = VERDICT_STOPPED                /* somebody froze the rollout */
+};
+
+/* A verdict, and the numbers that people are shown for it. */
+struct comparison {
+    enum comparison_verdict verdict;
+    uint64_t target_calls;
+    uint64_t target_failed;
+    uint64_t target_slow;
+    uint64_t current_calls;
+    uint64_t current_failed;
+    uint64_t current_slow;
+    uint64_t slow_above_ms; /* a call is slow from this latency on; 0: no latency is known */
+};
+
+/* What is not worth a stop: the contract's Tolerance. All zero: nothing is tolerated. */
+struct comparison_tolerance {
+    double failures;     /* the target may fail so much larger a share of its calls */
+    uint64_t latency_ms; /* a faster call is never slow */
+};
+
+/* How calls are compared. */
+struct comparison_test {
+    enum comparison_verdict kind; /* FAILS_MORE or SLOWER. It says which calls are bad */
+    double needed;                /* the log-likelihood ratio that rules out chance */
+    struct comparison_tolerance tolerance;
+    bool takes_any_control; /* the current version's calls are the control, however few they are */
+    bool adds_past;         /* without takes_any_control, the past calls are always added to the control */
+    bool is_tail_only;      /* speed is judged only at the 99th percentile */
+};
+
+/* Counts the bad calls of both versions, and does not judge them: the verdict is TOO_FEW or NOT_WORSE. */
+struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current);
+
+/* Whether the current version has enough calls beside the target's. If not, the target is compared with the past. */
+bool comparison_has_control(const struct comparison_sides *sides);
+
+/* Whether the target has more bad calls than the current version. If so, *out has the verdict and its numbers. */
+bool comparison_is_worse(const struct comparison_sides *sides, const struct comparison_past *past,
+                         const struct comparison_test *test, struct comparison *out);
+
+/* Whether the current version has far more bad calls than in the past. Something that both versions use is then in trouble. */
+bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
+                            const struct comparison_test *test);
+
+/* Whether the calls fail so much more often than the usual ones that users feel it. */
+bool comparison_is_harmed(const struct comparison_calls *calls, const struct comparison_calls *usual,
+                          const struct comparison_test *test);
+
+/* Whether the odds of a failure are clearly larger than in the other calls. needed: as in comparison_test. */
+bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other, double needed);
+
+/* From 0 to 1; 0 without calls. */
+double comparison_share_failed(const struct comparison_calls *calls);
+
+/* Returns the calls with at most as many latencies as calls have succeeded. Reports do not say which latencies belong to
+ * failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never make
+ * the target look slower. */
+struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target);
+
+/* The log-likelihood ratio of "bad of all" against the other share. It is 0 unless the first share is the larger one. */
+double comparison_evidence(double bad, double all, double other_bad, double other_all);
+
+/* One term of a log-likelihood ratio: for something that was seen so often, and expected so often. */
+double comparison_surprise(double seen, double expected);
+
+static inline uint64_t comparison_count(const struct comparison_calls *calls)
+{
+    return calls->ok + calls->failed;
+}
+
+/* How many of the calls came without a pin, so that the shares chose their version. */
+uint64_t comparison_count_placed(const struct comparison_calls *calls);
+
+/* How many of the calls have a latency. */
+uint64_t comparison_count_timed(const struct comparison_calls *calls);
+
+void comparison_join(struct comparison_calls *sum, const struct comparison_calls *calls);
+void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides);
+
+/* What a sum has gained since it was `before`. No number falls below 0. */
+struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
+                                               const struct comparison_calls *before);
+struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before);
+
+/* Adds calls that a silo reported by the contract's CallCount. Each call is in one bucket, or in its bucket and all later
+ * ones. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
+void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
+                    size_t bucket_count);
+
+/* The sum of the parts of a baseline, without those of an outage that is over. The newest part is the last one. */
+struct comparison_calls comparison_sum_usual(const struct comparison_calls *const *parts, size_t count);
+
+#endif

@@ -1,0 +1,35 @@
+/* Whether the silos of a rollout's target crash too often. Pure. */
+#ifndef QVT_RULES_GUARD_CRASHES_H
+#define QVT_RULES_GUARD_CRASHES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define CRASHES_TO_STOP 3u
+
+/* The crashes of one version in a rollout: the contract's Crashes. Start from all zero. */
+struct crashes {
+    uint32_t count;
+    uint32_t processes;
+    uint32_t silos;
+    uint32_t accepted;
+    int64_t same_until_us;
+    uint32_t late;
+    int64_t run_us; /* for how long the version's silos have run in the rollout, all together */
+};
+
+/* One process that has crashed. */
+struct crash {
+    uint32_t silos;   /* how many the version had with this one */
+    int64_t lease_us; /* its lease time if the lease expired; 0 if the tracker learned of the crash in another way */
+    int64_t lived_us; /* from its registration until the tracker learned that it had ended */
+    int64_t now_us;
+};
+
+void crashes_add(struct crashes *crashes, struct crash crash);
+
+/* Whether the crashes of the target stop the rollout: they are a crash loop, or chance hardly explains them. They do not stop it
+ * if the current version crashed as often, silo for silo. */
+bool crashes_are_too_many(const struct crashes *target, const struct crashes *current);
+
+#endif

@@ -1,0 +1,264 @@
+/* Folds requests to endpoints, and keeps the names that are used most.
+ *
+ * A name without a place is a candidate, of which only a hash is kept. Candidates overwrite each other. A name gains
+ * weight only when different slots ask for it, so the paths of a single user never take a place from another name. */
+#include "rules/guard/endpoint.h"
+
+#include <strings.h>
+
+#include "base/minmax.h"
+#include "base/text_hash.h"
+#include "base/utf8.h"
+
+/* ---- names ---- */
+
+enum { METHOD_MAX = 16, SEGMENT_MAX = 60, WORD_MAX = 20, CAPITALS_MAX = 5 };
+
+static bool is_between(uint8_t byte, char first, char last)
+{
+    return byte >= first && byte <= last;
+}
+
+/* Whether the digit is that of a version, as in "v1" or "shop.v1.Cart". */
+static bool is_version(qvt_slice segment, size_t digit)
+{
+    return digit > 0 && segment.data[digit - 1] == 'v' && (digit == 1 || segment.data[digit - 2] == '.') &&
+           (digit + 1 == segment.len || segment.data[digit + 1] == '.');
+}
+
+/* Whether a segment of a path looks like an id, a token or a mail address. */
+static bool is_id(qvt_slice segment)
+{
+    size_t word = 0, capitals = 0;
+    for (size_t i = 0; i < segment.len; i++) {
+        const uint8_t byte = segment.data[i];
+        word = is_between(byte, 'a', 'z') ? word + 1 : 0;
+        capitals += is_between(byte, 'A', 'Z');
+        if (!is_between(byte, '!', '~') || byte == '@' || byte == '=' || word > WORD_MAX ||
+            (is_between(byte, '0', '9') && !is_version(segment, i))) {
+            return true;
+        }
+    }
+    return segment.len > SEGMENT_MAX || (capitals > CAPITALS_MAX && 4 * capitals > segment.len);
+}
+
+/* Returns NULL unless the path is that of a static file. A script such as "pay.php" is an endpoint of its own. */
+static const char *find_file_ending(qvt_slice path)
+{
+    static const char *const ENDINGS[] = {".js",   ".mjs",  ".css", ".map", ".wasm", ".html", ".htm",   ".png", ".jpg",
+                                          ".jpeg", ".gif",  ".svg", ".ico", ".webp", ".avif", ".woff2", ".ttf", ".woff",
+                                          ".otf",  ".webm", ".mp4", ".mp3", ".pdf",  ".txt",  ".zip",   ".gz"};
+    size_t len = 1;
+    while (len <= path.len && path.data[path.len - len] != '.') {
+        len++;
+    }
+    for (size_t i = 0; len <= path.len && i < sizeof ENDINGS / sizeof ENDINGS[0]; i++) {
+        if (len == strlen(ENDINGS[i]) && strncasecmp((const char *)path.data + path.len - len, ENDINGS[i], len) == 0) {
+            return ENDINGS[i];
+        }
+    }
+    return NULL;
+}
+
+/* The text before the first such byte, or all of it. */
+static qvt_slice before(qvt_slice text, char byte)
+{
+    const uint8_t *end = text.len == 0 ? NULL : memchr(text.data, byte, text.len);
+    return end == NULL ? text : qvt_slice_make(text.data, (size_t)(end - text.data));
+}
+
+/* Returns the new length. What does not fit is left out. */
+static size_t append(struct endpoint_name *name, size_t len, qvt_slice text)
+{
+    const size_t more = min_size(text.len, ENDPOINT_NAME_MAX - len);
+    if (more > 0) {
+        memcpy(name->text + len, text.data, more);
+    }
+    name->text[len + more] = '\0';
+    return len + more;
+}
+
+static bool is_http_method(qvt_slice method)
+{
+    size_t len = 0;
+    while (len < method.len && is_between(method.data[len], 'A', 'Z')) {
+        len++;
+    }
+    return len > 0 && len == method.len && len <= METHOD_MAX;
+}
+
+/* A file keeps only its first folder and its ending. */
+void endpoint_fold(struct endpoint_name *out, qvt_slice method, qvt_slice path)
+{
+    const qvt_slice star = qvt_slice_text("*"), slash = qvt_slice_text("/");
+    path = before(before(before(path, '?'), '#'), ';');
+    const char *ending = find_file_ending(path);
+    size_t len = append(out, append(out, 0, is_http_method(method) ? method : star), qvt_slice_text(" "));
+    if (!qvt_slice_starts_with(path, slash)) {
+        append(out, len, star);
+        return;
+    }
+    for (size_t at = 1; at <= path.len;) {
+        const qvt_slice segment = before(qvt_slice_make(path.data + at, path.len - at), '/');
+        len = append(out, len, slash);
+        if (ending != NULL && (at > 1 || at + segment.len == path.len)) {
+            append(out, append(out, len, star), qvt_slice_text(ending));
+            return;
+        }
+        len = append(out, len, is_id(segment) ? star : segment);
+        at += segment.len + 1;
+    }
+}
+
+/* The longest end of the text that has at most `max` bytes and cuts no character. */
+static qvt_slice end_of(qvt_slice text, size_t max)
+{
+    size_t start = text.len - min_size(text.len, max);
+    while (start < text.len && (text.data[start] & 0xC0) == 0x80) {
+        start++;
+    }
+    return qvt_slice_make(text.data + start, text.len - start);
+}
+
+void endpoint_name_method(struct endpoint_name *out, qvt_slice actor_type, qvt_slice method)
+{
+    method = end_of(method, ENDPOINT_NAME_MAX - 1);
+    const size_t len = append(out, 0, end_of(actor_type, ENDPOINT_NAME_MAX - 1 - method.len));
+    append(out, append(out, len, qvt_slice_text(".")), method);
+}
+
+bool endpoint_is_valid(const char *name)
+{
+    const qvt_slice text = qvt_slice_text(name);
+    return text.len > 0 && text.len <= ENDPOINT_NAME_MAX && utf8_is_printable(text);
+}
+
+static bool ends_with(const char *name, char separator, const char *end)
+{
+    const size_t len = strlen(name), start = len - min_size(len, strlen(end));
+    return strcmp(name + start, end) == 0 && (start == 0 || name[start - 1] == separator);
+}
+
+/* The path of an entry is folded too, so a user may copy it from a log. */
+static bool is_named_by(const char *name, const char *entry)
+{
+    const char *path = strchr(entry, '/');
+    if (path == NULL || (path != entry && path[-1] != ' ')) {
+        return ends_with(name, '.', entry);
+    }
+    struct endpoint_name folded;
+    endpoint_fold(&folded, before(qvt_slice_text(path == entry ? name : entry), ' '), qvt_slice_text(path));
+    return strcmp(name, folded.text) == 0;
+}
+
+bool endpoint_is_listed(struct endpoint_list list, const char *name)
+{
+    for (size_t i = 0; i < list.count; i++) {
+        if (is_named_by(name, list.names[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- places ---- */
+
+enum { HALVE_AFTER = 16384 };
+
+/* Never 0, which marks a free place. */
+static uint64_t hash_of(const char *name)
+{
+    return text_hash(name, strlen(name)) | UINT64_C(1) << 63;
+}
+
+static size_t find_hash(const struct endpoint_table *table, uint64_t hash)
+{
+    size_t index = 0;
+    while (index < ENDPOINT_PLACES && table->uses[index].hash != hash) {
+        index++;
+    }
+    return index;
+}
+
+/* Lets names that are no longer used lose their places. */
+static void halve_weights(struct endpoint_table *table)
+{
+    for (size_t i = 0; i < ENDPOINT_PLACES; i++) {
+        table->uses[i].weight /= 2;
+    }
+    for (size_t i = 0; i < ENDPOINT_CANDIDATES; i++) {
+        table->candidates[i].weight /= 2;
+    }
+    table->gained = 0;
+}
+
+static void count_use(struct endpoint_table *table, struct endpoint_use *use, uint16_t slot)
+{
+    if (slot == use->slots[0]) {
+        return;
+    }
+    if (use->users < 3 && slot != use->slots[1]) {
+        use->users++;
+    }
+    use->slots[1] = use->slots[0];
+    use->slots[0] = slot;
+    use->weight++;
+    if (++table->gained == HALVE_AFTER) {
+        halve_weights(table);
+    }
+}
+
+static size_t find_lightest(const struct endpoint_table *table)
+{
+    size_t lightest = 0;
+    for (size_t i = 1; i < ENDPOINT_PLACES; i++) {
+        lightest = table->uses[i].weight < table->uses[lightest].weight ? i : lightest;
+    }
+    return lightest;
+}
+
+size_t endpoint_table_next_place(const struct endpoint_table *table)
+{
+    const size_t index = find_hash(table, 0);
+    if (index != ENDPOINT_OTHER) {
+        return index;
+    }
+    return find_lightest(table);
+}
+
+/* A name that takes a place ends the votes of another one, so it must have more than twice that name's weight. */
+size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
+                          bool *is_new)
+{
+    const uint64_t hash = hash_of(name);
+    size_t index = find_hash(table, hash);
+    struct endpoint_use *use =
+        index == ENDPOINT_OTHER ? &table->candidates[hash % ENDPOINT_CANDIDATES] : &table->uses[index];
+    *is_new = false;
+    if (use->hash != hash) {
+        *use = (struct endpoint_use){.hash = hash, .weight = 1, .slots = {slot, slot}, .users = 1};
+    }
+    count_use(table, use, slot);
+    if (index != ENDPOINT_OTHER || use->users < users_min || strcmp(name, ENDPOINT_OTHER_NAME) == 0) {
+        return index;
+    }
+    index = endpoint_table_next_place(table);
+    if (table->uses[index].hash != 0 && use->weight <= 2 * (table->uses[index].weight + 1)) {
+        return ENDPOINT_OTHER;
+    }
+    append(&table->names[index], 0, qvt_slice_text(name));
+    table->uses[index] = *use;
+    use->hash = 0;
+    *is_new = true;
+    return index;
+}
+
+size_t endpoint_table_find(const struct endpoint_table *table, const char *name)
+{
+    return find_hash(table, hash_of(name));
+}
+
+const char *endpoint_table_name(const struct endpoint_table *table, size_t index)
+{
+    return index == ENDPOINT_OTHER ? ENDPOINT_OTHER_NAME : table->names[index].text;
+}

@@ -1,0 +1,72 @@
+/* Endpoints: the method and path of a request with a star for each id, or the method of an actor type. Pure. */
+#ifndef QVT_RULES_GUARD_ENDPOINT_H
+#define QVT_RULES_GUARD_ENDPOINT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "qvt/slice.h"
+
+enum {
+    ENDPOINT_NAME_MAX = 120, /* bytes */
+    ENDPOINT_PLACES = 64,
+    ENDPOINT_OTHER = ENDPOINT_PLACES, /* the index for all names without a place */
+    ENDPOINT_COUNT,
+    ENDPOINT_CANDIDATES = 2048
+};
+
+#define ENDPOINT_OTHER_NAME "other"
+
+struct endpoint_name {
+    char text[ENDPOINT_NAME_MAX + 1];
+};
+
+/* The path may have any bytes. The name has only printable ASCII, and no query. */
+void endpoint_fold(struct endpoint_name *out, qvt_slice method, qvt_slice path);
+
+/* "Type.Method". A name that is too long loses its start. */
+void endpoint_name_method(struct endpoint_name *out, qvt_slice actor_type, qvt_slice method);
+
+/* Whether it is 1 to ENDPOINT_NAME_MAX bytes of UTF-8, without control characters. */
+bool endpoint_is_valid(const char *name);
+
+/* The contract's Tolerance.endpoints. */
+struct endpoint_list {
+    char *const *names;
+    size_t count;
+};
+
+/* An entry of the list may leave out the HTTP method or the actor type. */
+bool endpoint_is_listed(struct endpoint_list list, const char *name);
+
+/* How much a name is used. Private. */
+struct endpoint_use {
+    uint64_t hash;
+    uint16_t weight;   /* how often another slot than the last one has asked for it */
+    uint16_t slots[2]; /* the last two different ones */
+    uint16_t users;    /* how many different ones, up to 3 */
+};
+
+/* The names that are used most. Private; start from all zero. */
+struct endpoint_table {
+    struct endpoint_name names[ENDPOINT_PLACES];
+    struct endpoint_use uses[ENDPOINT_PLACES];
+    struct endpoint_use candidates[ENDPOINT_CANDIDATES];
+    uint32_t gained; /* by all weights, since they were last halved */
+};
+
+/* Notes that the slot has asked for the name, and returns the name's index. A name takes a free place once `users_min`
+ * slots (1 to 3) have asked for it. *is_new: it has just got the place, which another name may have had. */
+size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
+                          bool *is_new);
+
+/* The place that a new name would take: a free one, or else that of the name that is used least. */
+size_t endpoint_table_next_place(const struct endpoint_table *table);
+
+/* ENDPOINT_OTHER: the name has no place. */
+size_t endpoint_table_find(const struct endpoint_table *table, const char *name);
+
+/* Empty: the place is free. */
+const char *endpoint_table_name(const struct endpoint_table *table, size_t index);
+
+#endif

@@ -1,0 +1,61 @@
+#include "rules/guard/finding.h"
+
+#include "quark/version/v1/upgrade.fields.h"
+
+static const char IS_WORSE[] = "the target version is worse than the current one";
+
+/* The console has its texts in server/console/finding_kinds.js. */
+static const struct finding_kind KINDS[] = {
+    [VERDICT_UNSPECIFIED] = {"UNSPECIFIED", FINDING_NONE, "", ""},
+    [VERDICT_NOT_WORSE] = {"NOT_WORSE", FINDING_NONE, "", ""},
+    [VERDICT_FAILS_MORE] = {"FAILS_MORE", FINDING_BY_FAILED_CALLS, "fail more often", IS_WORSE},
+    [VERDICT_SLOWER] = {"SLOWER", FINDING_BY_SLOW_CALLS, "take longer", IS_WORSE},
+    [VERDICT_CRASHES] = {"CRASHES", FINDING_BY_CRASHES, "", "silos of the target version crash"},
+    [VERDICT_STOPPED] = {"STOPPED", FINDING_NONE, "", ""},
+    [VERDICT_ANSWERS_DIFFER] = {"ANSWERS_DIFFER", FINDING_WITHOUT_NUMBERS, "get other answers",
+                                "the target version gives other answers than the current one"},
+};
+_Static_assert(sizeof KINDS / sizeof KINDS[0] == VERDICT_ARRAY_SIZE, "each Verdict needs a row in KINDS");
+_Static_assert(VERDICT_ARRAY_SIZE <= 32, "a set of findings has one bit for each Verdict");
+
+const struct finding_kind *finding_kind_of(int verdict)
+{
+    static const struct finding_kind UNKNOWN = {"UNKNOWN", FINDING_WITHOUT_NUMBERS, "do worse", IS_WORSE};
+    return (unsigned)verdict < VERDICT_ARRAY_SIZE ? &KINDS[verdict] : &UNKNOWN;
+}
+
+bool finding_counts_calls(const struct finding_kind *kind)
+{
+    return kind->basis == FINDING_BY_FAILED_CALLS || kind->basis == FINDING_BY_SLOW_CALLS;
+}
+
+uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uint64_t slow)
+{
+    return kind->basis == FINDING_BY_FAILED_CALLS ? failed : kind->basis == FINDING_BY_SLOW_CALLS ? slow : 0;
+}
+
+const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version__V1__Rollout *rollout)
+{
+    const bool is_stopped =
+        (int)rollout->state == ROLLOUT_STATE_FROZEN || (int)rollout->state == ROLLOUT_STATE_ROLLED_BACK;
+    return is_stopped && rollout->reason[0] == '\0' && rollout->decision != NULL ? rollout->decision->votes : NULL;
+}
+
+bool finding_asks(const Quark__Version__V1__Rollout *rollout)
+{
+    const Quark__Version__V1__EndpointFinding *votes = finding_of_stop(rollout);
+    return (int)rollout->state == ROLLOUT_STATE_FROZEN && votes != NULL && votes->question;
+}
+
+bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison)
+{
+    return comparison != NULL && comparison->votes != NULL && comparison->target != NULL &&
+           comparison->current != NULL && comparison->target->calls == comparison->votes->target_votes &&
+           comparison->current->calls == comparison->votes->current_votes;
+}
+
+struct finding_words finding_words(const Quark__Version__V1__Rollout *rollout)
+{
+    return rollout != NULL && rollout->proxied ? (struct finding_words){"user", "users", "requests"}
+                                               : (struct finding_words){"actor", "actors", "calls"};
+}

@@ -1,0 +1,53 @@
+/* The kinds of findings that stop a rollout, and how programs tell of them. Pure. */
+#ifndef QVT_RULES_GUARD_FINDING_H
+#define QVT_RULES_GUARD_FINDING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "quark/version/v1/upgrade.pb-c.h"
+
+/* Which numbers show a finding. */
+enum finding_basis {
+    FINDING_NONE, /* the verdict is no finding of the guard */
+    FINDING_BY_FAILED_CALLS,
+    FINDING_BY_SLOW_CALLS,
+    FINDING_BY_CRASHES,
+    FINDING_WITHOUT_NUMBERS
+};
+
+struct finding_kind {
+    const char *name; /* for logs and metrics: the contract's name without VERDICT_ */
+    enum finding_basis basis;
+    const char *calls_do; /* completes "calls ... than before" */
+    const char *why;      /* the audit log's reason for the stop */
+};
+
+/* Takes a Verdict of the contract, and never returns NULL. A verdict of a newer tracker gets the kind UNKNOWN. */
+const struct finding_kind *finding_kind_of(int verdict);
+
+/* Whether a number of bad calls shows the finding. */
+bool finding_counts_calls(const struct finding_kind *kind);
+
+/* Chooses the number of a version's calls that are bad for this kind. 0: the kind counts no calls. */
+uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uint64_t slow);
+
+/* The votes that say why the rollout is frozen or rolled back. NULL: it is neither, or no votes say why. */
+const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version__V1__Rollout *rollout);
+
+/* Whether the rollout is frozen because of a change that may be meant. */
+bool finding_asks(const Quark__Version__V1__Rollout *rollout);
+
+/* Whether the votes are the finding, and do not only explain the sums of calls. Such a comparison repeats its votes as
+ * calls, for programs that know no votes. NULL is fine. */
+bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison);
+
+/* Behind a proxy, texts say "user", "users" and "requests" for these. */
+struct finding_words {
+    const char *actor, *actors, *calls;
+};
+
+/* rollout: NULL is fine. */
+struct finding_words finding_words(const Quark__Version__V1__Rollout *rollout);
+
+#endif

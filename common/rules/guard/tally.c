@@ -1,0 +1,432 @@
+/* Counts the votes of each endpoint, and of all endpoints together, and looks for a finding.
+ *
+ * A finding needs 5 bad votes of one kind, 25 points more than the current build, and a log-likelihood ratio of
+ * 9 + ln(endpoints). The running step alone must show half of that ratio. In that second test, a slot of the current
+ * build counts as bad if any of its answers was. So an outage of both builds is no finding, whichever build votes first. */
+#include "rules/guard/tally.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "base/text_hash.h"
+#include "base/utf8.h"
+
+#define MORE_MIN 0.25
+#define BROAD_MORE_MIN 0.5 /* harm to all endpoints shows so clearly also without the worst one */
+#define EXPLAINS_MIN 2     /* the log-likelihood ratio of an endpoint that explains the sums */
+#define BUSY_SHARE 0.01
+#define QUESTION_CALLS 30 /* a question waits at most until its endpoint has so many calls of the target */
+
+/* What is true of a slot's vote. The numbers between VOTED and VERY_SLOW are the contract's VoteKind. */
+enum { VOTED, SLOW = VOTE_KIND_SLOW, VERY_SLOW, TIMED, FACTS };
+
+#define SPEED_FACTS (1u << SLOW | 1u << VERY_SLOW | 1u << TIMED)
+#define VERY_SLOW_TIMES 4
+
+/* The ways in which slots are counted. */
+enum view {
+    SHOWN,  /* the votes as they are */
+    TESTED, /* with each doubt decided for the target */
+    STEP,   /* the same, for the running step alone */
+    EVER,   /* a slot is bad if any of its answers was */
+    VIEWS
+};
+
+/* An endpoint, or all together. */
+struct group {
+    const char *name;
+    const struct votes_endpoint *votes;
+    uint64_t slow_ms; /* 0: speed is not judged */
+    bool is_new;      /* the current build does not serve it */
+    bool is_in_all;
+    uint32_t counts[VIEWS][2][FACTS];
+};
+
+struct count {
+    const struct tally_question *question;
+    struct group groups[ENDPOINT_COUNT];
+    size_t len;
+};
+
+/* ---- counting ---- */
+
+static unsigned speed_facts(const struct group *group, uint8_t time, double factor)
+{
+    const double ms = (double)votes_least_ms(time) * factor, slow_ms = (double)group->slow_ms;
+    if (time == 0 || group->slow_ms == 0) {
+        return 0;
+    }
+    return 1u << TIMED | (ms >= slow_ms ? 1u << SLOW : 0) | (ms >= VERY_SLOW_TIMES * slow_ms ? 1u << VERY_SLOW : 0);
+}
+
+/* A new endpoint may redirect or be empty on purpose. */
+static unsigned target_facts(const struct group *group, struct votes_slot slot, enum view view)
+{
+    const unsigned kinds = 1u << slot.kind & (view == STEP ? slot.kinds : ~0u);
+    return (group->is_new ? kinds & ~VOTES_SERVED : kinds) | speed_facts(group, slot.time, 1);
+}
+
+/* No answer is worse than a failure, and a redirect or an empty answer is not worse than a refusal. Times count 1.5
+ * times, so that a small change across the mark proves nothing. */
+static unsigned current_facts(const struct group *group, struct votes_slot slot, enum view view)
+{
+    const unsigned milder = slot.kind == VOTE_KIND_FAILED    ? ~SPEED_FACTS
+                            : slot.kind == VOTE_KIND_REFUSED ? VOTES_SERVED
+                                                             : 0;
+    /* After a failure, a slot's times may all be from before the trouble. */
+    const uint8_t slowest = (slot.kinds & 1u << VOTE_KIND_FAILED) != 0 ? 0 : slot.slowest;
+    return view == STEP ? slot.kinds | speed_facts(group, slowest, 1.5)
+                        : 1u << slot.kind | milder | speed_facts(group, slot.time, 1.5);
+}
+
+static void count_slot(struct group *sum, const struct group *group, bool is_target, struct votes_slot slot,
+                       uint8_t step)
+{
+    unsigned (*const tested)(const struct group *, struct votes_slot, enum view) =
+        is_target ? target_facts : current_facts;
+    const unsigned facts[VIEWS] = {[SHOWN] = 1u << VOTED | 1u << slot.kind | speed_facts(group, slot.time, 1),
+                                   [TESTED] = 1u << VOTED | tested(group, slot, TESTED),
+                                   [STEP] = slot.step == step ? 1u << VOTED | tested(group, slot, STEP) : 0,
+                                   [EVER] = 1u << VOTED | slot.kinds | speed_facts(group, slot.slowest, 1)};
+    for (size_t view = 0; view < VIEWS; view++) {
+        for (unsigned fact = 0; fact < FACTS; fact++) {
+            sum->counts[view][is_target][fact] += facts[view] >> fact & 1;
+        }
+    }
+}
+
+/* 0: fewer than `least` slots have a time. */
+static uint32_t find_median_ms(const struct votes_side *side, unsigned least)
+{
+    unsigned of_time[UINT8_MAX + 1] = {0}, below = 0;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        of_time[side->slots[i].time]++;
+    }
+    const unsigned timed = VOTES_SLOTS - of_time[0];
+    uint8_t time = 0;
+    while (timed >= least && 2 * below <= timed) {
+        below += of_time[++time];
+    }
+    return (uint32_t)votes_least_ms(time);
+}
+
+static uint64_t find_slow_ms(const struct votes_side *current, uint64_t tolerated_ms)
+{
+    const uint64_t median_ms = find_median_ms(current, COMPARISON_BAD_MIN);
+    const uint64_t slow_ms = median_ms + (median_ms > 10 ? median_ms : 10);
+    const uint64_t least_ms = tolerated_ms == 0 ? 0 : UINT64_C(1) << comparison_bucket_of(tolerated_ms - 1);
+    return median_ms == 0 ? 0 : slow_ms > least_ms ? slow_ms : least_ms;
+}
+
+static enum proto_vote_kind kind_of(unsigned fact)
+{
+    return fact == VERY_SLOW ? VOTE_KIND_SLOW : (enum proto_vote_kind)fact;
+}
+
+/* Returns 1 << kind for each finding about this name that an operator has accepted. */
+static unsigned find_accepted(const struct tally_question *question, const char *name)
+{
+    unsigned kinds = 0;
+    for (size_t i = 0; i < question->accepted_count; i++) {
+        const unsigned kind = (unsigned)question->accepted[i]->kind;
+        kinds |= kind < VOTE_KIND_ARRAY_SIZE && strcmp(question->accepted[i]->endpoint, name) == 0 ? 1u << kind : 0;
+    }
+    return kinds;
+}
+
+static void count_endpoint(struct count *count, const struct votes *votes, size_t index)
+{
+    const struct tally_question *question = count->question;
+    const struct votes_side *sides = votes->endpoints[index].sides;
+    struct group *group = &count->groups[count->len];
+    *group = (struct group){.name = endpoint_table_name(&votes->table, index), .votes = &votes->endpoints[index]};
+    if (group->name[0] == '\0') {
+        return;
+    }
+    group->slow_ms = index == ENDPOINT_OTHER ? 0 : find_slow_ms(&sides[false], question->tolerance.latency_ms);
+    group->is_new = votes_count_served(&sides[false]) == 0;
+    group->is_in_all =
+        !endpoint_is_listed(question->tolerated, group->name) && find_accepted(question, group->name) == 0;
+    for (size_t side = 0; side < 2; side++) {
+        for (size_t i = 0; i < VOTES_SLOTS; i++) {
+            if (sides[side].slots[i].kind != 0) {
+                count_slot(group, group, side, sides[side].slots[i], question->step);
+            }
+        }
+    }
+    count->len += group->counts[SHOWN][false][VOTED] + group->counts[SHOWN][true][VOTED] > 0;
+}
+
+/* A hash chooses which of a slot's newest votes counts for all endpoints. Its first answer would nearly always be that
+ * of the start page. NULL: the slot has no vote. */
+static const struct group *choose_vote(const struct count *count, const struct group *left_out, bool is_target,
+                                       size_t slot, bool is_speed)
+{
+    const struct group *chosen = NULL;
+    uint64_t highest = 0;
+    for (size_t i = 0; i < count->len; i++) {
+        const struct group *group = &count->groups[i];
+        const struct votes_slot *vote = &group->votes->sides[is_target].slots[slot];
+        if (vote->kind == 0 || !group->is_in_all || group == left_out ||
+            (is_speed && speed_facts(group, vote->time, 1) == 0)) {
+            continue;
+        }
+        const uint64_t rank = (uint64_t)vote->step << 32 | (uint32_t)text_mix(text_mix(slot + 1, i << 16), 0);
+        if (rank >= highest) {
+            chosen = group;
+            highest = rank;
+        }
+    }
+    return chosen;
+}
+
+static struct group count_all(const struct count *count, const struct group *left_out, bool is_speed)
+{
+    struct group all = {.name = ""};
+    for (size_t side = 0; side < 2; side++) {
+        for (size_t i = 0; i < VOTES_SLOTS; i++) {
+            const struct group *group = choose_vote(count, left_out, side, i, is_speed);
+            if (group != NULL) {
+                count_slot(&all, group, side, group->votes->sides[side].slots[i], count->question->step);
+            }
+        }
+    }
+    return all;
+}
+
+/* ---- tests ---- */
+
+static struct tally_share share_of(const struct group *group, enum view view, bool is_target, unsigned fact)
+{
+    const uint32_t *counts = group->counts[view][is_target];
+    return (struct tally_share){counts[fact], counts[fact >= SLOW ? TIMED : VOTED]};
+}
+
+/* How much larger the target's share of bad votes is. 0: a build has no votes. */
+static double excess_of(const struct group *group, enum view view, unsigned fact)
+{
+    const struct tally_share target = share_of(group, view, true, fact), current = share_of(group, view, false, fact);
+    return target.all == 0 || current.all == 0 ? 0
+                                               : (double)target.bad / target.all - (double)current.bad / current.all;
+}
+
+/* If the current build has no votes, this assumes as many good ones as the target has votes. */
+static double evidence_of(const struct group *group, enum view view, unsigned fact)
+{
+    const struct tally_share target = share_of(group, view, true, fact), current = share_of(group, view, false, fact);
+    return comparison_evidence(target.bad, target.all, current.bad, current.all > 0 ? current.all : target.all);
+}
+
+static bool is_judged(const struct count *count, const struct group *group, unsigned fact)
+{
+    const unsigned accepted = find_accepted(count->question, group->name) | find_accepted(count->question, "");
+    return (accepted & 1u << kind_of(fact)) == 0 && !endpoint_is_listed(count->question->tolerated, group->name);
+}
+
+static bool is_finding(const struct count *count, const struct group *group, unsigned fact)
+{
+    const double needed = COMPARISON_EVIDENCE + log((double)count->len), excess = excess_of(group, TESTED, fact);
+    return group->counts[TESTED][true][fact] >= COMPARISON_BAD_MIN && excess >= MORE_MIN &&
+           (fact >= SLOW || excess > count->question->tolerance.failures) &&
+           evidence_of(group, TESTED, fact) >= needed && excess_of(group, STEP, fact) >= MORE_MIN &&
+           evidence_of(group, STEP, fact) >= needed / 2 && is_judged(count, group, fact);
+}
+
+/* ---- findings ---- */
+
+static bool may_be_meant(unsigned fact)
+{
+    return fact == VOTE_KIND_REFUSED || fact == VOTE_KIND_REDIRECTED || fact == VOTE_KIND_EMPTY;
+}
+
+static void append_fault(struct tally_finding *out, unsigned status)
+{
+    static const char *const FAULTS[VOTE_KIND_ARRAY_SIZE] = {[VOTE_KIND_FAILED] = "failed",
+                                                             [VOTE_KIND_DROPPED] = "dropped the stream at once",
+                                                             [VOTE_KIND_REFUSED] = "refused the request",
+                                                             [VOTE_KIND_REDIRECTED] = "redirected",
+                                                             [VOTE_KIND_EMPTY] = "answered 200 with an empty body",
+                                                             [VOTE_KIND_SLOW] = "took at least twice the usual time"};
+    if (out->slow_above_ms > 0) {
+        utf8_append(out->text, sizeof out->text, " took %" PRIu32 " ms or more", out->slow_above_ms);
+    } else if (status >= 300 && vote_kind_of(status, false) == out->kind) {
+        utf8_append(out->text, sizeof out->text, " %s %u", status < 400 ? "redirected with" : "answered", status);
+    } else {
+        utf8_append(out->text, sizeof out->text, " %s", FAULTS[out->kind]);
+    }
+}
+
+/* `worst` is the group itself, unless that is all endpoints together. */
+static void describe(struct tally_finding *out, const struct group *group, const struct group *worst, enum view view,
+                     unsigned fact)
+{
+    const struct tally_share target = share_of(group, view, true, fact), current = share_of(group, view, false, fact);
+    const bool is_method = worst->votes->is_method, is_other = strcmp(worst->name, ENDPOINT_OTHER_NAME) == 0;
+    *out = (struct tally_finding){
+        .verdict = fact >= SLOW         ? COMPARISON_SLOWER
+                   : may_be_meant(fact) ? COMPARISON_ANSWERS_DIFFER
+                                        : COMPARISON_FAILS_MORE,
+        .kind = kind_of(fact),
+        .type = worst->votes->type,
+        .is_method = is_method,
+        .sides = {current, target},
+        .slow_above_ms = fact < SLOW ? 0 : (uint32_t)group->slow_ms * (fact == SLOW ? 1 : VERY_SLOW_TIMES)};
+    utf8_format(out->endpoint.text, sizeof out->endpoint.text, "%s", group->name);
+    utf8_format(out->text, sizeof out->text, "%s",
+                group != worst ? "The service"
+                : !is_other    ? group->name
+                : is_method    ? "Other methods"
+                               : "Other paths");
+    append_fault(out, worst->votes->statuses[out->kind]);
+    utf8_append(out->text, sizeof out->text, " for %" PRIu32 " of %" PRIu32 " %s", target.bad, target.all,
+                is_method ? "actors" : "users");
+    if (current.all > 0) {
+        utf8_append(out->text, sizeof out->text, ", against %" PRIu32 " of %" PRIu32, current.bad, current.all);
+    }
+    if (group != worst && !is_other) {
+        utf8_append(out->text, sizeof out->text, ", most clearly at %s", worst->name);
+    }
+}
+
+/* Of several findings, the one with the highest rank is told. */
+enum rank { RANK_NONE, RANK_QUESTION_OF_ALL, RANK_QUESTION, RANK_ALL, RANK_ENDPOINT, RANK_BROAD };
+
+struct choice {
+    struct tally_finding *finding;
+    enum rank rank;
+    double evidence;
+};
+
+static void offer(struct choice *choice, enum rank rank, const struct group *group, const struct group *worst,
+                  unsigned fact)
+{
+    const double evidence = evidence_of(group, TESTED, fact);
+    if (rank > choice->rank || (rank == choice->rank && evidence >= choice->evidence)) {
+        describe(choice->finding, group, worst, SHOWN, fact);
+        choice->finding->is_question = rank <= RANK_QUESTION;
+        choice->rank = rank;
+        choice->evidence = evidence;
+    }
+}
+
+/* NULL: no endpoint has this much evidence. */
+static const struct group *find_worst(const struct count *count, enum view view, unsigned fact, double least)
+{
+    const struct group *worst = NULL;
+    for (size_t i = 0; i < count->len; i++) {
+        const double evidence = evidence_of(&count->groups[i], view, fact);
+        if (evidence > least && is_judged(count, &count->groups[i], fact)) {
+            worst = &count->groups[i];
+            least = evidence;
+        }
+    }
+    return worst;
+}
+
+/* One busy endpoint can decide the votes for all endpoints. So the others must show the harm too, if there are any. */
+static enum rank rank_all(const struct count *count, const struct group *worst, unsigned fact)
+{
+    const struct group rest = count_all(count, worst, fact >= SLOW);
+    if (rest.counts[TESTED][true][fact] > 1 && excess_of(&rest, TESTED, fact) >= BROAD_MORE_MIN) {
+        return RANK_BROAD;
+    }
+    return may_be_meant(fact) && count->len > 1 ? RANK_QUESTION_OF_ALL : RANK_ALL;
+}
+
+/* The busiest endpoint is the first to show harm to all. So a question waits a little for the other endpoints, if they
+ * have users and the target has given none of them another answer. */
+static bool is_too_early_to_ask(const struct count *count, const struct tally_finding *finding)
+{
+    const struct group *worst = find_worst(count, TESTED, finding->kind, 0);
+    const struct group rest = count_all(count, worst, false);
+    const struct tally_share target = share_of(&rest, TESTED, true, finding->kind);
+    return worst != NULL && worst->votes->sides[true].calls < QUESTION_CALLS && target.bad == target.all &&
+           rest.counts[STEP][false][VOTED] >= COMPARISON_BAD_MIN;
+}
+
+static void judge(struct tally_finding *out, const struct count *count)
+{
+    const struct group answers = count_all(count, NULL, false), times = count_all(count, NULL, true);
+    struct choice choice = {.finding = out};
+    for (unsigned fact = VOTE_KIND_FAILED; fact <= VERY_SLOW; fact++) {
+        const struct group *all = fact >= SLOW ? &times : &answers;
+        const struct group *worst = is_finding(count, all, fact) ? find_worst(count, TESTED, fact, 0) : NULL;
+        if (worst != NULL) {
+            offer(&choice, rank_all(count, worst, fact), all, worst, fact);
+        }
+        for (const struct group *group = count->groups; group < count->groups + count->len; group++) {
+            if (is_finding(count, group, fact)) {
+                offer(&choice, may_be_meant(fact) ? RANK_QUESTION : RANK_ENDPOINT, group, group, fact);
+            }
+        }
+    }
+    out->is_early = out->is_question && is_too_early_to_ask(count, out);
+}
+
+static void explain(struct tally_finding *out, const struct count *count, unsigned fact)
+{
+    const struct group *worst = find_worst(count, EVER, fact, EXPLAINS_MIN);
+    if (worst != NULL) {
+        describe(out, worst, worst, EVER, fact);
+    }
+}
+
+/* ---- the table ---- */
+
+static struct tally_side make_side(const struct group *group, bool is_target)
+{
+    const uint32_t *counts = group->counts[SHOWN][is_target];
+    struct tally_side side = {.votes = counts[VOTED],
+                              .timed = counts[TIMED],
+                              .median_ms = find_median_ms(&group->votes->sides[is_target], 1)};
+    memcpy(side.of_kind, counts, sizeof side.of_kind);
+    return side;
+}
+
+static struct tally_row make_row(const struct count *count, const struct group *group, double current_calls)
+{
+    struct tally_row row = {.sides = {make_side(group, false), make_side(group, true)},
+                            .slow_above_ms = (uint32_t)group->slow_ms,
+                            .is_tolerated = endpoint_is_listed(count->question->tolerated, group->name)};
+    utf8_format(row.endpoint.text, sizeof row.endpoint.text, "%s", group->name);
+    const bool is_busy = (double)group->votes->sides[false].calls >= BUSY_SHARE * current_calls &&
+                         row.sides[false].votes >= COMPARISON_BAD_MIN && strcmp(group->name, ENDPOINT_OTHER_NAME) != 0;
+    row.is_unseen = is_busy && !row.is_tolerated && row.sides[true].votes < VOTES_ENOUGH;
+    for (unsigned fact = VOTE_KIND_FAILED; fact <= VERY_SLOW; fact++) {
+        row.evidence = fmax(row.evidence, evidence_of(group, TESTED, fact));
+    }
+    return row;
+}
+
+static int compare_rows(const void *left, const void *right)
+{
+    const struct tally_row *a = left, *b = right;
+    if (a->evidence != b->evidence) {
+        return a->evidence > b->evidence ? -1 : 1;
+    }
+    if (a->is_unseen != b->is_unseen) {
+        return a->is_unseen ? -1 : 1;
+    }
+    return strcmp(a->endpoint.text, b->endpoint.text);
+}
+
+void tally_make(struct tally *out, const struct votes *votes, const struct tally_question *question)
+{
+    struct count count = {.question = question};
+    double current_calls[2] = {0}; /* by is_method, because one request may cause many calls */
+    memset(out, 0, sizeof *out);
+    for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
+        count_endpoint(&count, votes, i);
+        current_calls[votes->endpoints[i].is_method] += (double)votes->endpoints[i].sides[false].calls;
+    }
+    for (; out->count < count.len; out->count++) {
+        const struct group *group = &count.groups[out->count];
+        out->rows[out->count] = make_row(&count, group, current_calls[group->votes->is_method]);
+        out->unseen += out->rows[out->count].is_unseen;
+    }
+    qsort(out->rows, out->count, sizeof out->rows[0], compare_rows);
+    judge(&out->finding, &count);
+    explain(&out->most_failed, &count, VOTE_KIND_FAILED);
+    explain(&out->most_slowed, &count, SLOW);
+}

@@ -1,0 +1,72 @@
+/* Counts the votes of a rollout, and says what they show. Pure. */
+#ifndef QVT_RULES_GUARD_TALLY_H
+#define QVT_RULES_GUARD_TALLY_H
+
+#include "quark/version/v1/upgrade.pb-c.h"
+#include "rules/guard/votes.h"
+
+struct tally_question {
+    uint8_t step;
+    struct comparison_tolerance tolerance;
+    struct endpoint_list tolerated;
+    Quark__Version__V1__EndpointFinding *const *accepted; /* by an operator */
+    size_t accepted_count;
+};
+
+/* The contract's VoteCounts. */
+struct tally_side {
+    uint32_t votes;
+    uint32_t timed;
+    uint32_t of_kind[VOTE_KIND_ARRAY_SIZE];
+    uint32_t median_ms;
+};
+
+/* The contract's ComparedEndpoint. */
+struct tally_row {
+    struct endpoint_name endpoint;
+    struct tally_side sides[2]; /* by is_target */
+    uint32_t slow_above_ms;
+    bool is_unseen;
+    bool is_tolerated;
+    double evidence; /* against the target */
+};
+
+struct tally_share {
+    uint32_t bad;
+    uint32_t all;
+};
+
+/* The contract's EndpointFinding. */
+struct tally_finding {
+    enum comparison_verdict verdict; /* TOO_FEW: there is no finding */
+    enum proto_vote_kind kind;
+    struct endpoint_name endpoint;
+    uint32_t type;  /* as in votes_endpoint; for all endpoints together, that of the worst */
+    bool is_method; /* the same */
+    bool is_question;
+    bool is_early;               /* more votes may turn the question into a finding about all endpoints */
+    struct tally_share sides[2]; /* by is_target */
+    uint32_t slow_above_ms;
+    char text[ENDPOINT_NAME_MAX + 200];
+};
+
+/* An early question waits, but no step ends without it. */
+static inline bool tally_stops(const struct tally_finding *finding, bool is_time_over)
+{
+    return finding->verdict != COMPARISON_TOO_FEW && (is_time_over || !finding->is_early);
+}
+
+struct tally {
+    struct tally_finding finding;
+    /* If the sums of calls show failures or slowness, these name the endpoint that explains them best. */
+    struct tally_finding most_failed;
+    struct tally_finding most_slowed;
+    struct tally_row rows[ENDPOINT_COUNT]; /* the worst first */
+    size_t count;
+    size_t unseen; /* how many rows have is_unseen */
+};
+
+/* This reads all votes several times, which may take a millisecond. */
+void tally_make(struct tally *out, const struct votes *votes, const struct tally_question *question);
+
+#endif

@@ -1,0 +1,166 @@
+#include "rules/guard/votes.h"
+
+enum proto_vote_kind vote_kind_of(unsigned status, bool is_empty)
+{
+    if (status >= 500) {
+        return VOTE_KIND_FAILED;
+    }
+    if (status >= 300 && status != 304 && status != 410) {
+        return status >= 400 ? VOTE_KIND_REFUSED : VOTE_KIND_REDIRECTED;
+    }
+    return status == 200 && is_empty ? VOTE_KIND_EMPTY : VOTE_KIND_GOOD;
+}
+
+/* ---- times ---- */
+
+/* Each doubling of the time has 8 classes. */
+static uint8_t class_of(uint32_t ms)
+{
+    unsigned shift = 0;
+    while (ms >> shift >= 16) {
+        shift++;
+    }
+    return (uint8_t)(8 * shift + (ms >> shift));
+}
+
+uint64_t votes_least_ms(uint8_t time)
+{
+    return time < 16 ? time : (uint64_t)(8 + time % 8) << (time / 8 - 1);
+}
+
+/* ---- votes ---- */
+
+static bool is_answer(unsigned kind)
+{
+    return kind >= VOTE_KIND_GOOD && kind <= VOTE_KIND_EMPTY;
+}
+
+static void join_slot(struct votes_slot *slot, struct votes_slot more)
+{
+    if (slot->kind == 0 || more.step > slot->step) {
+        *slot = more;
+    } else if (more.step == slot->step) {
+        slot->time = slot->time != 0 ? slot->time : more.time;
+        slot->kinds |= more.kinds;
+        slot->slowest = more.slowest > slot->slowest ? more.slowest : slot->slowest;
+    }
+}
+
+static void use_name(struct votes *votes, const char *name, uint16_t slot)
+{
+    bool is_new = false;
+    const size_t index = endpoint_table_use(&votes->table, name, slot, 1, &is_new);
+    if (is_new) {
+        memset(&votes->endpoints[index], 0, sizeof votes->endpoints[index]);
+    }
+}
+
+static void add_vote(struct votes_endpoint *endpoint, const struct votes_report *report, const struct vote *vote)
+{
+    struct votes_slot *slot = &endpoint->sides[report->is_target].slots[vote->slot];
+    const uint8_t time = report->is_cold || !vote_is_served(vote->kind) ? 0 : class_of(vote->time_ms);
+    /* With pins, a later step gives the target more users who have just arrived. They get other answers than users who
+     * have logged in, so only the first answers in the whole rollout are comparable. */
+    const uint8_t kind = report->has_pins && slot->kind != 0 ? slot->kind : (uint8_t)vote->kind;
+
+    const struct votes_slot before = *slot;
+    join_slot(slot, (struct votes_slot){report->step, kind, time, (uint8_t)(1u << vote->kind), time});
+    if (report->is_target && memcmp(slot, &before, sizeof before) != 0) {
+        endpoint->statuses[vote->kind] = vote->status;
+    }
+}
+
+void votes_add(struct votes *votes, const struct votes_report *report)
+{
+    for (size_t i = 0; i < report->count; i++) {
+        use_name(votes, report->endpoint, report->votes[i].slot);
+    }
+    struct votes_endpoint *endpoint = &votes->endpoints[endpoint_table_find(&votes->table, report->endpoint)];
+    endpoint->type = report->type;
+    endpoint->is_method = report->is_method;
+    endpoint->sides[report->is_target].calls += report->calls < UINT32_MAX ? report->calls : UINT32_MAX;
+    for (size_t i = 0; i < report->count; i++) {
+        if (report->votes[i].slot < VOTES_SLOTS && is_answer(report->votes[i].kind)) {
+            add_vote(endpoint, report, &report->votes[i]);
+        }
+    }
+}
+
+/* The calls only say how busy an endpoint is beside the others, so the larger number is enough. */
+static void merge_side(struct votes_side *side, const struct votes_side *told)
+{
+    side->calls = told->calls > side->calls ? told->calls : side->calls;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        if (is_answer(told->slots[i].kind)) {
+            join_slot(&side->slots[i], told->slots[i]);
+        }
+    }
+}
+
+static bool has_voted(const struct votes_endpoint *endpoint, size_t slot)
+{
+    return endpoint->sides[false].slots[slot].kind != 0 || endpoint->sides[true].slots[slot].kind != 0;
+}
+
+static size_t count_voters(const struct votes_endpoint *endpoint)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        count += has_voted(endpoint, i);
+    }
+    return count;
+}
+
+static bool has_place(const struct votes *votes, const char *name)
+{
+    return strcmp(name, endpoint_table_name(&votes->table, endpoint_table_find(&votes->table, name))) == 0;
+}
+
+void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *told)
+{
+    /* A told name may only replace one with fewer voters. Otherwise two trackers could swap their names without end. */
+    const struct votes_endpoint *replaced = &votes->endpoints[endpoint_table_next_place(&votes->table)];
+    if (!has_place(votes, name) && count_voters(told) <= count_voters(replaced)) {
+        return;
+    }
+
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        if (has_voted(told, i)) {
+            use_name(votes, name, (uint16_t)i);
+        }
+    }
+    if (!has_place(votes, name)) {
+        return; /* the other tracker judges it */
+    }
+
+    const size_t index = endpoint_table_find(&votes->table, name);
+    struct votes_endpoint *endpoint = &votes->endpoints[index];
+    endpoint->type = told->type;
+    endpoint->is_method = told->is_method;
+    for (size_t i = 0; i < VOTE_KIND_ARRAY_SIZE; i++) {
+        endpoint->statuses[i] = endpoint->statuses[i] != 0 ? endpoint->statuses[i] : told->statuses[i];
+    }
+    merge_side(&endpoint->sides[false], &told->sides[false]);
+    merge_side(&endpoint->sides[true], &told->sides[true]);
+}
+
+size_t votes_count_served(const struct votes_side *side)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        count += (side->slots[i].kinds & VOTES_SERVED) != 0;
+    }
+    return count;
+}
+
+bool votes_is_one_sided(const struct votes *votes, const char *name, bool is_target)
+{
+    const size_t index = endpoint_table_find(&votes->table, name);
+    const struct votes_side *sides = votes->endpoints[index].sides;
+    bool has_other_calls = false;
+    for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
+        has_other_calls |= votes->endpoints[i].sides[!is_target].calls > 0;
+    }
+    return has_other_calls && index != ENDPOINT_OTHER && sides[is_target].calls >= votes_one_sided_min(is_target) &&
+           votes_count_served(&sides[!is_target]) == 0;
+}

@@ -1,0 +1,100 @@
+/* The votes of one rollout: what each slot has got from each endpoint of each build. Pure.
+ * Nothing here allocates memory, so sizeof (struct votes) is the limit. */
+#ifndef QVT_RULES_GUARD_VOTES_H
+#define QVT_RULES_GUARD_VOTES_H
+
+#include "rules/guard/comparison.h"
+#include "rules/guard/endpoint.h"
+
+enum {
+    VOTES_SLOTS = 1024,
+    VOTES_REPORTED_MAX = 128, /* for one endpoint and build, in one report */
+    VOTES_ENOUGH = 15         /* a busy endpoint with fewer votes of the target is unseen */
+};
+
+/* With requireComparison, the last step below 100 % waits at most so long for unseen endpoints. */
+#define VOTES_WAIT_MAX_US INT64_C(1800000000)
+
+/* The contract's Vote. */
+struct vote {
+    uint16_t slot;
+    uint16_t status;
+    uint32_t time_ms;
+    enum proto_vote_kind kind;
+};
+
+/* The kind of an HTTP answer that has come whole. */
+enum proto_vote_kind vote_kind_of(unsigned status, bool is_empty);
+
+/* The kinds of answers that show that a build has the endpoint. */
+#define VOTES_SERVED (1u << VOTE_KIND_GOOD | 1u << VOTE_KIND_REDIRECTED | 1u << VOTE_KIND_EMPTY)
+
+static inline bool vote_is_served(enum proto_vote_kind kind)
+{
+    return (VOTES_SERVED >> kind & 1) != 0;
+}
+
+/* The answers of one slot. The layout is that of CountedVotes in exchange.proto. All zero: the slot has no vote. */
+struct votes_slot {
+    uint8_t step;
+    uint8_t kind;    /* of its first answer in that step: the vote */
+    uint8_t time;    /* the class of its first time; 0: it has none */
+    uint8_t kinds;   /* 1 << kind for each of its answers in that step */
+    uint8_t slowest; /* the class of its longest time */
+};
+
+/* The shortest time of a class. */
+uint64_t votes_least_ms(uint8_t time);
+
+struct votes_side {
+    uint64_t calls;
+    struct votes_slot slots[VOTES_SLOTS];
+};
+
+struct votes_endpoint {
+    uint32_t type;                           /* the index among the rollout's types */
+    bool is_method;                          /* silos vote for it, and no proxy */
+    uint16_t statuses[VOTE_KIND_ARRAY_SIZE]; /* of the target's last answer of each kind that changed a slot */
+    struct votes_side sides[2];              /* by is_target */
+};
+
+/* Start from all zero. */
+struct votes {
+    struct endpoint_table table;
+    struct votes_endpoint endpoints[ENDPOINT_COUNT];
+};
+
+/* What a proxy or a silo reports of one endpoint. */
+struct votes_report {
+    const char *endpoint; /* endpoint_is_valid */
+    uint32_t type;
+    bool is_method;
+    bool is_target;
+    bool is_cold; /* caches may be cold, so the times do not count */
+    bool has_pins;
+    uint8_t step;
+    uint64_t calls;
+    const struct vote *votes; /* one with an unknown slot or kind is left out */
+    size_t count;
+};
+
+/* A slot's first answer in a step replaces its vote from earlier steps. */
+void votes_add(struct votes *votes, const struct votes_report *report);
+
+/* Takes what another tracker knows of an endpoint. Doing so twice changes no vote. `told` may have any content. */
+void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *told);
+
+/* How many slots have got an answer of the kinds VOTES_SERVED. */
+size_t votes_count_served(const struct votes_side *side);
+
+/* After so many calls, an endpoint that the other build has never served counts as one of this build alone. The current
+ * build needs more, because a target with a small share may get its first call of an endpoint late. */
+static inline unsigned votes_one_sided_min(bool is_target)
+{
+    return is_target ? 3 : 200;
+}
+
+/* Whether the other build has votes, but only this one serves the endpoint. The sums of calls then leave its times out. */
+bool votes_is_one_sided(const struct votes *votes, const char *name, bool is_target);
+
+#endif

@@ -1,0 +1,525 @@
+/* Decides which silo holds which slot of an actor type.
+ *
+ * The plan first decides where each slot should be in the end, as if any number of slots could move at once. Slots
+ * that cannot stay get the best silo that can take them. Then the numbers of slots are evened out. Last, the plan
+ * begins as many moves as the limits allow. A moving slot counts for its target, so the next plan has the same aim. A slot
+ * that home_load.c has moved counts for the silo that gave it, so neither rule undoes the work of the other.
+ *
+ * If no silo can take a slot, it stays where it is, or without a holder. The only error is NO_MEMORY. */
+#include "rules/homes/home_plan.h"
+
+#include <stdlib.h>
+
+#include "rules/homes/home_share.h"
+
+/* ---- silos and slots ---- */
+
+static enum home_role role_of_candidate(const struct placement_candidate *silo, const struct placement_state *state)
+{
+    if (silo->status == SILO_STATUS_DEAD) {
+        return HOME_ENDED;
+    }
+    if (silo->status == SILO_STATUS_SHUTTING_DOWN || silo->scheduling == SCHEDULING_DRAINING) {
+        return HOME_LEAVES;
+    }
+    bool is_offered = silo->status == SILO_STATUS_ACTIVE && silo->scheduling <= SCHEDULING_SCHEDULABLE;
+    return is_offered && placement_reads_states(state, silo) && !silo->suspect ? HOME_TAKES : HOME_KEEPS;
+}
+
+static enum home_rank rank_of(const struct placement_candidate *silo, const struct placement_state *state)
+{
+    const struct semver *version = silo->version;
+    const struct placement_build *build = silo->build;
+    if (build != NULL && build->trust > 0) {
+        return build->standing == STANDING_PROVEN     ? HOME_OTHER
+               : build->standing == STANDING_REJECTED ? HOME_ROLLED_BACK
+                                                      : HOME_THIRD;
+    }
+    if (state == NULL || !placement_follows_type(silo)) {
+        return HOME_CURRENT;
+    }
+    if (placement_is(state->target, version)) {
+        return HOME_TARGET;
+    }
+    if (placement_is(state->current, version)) {
+        return HOME_CURRENT;
+    }
+    if (placement_was_rolled_back(state, version)) {
+        return HOME_ROLLED_BACK;
+    }
+    return placement_has_rollout(state) ? HOME_THIRD : HOME_OTHER;
+}
+
+struct home_silo home_silo_make(uint64_t incarnation, const struct placement_candidate *candidate,
+                                const struct placement_state *state)
+{
+    return (struct home_silo){
+        .incarnation = incarnation,
+        .role = role_of_candidate(candidate, state),
+        .rank = rank_of(candidate, state),
+        .schema = candidate->schema,
+        .has_schema = candidate->has_schema,
+        .is_unhealthy = candidate->unhealthy,
+    };
+}
+
+const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t incarnation)
+{
+    uint32_t low = 0, high = scene->silo_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (scene->silos[middle].incarnation < incarnation) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low < scene->silo_count && scene->silos[low].incarnation == incarnation ? &scene->silos[low] : NULL;
+}
+
+void home_slot_hand_over(struct home_slot *slot)
+{
+    *slot = (struct home_slot){.holder = slot->target,
+                               .term = slot->target_term,
+                               .counts_for = slot->counts_for,
+                               .is_pinned = slot->is_pinned};
+}
+
+void home_slot_stay(struct home_slot *slot)
+{
+    const uint64_t counts_for = slot->counts_for;
+    *slot = (struct home_slot){.holder = slot->holder, .term = HOME_TERM_NEW, .is_from_storage = slot->is_from_storage};
+    slot->counts_for = counts_for;
+}
+
+/* ---- the plan ---- */
+
+#define NOBODY UINT32_MAX
+
+/* The slots of one silo. */
+struct tally {
+    uint32_t load;    /* that will count for it in the end */
+    uint32_t lent;    /* that count for it, but are elsewhere */
+    uint32_t spare;   /* that it may give away for the sake of balance */
+    uint32_t resting; /* that it would have given away, but for a move that it gave up */
+    uint32_t blocks;  /* a bit for each block that may have one of its spare slots */
+    uint32_t leaving;
+    uint32_t arriving;
+};
+
+/* Silos are named by their index in the scene. */
+struct plan {
+    const struct home_scene *scene;
+    struct home_slot *slots;
+    uint32_t holders[HOME_SLOTS];
+    uint32_t goals[HOME_SLOTS];
+    uint32_t counted[HOME_SLOTS]; /* the silo that the slot counted for when the plan began */
+    enum home_rank wanted[HOME_SLOTS];
+    bool is_settled[HOME_SLOTS];
+    uint64_t gifts[HOME_SLOTS]; /* giver << 32 | taker */
+    uint32_t takers[(HOME_RANKS + 2) * HOME_SLOTS];
+    uint32_t taker_count;
+    uint32_t blocks; /* a bit for each block that the plan changes for the sake of balance */
+    struct tally tallies[];
+};
+
+/* Lower is better. */
+static int cost_of(const struct home_silo *silo, enum home_rank wanted)
+{
+    return silo->rank == wanted ? -1 : (int)silo->rank;
+}
+
+/* The schema of the wanted version does not count, because the rollout checked it when it started. holder may be NULL. */
+static bool can_take(const struct home_silo *taker, const struct home_silo *holder, enum home_rank wanted)
+{
+    if (holder == NULL || !holder->has_schema || !taker->has_schema || holder->schema.writes == 0) {
+        return true;
+    }
+    bool is_wanted = taker->rank != holder->rank && taker->rank == wanted;
+    return is_wanted || state_schema_reads(&taker->schema, holder->schema.writes);
+}
+
+bool home_plan_allows(const struct home_scene *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
+                      const struct home_silo *holder, const struct home_silo *taker)
+{
+    enum home_rank of_slots[HOME_SLOTS];
+    home_share_choose(scene, slots, of_slots);
+    const enum home_rank wanted = of_slots[slot];
+    for (uint32_t i = 0; i < scene->silo_count; i++) {
+        const struct home_silo *other = &scene->silos[i];
+        if (other->role == HOME_TAKES && cost_of(other, wanted) < cost_of(taker, wanted) &&
+            can_take(other, taker, wanted)) {
+            return false;
+        }
+    }
+    return taker->role == HOME_TAKES && can_take(taker, holder, wanted);
+}
+
+bool home_plan_may_give(const struct home_scene *scene, const struct home_silo *giver, const struct home_silo *taker)
+{
+    return can_take(taker, giver, HOME_CURRENT) &&
+           !home_links_bar(&scene->links, giver->incarnation, taker->incarnation);
+}
+
+/* ---- how things stand ---- */
+
+static uint32_t index_of(const struct plan *plan, uint64_t incarnation)
+{
+    const struct home_silo *silo = incarnation == 0 ? NULL : home_scene_find(plan->scene, incarnation);
+    return silo == NULL ? NOBODY : (uint32_t)(silo - plan->scene->silos);
+}
+
+static enum home_role role_of(const struct plan *plan, uint32_t silo)
+{
+    return silo == NOBODY ? HOME_GONE : plan->scene->silos[silo].role;
+}
+
+/* A holder that is gone sends no packets, so it needs no link. */
+static bool can_reach(const struct plan *plan, uint32_t holder, uint32_t taker)
+{
+    const struct home_scene *scene = plan->scene;
+    return role_of(plan, holder) == HOME_GONE ||
+           !home_links_bar(&scene->links, scene->silos[holder].incarnation, scene->silos[taker].incarnation);
+}
+
+static void end_broken_move(const struct plan *plan, struct home_slot *slot)
+{
+    enum home_role holder = role_of(plan, index_of(plan, slot->holder));
+    enum home_role target = role_of(plan, index_of(plan, slot->target));
+    if (holder == HOME_GONE && target < HOME_ENDED) {
+        home_slot_hand_over(slot);
+        /* The store may have lost that the holder gave the move up and went on. Under a new term, the target drops its packets. */
+        slot->term = slot->term <= plan->scene->doubtful_term ? HOME_TERM_NEW : slot->term;
+    } else if (target == HOME_GONE && holder != HOME_ENDED) {
+        home_slot_stay(slot);
+    }
+}
+
+/* Clears counts_for if the silo that it names has left, or if the policy ignores load. */
+static uint32_t find_counted(const struct plan *plan, struct home_slot *slot, uint32_t goal)
+{
+    const struct home_scene *scene = plan->scene;
+    const uint32_t giver = index_of(plan, slot->counts_for);
+    if (scene->counts_only || goal == NOBODY || role_of(plan, giver) >= HOME_LEAVES ||
+        scene->silos[giver].rank != scene->silos[goal].rank) {
+        slot->counts_for = 0;
+        return goal;
+    }
+    return giver;
+}
+
+static void count_slot(struct plan *plan, uint32_t index)
+{
+    struct home_slot *slot = &plan->slots[index];
+    bool was_moving = slot->target != 0;
+    if (was_moving) {
+        end_broken_move(plan, slot);
+    }
+    uint32_t holder = plan->holders[index] = index_of(plan, slot->holder);
+    uint32_t goal = plan->goals[index] = slot->target != 0 ? index_of(plan, slot->target) : holder;
+    /* A move over a barred link will probably be given up, so no other slot moves to make up for it. */
+    uint32_t likely = slot->target != 0 && !can_reach(plan, holder, goal) ? holder : goal;
+    uint32_t counted = plan->counted[index] = find_counted(plan, slot, likely);
+    plan->is_settled[index] = slot->target != 0;
+    if (goal != NOBODY) {
+        plan->tallies[counted].load++;
+        plan->tallies[counted].lent += counted != likely;
+        plan->tallies[goal].arriving += slot->target != 0;
+    }
+    if (holder != NOBODY) {
+        plan->tallies[holder].leaving += slot->target != 0;
+    }
+}
+
+static bool is_unhealthy(const struct plan *plan, uint32_t silo)
+{
+    return plan->scene->silos[silo].is_unhealthy && !plan->scene->counts_only;
+}
+
+/* Lists the silos that take slots. Of those without slots, it lists no more in each rank than there are slots. */
+static void list_takers(struct plan *plan)
+{
+    uint32_t idle[HOME_RANKS] = {0};
+    for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
+        const struct home_silo *silo = &plan->scene->silos[i];
+        if (silo->role == HOME_TAKES && (plan->tallies[i].load > 0 || idle[silo->rank]++ < HOME_SLOTS)) {
+            plan->takers[plan->taker_count++] = i;
+        }
+    }
+}
+
+/* ---- slots that cannot stay ---- */
+
+/* The silo with the best version for the slot, and of those the one with the fewest slots; or NOBODY. The slots of an
+ * unhealthy silo count twice. */
+static uint32_t best_taker(const struct plan *plan, uint32_t slot)
+{
+    const struct home_silo *silos = plan->scene->silos;
+    const struct home_silo *holder = plan->holders[slot] == NOBODY ? NULL : &silos[plan->holders[slot]];
+    uint32_t best = NOBODY;
+    int best_score = 0;
+    for (uint32_t i = 0; i < plan->taker_count; i++) {
+        uint32_t taker = plan->takers[i];
+        int load = (int)plan->tallies[taker].load * (is_unhealthy(plan, taker) ? 2 : 1);
+        int score = cost_of(&silos[taker], plan->wanted[slot]) * 4 * (int)HOME_SLOTS + load;
+        if ((best == NOBODY || score < best_score) && can_take(&silos[taker], holder, plan->wanted[slot]) &&
+            can_reach(plan, plan->holders[slot], taker)) {
+            best = taker;
+            best_score = score;
+        }
+    }
+    return best;
+}
+
+static bool must_move(const struct plan *plan, uint32_t slot)
+{
+    enum home_role role = role_of(plan, plan->holders[slot]);
+    uint32_t best = role == HOME_KEEPS || role == HOME_ENDED ? NOBODY : best_taker(plan, slot);
+    if (best == NOBODY || role != HOME_TAKES) {
+        return best != NOBODY;
+    }
+    const struct home_silo *silos = plan->scene->silos;
+    return cost_of(&silos[best], plan->wanted[slot]) < cost_of(&silos[plan->holders[slot]], plan->wanted[slot]);
+}
+
+static bool are_alike(const struct plan *plan, uint32_t a, uint32_t b)
+{
+    return plan->holders[a] == plan->holders[b] && plan->wanted[a] == plan->wanted[b];
+}
+
+/* Finds the slots that must move and can. Only these stay unsettled, and they no longer count for their holders. */
+static void find_displaced(struct plan *plan)
+{
+    uint32_t judged = NOBODY;
+    bool moves = false;
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        if (plan->is_settled[slot]) {
+            continue;
+        }
+        if (judged == NOBODY || !are_alike(plan, judged, slot)) {
+            judged = slot;
+            moves = must_move(plan, slot);
+        }
+        plan->is_settled[slot] = !moves;
+        if (moves && plan->holders[slot] != NOBODY) {
+            plan->tallies[plan->counted[slot]].load--;
+        }
+    }
+}
+
+static int compare_gifts(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+    return (left > right) - (left < right);
+}
+
+/* Finds goals for this slot and all that are like it. Each taker gets neighbouring slots, which keeps the records small. */
+static void spread_alike(struct plan *plan, uint32_t first)
+{
+    uint32_t members[HOME_SLOTS];
+    uint32_t count = 0;
+    for (uint32_t slot = first; slot < HOME_SLOTS; slot++) {
+        if (!plan->is_settled[slot] && are_alike(plan, first, slot)) {
+            uint32_t taker = best_taker(plan, slot);
+            plan->tallies[taker].load++;
+            plan->is_settled[slot] = true;
+            plan->gifts[count] = taker;
+            members[count++] = slot;
+        }
+    }
+    qsort(plan->gifts, count, sizeof plan->gifts[0], compare_gifts);
+    for (uint32_t i = 0; i < count; i++) {
+        plan->goals[members[i]] = (uint32_t)plan->gifts[i];
+    }
+}
+
+/* ---- balance ---- */
+
+static bool is_spare(const struct plan *plan, uint32_t slot)
+{
+    return plan->goals[slot] == plan->holders[slot] && plan->goals[slot] != NOBODY &&
+           plan->counted[slot] == plan->holders[slot] && !plan->slots[slot].is_pinned;
+}
+
+/* The fullest silo that has a spare slot. Among equally full ones, it prefers a silo with a slot in a block that
+ * changes anyway, because watchers get each changed block whole. */
+static uint32_t fullest_giver(const struct plan *plan)
+{
+    uint32_t best = NOBODY, best_score = 0;
+    for (uint32_t i = 0; i < plan->taker_count; i++) {
+        const struct tally *tally = &plan->tallies[plan->takers[i]];
+        uint32_t score = 2 * tally->load + ((tally->blocks & plan->blocks) != 0);
+        if (tally->spare > 0 && tally->load > 1 && score > best_score) {
+            best = plan->takers[i];
+            best_score = score;
+        }
+    }
+    return best;
+}
+
+/* The bit of the unchanged block in which most silos with this load have a spare slot. */
+static uint32_t richest_block(const struct plan *plan, uint32_t load)
+{
+    uint32_t best = 0, most = 0;
+    for (uint32_t bit = 1; bit != 0; bit <<= 1) {
+        uint32_t count = 0;
+        for (uint32_t i = 0; i < plan->taker_count; i++) {
+            const struct tally *tally = &plan->tallies[plan->takers[i]];
+            count += tally->spare > 0 && tally->load == load && (tally->blocks & bit & ~plan->blocks) != 0;
+        }
+        if (count > most) {
+            best = bit;
+            most = count;
+        }
+    }
+    return best;
+}
+
+/* The emptiest silo of the giver's rank, if it has at least two slots fewer; else NOBODY. */
+static uint32_t emptiest_peer(const struct plan *plan, uint32_t giver)
+{
+    const struct home_silo *silos = plan->scene->silos;
+    uint32_t best = NOBODY;
+    uint32_t below = plan->tallies[giver].load - 1;
+    for (uint32_t i = 0; i < plan->taker_count; i++) {
+        uint32_t taker = plan->takers[i];
+        if (plan->tallies[taker].load < below && silos[taker].rank == silos[giver].rank && !silos[taker].is_waiting &&
+            !is_unhealthy(plan, taker) && home_plan_may_give(plan->scene, &silos[giver], &silos[taker])) {
+            best = taker;
+            below = plan->tallies[taker].load;
+        }
+    }
+    return best;
+}
+
+/* Lists the gifts that even out the numbers, and returns their number. A gift is one slot from a giver to a taker. If
+ * a slot rests, no other slot moves instead, because that move would probably fail for the same reason. */
+static uint32_t list_gifts(struct plan *plan)
+{
+    uint32_t count = 0;
+    for (uint32_t giver = fullest_giver(plan); giver != NOBODY; giver = fullest_giver(plan)) {
+        struct tally *tally = &plan->tallies[giver];
+        uint32_t taker = emptiest_peer(plan, giver);
+        if (taker == NOBODY) {
+            tally->spare = 0;
+            continue;
+        }
+        if ((tally->blocks & plan->blocks) == 0) {
+            plan->blocks |= richest_block(plan, tally->load);
+            continue;
+        }
+        tally->spare--;
+        tally->load--;
+        plan->tallies[taker].load++;
+        if (tally->resting > 0) {
+            tally->resting--;
+        } else {
+            plan->gifts[count++] = (uint64_t)giver << 32 | taker;
+        }
+    }
+    return count;
+}
+
+/* The giver has a spare slot that does not rest. */
+static uint32_t pick_spare(struct plan *plan, uint32_t giver)
+{
+    struct tally *tally = &plan->tallies[giver];
+    for (;;) {
+        uint32_t choice = (tally->blocks & plan->blocks) != 0 ? tally->blocks & plan->blocks : tally->blocks;
+        uint32_t block = 0;
+        while (block + 1 < HOME_BLOCKS && (choice >> block & 1u) == 0) {
+            block++;
+        }
+        for (uint32_t slot = block * HOME_BLOCK_SLOTS; slot < (block + 1) * HOME_BLOCK_SLOTS; slot++) {
+            if (plan->holders[slot] == giver && is_spare(plan, slot) && !plan->scene->rests[slot]) {
+                plan->blocks |= 1u << block;
+                return slot;
+            }
+        }
+        tally->blocks &= ~(1u << block);
+    }
+}
+
+static void balance(struct plan *plan)
+{
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        if (is_spare(plan, slot)) {
+            plan->tallies[plan->holders[slot]].spare++;
+            plan->tallies[plan->holders[slot]].blocks |= 1u << slot / HOME_BLOCK_SLOTS;
+            plan->tallies[plan->holders[slot]].resting += plan->scene->rests[slot];
+        }
+    }
+    /* A silo that has given many slots away because of load keeps the others, because these are probably the hot ones. */
+    for (struct tally *tally = plan->tallies; tally < plan->tallies + plan->scene->silo_count; tally++) {
+        tally->spare -= tally->lent < tally->spare ? tally->lent : tally->spare;
+    }
+    uint32_t count = list_gifts(plan);
+    qsort(plan->gifts, count, sizeof plan->gifts[0], compare_gifts);
+    for (uint32_t i = 0; i < count; i++) {
+        plan->goals[pick_spare(plan, (uint32_t)(plan->gifts[i] >> 32))] = (uint32_t)plan->gifts[i];
+    }
+}
+
+/* ---- the step towards the goals ---- */
+
+static bool has_room_for_move(const struct plan *plan, uint32_t holder, uint32_t goal)
+{
+    const struct home_scene *scene = plan->scene;
+    const uint32_t leaving = plan->tallies[holder].leaving;
+    return leaving < scene->moves_from && (!scene->is_paced || leaving < scene->silos[holder].pace) &&
+           plan->tallies[goal].arriving < scene->moves_to;
+}
+
+/* was_moving: a move of the slot runs, or this plan has ended it. Silos see that end before the next move begins. */
+static void step_slot(struct plan *plan, uint32_t index, bool was_moving)
+{
+    const struct home_scene *scene = plan->scene;
+    struct home_slot *slot = &plan->slots[index];
+    uint32_t holder = plan->holders[index], goal = plan->goals[index];
+    if (slot->target == 0 && role_of(plan, holder) == HOME_GONE) {
+        uint64_t heir = goal == holder ? 0 : scene->silos[goal].incarnation;
+        if (heir != slot->holder) {
+            *slot = (struct home_slot){.holder = heir, .term = HOME_TERM_NEW};
+        }
+    } else if (!was_moving && goal != holder && !scene->rests[index] && has_room_for_move(plan, holder, goal)) {
+        plan->tallies[holder].leaving++;
+        plan->tallies[goal].arriving++;
+        slot->target = scene->silos[goal].incarnation;
+        slot->target_term = HOME_TERM_NEW;
+        slot->counts_for = 0;
+        slot->is_pinned = false;
+    } else if (!was_moving && goal == holder && !scene->rests[index]) {
+        /* The slot need not move any more. */
+        slot->failure = MOVE_FAILURE_UNSPECIFIED;
+        slot->is_from_storage = false;
+    }
+}
+
+qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME_SLOTS])
+{
+    bool was_moving[HOME_SLOTS];
+    struct plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);
+    if (plan == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    plan->scene = scene;
+    plan->slots = slots;
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        was_moving[slot] = slots[slot].target != 0;
+        count_slot(plan, slot);
+    }
+    home_share_choose(scene, slots, plan->wanted);
+    list_takers(plan);
+    find_displaced(plan);
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        if (!plan->is_settled[slot]) {
+            spread_alike(plan, slot);
+        }
+    }
+    balance(plan);
+    for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
+        step_slot(plan, slot, was_moving[slot]);
+    }
+    free(plan);
+    return QVT_OK;
+}

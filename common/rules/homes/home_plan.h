@@ -1,0 +1,84 @@
+/* Which silo should hold which slot of an actor type: the tracker's rules of docs/actors/moves.md as a pure function. */
+#ifndef QVT_RULES_HOMES_HOME_PLAN_H
+#define QVT_RULES_HOMES_HOME_PLAN_H
+
+#include "rules/homes/home.h"
+#include "rules/homes/home_links.h"
+
+/* Stands for a new term. The change that stores the slot replaces it with a number. */
+#define HOME_TERM_NEW UINT64_MAX
+
+enum home_role {
+    HOME_TAKES,  /* the silo gets its share of the slots */
+    HOME_KEEPS,  /* it keeps its slots and gets no others */
+    HOME_LEAVES, /* all its slots move away */
+    HOME_ENDED,  /* its incarnation has ended, but its lease may still hold */
+    HOME_GONE    /* its lease is over too */
+};
+
+/* So many versions or builds can have a share of their own. The current one has the other slots. */
+#define HOME_SHARES 8
+
+/* How much a slot prefers a version or a build, best first. The one with share i has the rank HOME_TARGET + i, and the slots of that
+ * share prefer it to all others. While a rollout is open, any version but the current one and the target is a third one. */
+enum home_rank {
+    HOME_CURRENT,
+    HOME_OTHER,
+    HOME_TARGET,
+    HOME_THIRD = HOME_TARGET + HOME_SHARES,
+    HOME_ROLLED_BACK,
+    HOME_RANKS
+};
+
+struct home_silo {
+    uint64_t incarnation;
+    enum home_role role;
+    enum home_rank rank;
+    struct state_schema schema;
+    bool has_schema;
+    bool is_unhealthy;
+    bool is_waiting;     /* it is new, and takes only slots that must move (rules/homes/home_joins.h) */
+    bool awaits_proxies; /* its moves wait for reports of proxies, so few moves at a time would gain little */
+    uint32_t pace; /* if the scene is paced: how many of its slots may move away at a time (rules/homes/home_pace.h) */
+};
+
+struct home_scene {
+    struct home_silo *silos; /* in ascending order of incarnations; all that the slots name are among them */
+    uint32_t silo_count;
+    uint64_t rollout;             /* orders the slots of the shares, as for rollout_rank */
+    uint32_t shares[HOME_SHARES]; /* how many slots each has; the first is that of the type's own rollout or overflow */
+    uint64_t doubtful_term;       /* moves up to this term began before the store lost data */
+    uint32_t moves_from;          /* how many slots may move away from one silo at a time */
+    uint32_t moves_to;            /* the same for moves to one silo */
+    bool is_paced;                /* the pace of each silo limits its moves too */
+    bool counts_only;             /* the policy says that load and health do not matter */
+    bool rests[HOME_SLOTS];       /* the holder gave a move of the slot up a short time ago, so no move of it begins */
+    struct home_links links;      /* no move begins that they bar */
+};
+
+/* Describes a silo for the plan. A DEAD one is HOME_ENDED. state is NULL if the type had no rollout. If the silo's build has a
+ * share, the caller gives it the rank of that share. */
+struct home_silo home_silo_make(uint64_t incarnation, const struct placement_candidate *candidate,
+                                const struct placement_state *state);
+
+/* The silo with this incarnation, or NULL. */
+const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t incarnation);
+
+/* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. If holder is
+ * NULL, the schema of its states does not count. */
+bool home_plan_allows(const struct home_scene *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
+                      const struct home_silo *holder, const struct home_silo *taker);
+
+/* Whether the taker can read the giver's states, and no failed link is between them. Both have the same rank. */
+bool home_plan_may_give(const struct home_scene *scene, const struct home_silo *giver, const struct home_silo *taker);
+
+/* Gives away the slots of silos that are gone, and begins moves. NO_MEMORY leaves the slots as they were. */
+QVT_MUST_CHECK qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME_SLOTS]);
+
+/* Ends a move: the target becomes the holder. */
+void home_slot_hand_over(struct home_slot *slot);
+
+/* Ends a move: the holder keeps the slot under a new term. */
+void home_slot_stay(struct home_slot *slot);
+
+#endif

@@ -1,0 +1,386 @@
+/* The rules for the standing of builds and for the start of rollouts.
+ *
+ * A build changes its standing only when a rollout ends, or when the current build is gone. An untried build gets a rollout when its
+ * silos show that somebody deploys it. No function here can fail. */
+#include "rules/rollouts/builds.h"
+
+#include <string.h>
+
+#include "rules/routes.h"
+
+/* ---- the list ---- */
+
+void lineup_init(struct lineup *lineup, int64_t gone_after_us)
+{
+    lineup->rollout = (struct lineup_rollout){.state = ROLLOUT_STATE_UNSPECIFIED};
+    lineup->size = lineup->remembered_size = lineup->count = 0;
+    lineup->max_load = ROUTES_MAX_LOAD_DEFAULT;
+    lineup->keeps_current = lineup->is_settling = false;
+    lineup->gone_after_us = gone_after_us;
+}
+
+/* count: there is no such build. */
+static uint32_t find_index(const struct lineup *lineup, uint64_t key)
+{
+    uint32_t i = 0;
+    while (i < lineup->count && lineup->builds[i].key != key) {
+        i++;
+    }
+    return i;
+}
+
+struct build *lineup_find(struct lineup *lineup, uint64_t key)
+{
+    uint32_t i = find_index(lineup, key);
+    return i < lineup->count ? &lineup->builds[i] : NULL;
+}
+
+static void move_build(struct lineup *lineup, uint32_t from, uint32_t to)
+{
+    struct build *builds = lineup->builds;
+    const struct build moved = builds[from];
+    if (from < to) {
+        memmove(&builds[from], &builds[from + 1], (to - from) * sizeof moved);
+    } else {
+        memmove(&builds[to + 1], &builds[to], (from - to) * sizeof moved);
+    }
+    builds[to] = moved;
+}
+
+static void forget_build(struct lineup *lineup, uint32_t index)
+{
+    move_build(lineup, index, --lineup->count);
+}
+
+static bool may_forget(const struct lineup *lineup, const struct build *build)
+{
+    return build->standing != STANDING_PROVEN && build->silos.running == 0 && !lineup_is_target(lineup, build);
+}
+
+/* An untried build is forgotten before any rejected one. */
+static void make_room(struct lineup *lineup)
+{
+    const struct build *oldest = NULL;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        bool is_older = oldest == NULL || (build->standing == oldest->standing ? build->left_us < oldest->left_us
+                                                                               : build->standing == STANDING_UNTRIED);
+        oldest = is_older && may_forget(lineup, build) ? build : oldest;
+    }
+    if (oldest != NULL) {
+        forget_build(lineup, (uint32_t)(oldest - lineup->builds));
+    }
+}
+
+struct build *lineup_add(struct lineup *lineup, uint64_t key, qvt_slice name)
+{
+    if (lineup->count == LINEUP_BUILDS_MAX) {
+        make_room(lineup);
+    }
+    if (lineup->count == LINEUP_BUILDS_MAX) {
+        return NULL;
+    }
+    lineup->builds[lineup->count] =
+        (struct build){.key = key, .name = name, .standing = lineup->is_settling ? STANDING_PROVEN : STANDING_UNTRIED};
+    return &lineup->builds[lineup->count++];
+}
+
+const struct build *lineup_current(const struct lineup *lineup)
+{
+    return lineup->count > 0 && lineup->builds[0].standing == STANDING_PROVEN ? &lineup->builds[0] : NULL;
+}
+
+const struct build *lineup_target(const struct lineup *lineup)
+{
+    uint32_t i = lineup_is_open(lineup) ? find_index(lineup, lineup->rollout.target) : lineup->count;
+    return i < lineup->count ? &lineup->builds[i] : NULL;
+}
+
+bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but)
+{
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (build->standing == STANDING_PROVEN && build->key != but && build->silos.living > 0 &&
+            !build->lacks_states) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool build_is_standby(const struct build *build, const struct lineup *lineup)
+{
+    if (lineup->is_settling) { /* Silos that come back are no gain. */
+        return build->standing == STANDING_PROVEN && build != lineup->builds && build->left_us != 0;
+    }
+    return lineup_is_earlier(lineup, build) && build->silos.running <= build->standby_silos;
+}
+
+const struct build *lineup_fallback(const struct lineup *lineup)
+{
+    for (const struct build *build = lineup->builds + 1; build < lineup->builds + lineup->count; build++) {
+        if (build->standing == STANDING_PROVEN && !build->lacks_states) {
+            return build;
+        }
+    }
+    return NULL;
+}
+
+/* Lower is better. */
+static int trust_of(const struct lineup *lineup, const struct build *build)
+{
+    enum { PROVEN, UNTRIED, TARGET, REJECTED, ABSOLUTE };
+    if (build->standing != STANDING_UNTRIED) {
+        return build->standing == STANDING_PROVEN ? PROVEN : build->is_absolute ? ABSOLUTE : REJECTED;
+    }
+    return !lineup_is_target(lineup, build)                ? UNTRIED
+           : lineup->rollout.state == ROLLOUT_STATE_FROZEN ? REJECTED
+                                                           : TARGET;
+}
+
+/* Equally trusted builds keep their order. */
+void lineup_sort(struct lineup *lineup)
+{
+    for (uint32_t from = 1; from < lineup->count; from++) {
+        uint32_t to = from;
+        while (to > 0 && trust_of(lineup, &lineup->builds[to - 1]) > trust_of(lineup, &lineup->builds[from])) {
+            to--;
+        }
+        move_build(lineup, from, to);
+    }
+}
+
+/* ---- time ---- */
+
+static bool has_running_silos(const struct lineup *lineup)
+{
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        if (lineup->builds[i].silos.running > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void build_tick(struct build *build, const struct lineup *lineup, int64_t elapsed_us)
+{
+    struct build_clock *clock = &build->clock;
+    bool is_absent = build->silos.running == 0 && has_running_silos(lineup);
+    clock->absent_us = is_absent ? clock->absent_us + elapsed_us : 0;
+    clock->gain_left_us -= elapsed_us < clock->gain_left_us ? elapsed_us : clock->gain_left_us;
+    if (build->silos.living > clock->living) {
+        clock->gain_left_us = lineup->gone_after_us;
+    }
+    clock->living = build->silos.living;
+    if (build != lineup->builds || lineup->size >= lineup->remembered_size || lineup->size < clock->least_size) {
+        clock->shrunk_us = 0;
+        clock->least_size = lineup->size;
+    } else {
+        clock->least_size = clock->shrunk_us == 0 ? lineup->size : clock->least_size;
+        clock->shrunk_us += elapsed_us;
+    }
+}
+
+bool lineup_has_shrunk(const struct lineup *lineup)
+{
+    return lineup->count > 0 && lineup->builds[0].clock.shrunk_us >= lineup->gone_after_us &&
+           lineup->size >= lineup->builds[0].clock.least_size;
+}
+
+bool build_is_gone(const struct build *build, const struct lineup *lineup)
+{
+    return build->silos.running == 0 && build->clock.absent_us >= lineup->gone_after_us;
+}
+
+bool lineup_is_stuck(const struct lineup *lineup)
+{
+    return lineup_is_open(lineup) && lineup->rollout.lacked_us >= lineup->gone_after_us;
+}
+
+/* ---- standing ---- */
+
+void build_leave(struct build *build, int64_t now_us)
+{
+    build->left_us = now_us != 0 && now_us < build->started_us ? build->started_us : now_us;
+}
+
+static void set_standing(struct build *build, enum proto_standing standing, int64_t now_us)
+{
+    build->standing = standing;
+    build_leave(build, now_us);
+    build->is_absolute = false;
+}
+
+static void close_rollout(struct lineup *lineup)
+{
+    lineup->rollout = (struct lineup_rollout){.state = ROLLOUT_STATE_UNSPECIFIED};
+    lineup_sort(lineup);
+}
+
+/* A build that waits for its first rollout goes on waiting, because a pause may have held it back. */
+void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us)
+{
+    move_build(lineup, find_index(lineup, key), 0);
+    set_standing(&lineup->builds[0], STANDING_PROVEN, now_us);
+    close_rollout(lineup);
+    for (uint32_t i = lineup->count; i-- > 1;) {
+        struct build *build = &lineup->builds[i];
+        if (build->standing == STANDING_PROVEN ? i >= LINEUP_PROVEN_MAX
+                                               : build->standing == STANDING_UNTRIED && build->left_us != 0) {
+            set_standing(build, STANDING_UNTRIED, now_us);
+        }
+        if (build->standing == STANDING_UNTRIED && build->silos.running == 0) {
+            forget_build(lineup, i);
+        }
+    }
+}
+
+/* Moves a proven build before those that were current earlier than it. */
+static void sort_in_proven(struct lineup *lineup, const struct build *build, bool is_current)
+{
+    uint32_t to = 0;
+    while (&lineup->builds[to] != build && lineup->builds[to].standing == STANDING_PROVEN &&
+           (is_current ? lineup->builds[to].left_us > build->left_us : lineup->builds[to].left_us >= build->left_us)) {
+        to++;
+    }
+    move_build(lineup, (uint32_t)(build - lineup->builds), to);
+}
+
+void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed claimed, int64_t decided_us)
+{
+    struct build told = *build;
+    told.standing = claimed >= CLAIMED_REJECTED ? STANDING_REJECTED
+                    : claimed >= CLAIMED_DUE    ? STANDING_UNTRIED
+                                                : STANDING_PROVEN;
+    told.left_us = decided_us > 0 ? decided_us : 1;
+    told.is_absolute = claimed == CLAIMED_ABSOLUTE;
+    told.is_due = claimed == CLAIMED_DUE;
+    if (told.left_us == build->left_us ? trust_of(lineup, &told) < trust_of(lineup, build)
+                                       : told.left_us < build->left_us) {
+        return;
+    }
+    *build = told;
+    if (build->standing == STANDING_PROVEN) {
+        sort_in_proven(lineup, build, claimed == CLAIMED_CURRENT);
+    }
+    lineup_sort(lineup);
+}
+
+/* A claim may be from a clock that was ahead. Its time must not stay, because it would win over later decisions. */
+void lineup_settle(struct lineup *lineup, int64_t now_us)
+{
+    const struct build *chosen = lineup->builds;
+    if (lineup->count == 0 || chosen->standing == STANDING_REJECTED) {
+        return;
+    }
+    const bool is_claimed = chosen->standing == STANDING_PROVEN && chosen->left_us != 0;
+    for (const struct build *build = chosen; !is_claimed && build < lineup->builds + lineup->count; build++) {
+        if (build->standing == chosen->standing && build->silos.living > chosen->silos.living && !build->is_newcomer) {
+            chosen = build;
+        }
+    }
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        const bool was_deployed_again = build->standing == STANDING_UNTRIED && build->started_us > build->left_us;
+        if (build->left_us == 0 || build->is_due || was_deployed_again) {
+            set_standing(build, STANDING_UNTRIED, 0);
+        }
+        build->left_us = build->left_us < now_us ? build->left_us : now_us;
+    }
+    lineup->is_settling = false;
+    lineup_complete(lineup, chosen->key, now_us);
+}
+
+void lineup_reject(struct lineup *lineup, uint64_t key, bool is_absolute, int64_t now_us)
+{
+    const struct build *fallback = lineup_fallback(lineup);
+    if (fallback != NULL && lineup->builds[0].key == key && !lineup->is_settling) {
+        move_build(lineup, (uint32_t)(fallback - lineup->builds), 0);
+        set_standing(lineup->builds, STANDING_PROVEN, now_us);
+    }
+    struct build *build = lineup_find(lineup, key);
+    if (build != NULL) {
+        set_standing(build, STANDING_REJECTED, now_us);
+        build->is_absolute = is_absolute;
+    }
+    if (lineup->rollout.target == key) {
+        close_rollout(lineup);
+    }
+    lineup_sort(lineup);
+}
+
+/* A target that was proven before somebody started a rollout to it stays so. */
+void lineup_give_up(struct lineup *lineup, int64_t now_us)
+{
+    struct build *target = lineup_find(lineup, lineup->rollout.target);
+    if (target != NULL) {
+        set_standing(target, lineup->rollout.state == ROLLOUT_STATE_FROZEN ? STANDING_REJECTED : target->standing,
+                     now_us);
+    }
+    close_rollout(lineup);
+}
+
+void lineup_open(struct lineup *lineup, struct lineup_rollout rollout)
+{
+    struct build *target = lineup_find(lineup, rollout.target);
+    if (target != NULL && target->standing == STANDING_REJECTED) {
+        target->standing = STANDING_UNTRIED;
+        target->is_absolute = false;
+    }
+    lineup->rollout = rollout;
+    lineup_sort(lineup);
+}
+
+static bool may_be_current(const struct lineup *lineup, const struct build *build)
+{
+    return build->standing == STANDING_PROVEN && build->silos.living > 0 && !build->lacks_states &&
+           !lineup_is_target(lineup, build);
+}
+
+bool lineup_follow_current(struct lineup *lineup, int64_t now_us)
+{
+    const struct build *current = lineup_current(lineup);
+    uint32_t next = 1;
+    if (current == NULL || !build_is_gone(current, lineup)) {
+        return false;
+    }
+    while (next < lineup->count && !may_be_current(lineup, &lineup->builds[next])) {
+        next++;
+    }
+    if (next == lineup->count) {
+        return false;
+    }
+    for (uint32_t i = 0; i < next; i++) {
+        set_standing(&lineup->builds[i], STANDING_UNTRIED, now_us);
+    }
+    lineup_sort(lineup);
+    return true;
+}
+
+/* ---- starts ---- */
+
+bool lineup_is_undone(const struct lineup *lineup)
+{
+    const struct build *target = lineup_target(lineup);
+    return target != NULL && !lineup->rollout.is_one_way && !lineup->rollout.is_by_hand &&
+           build_is_gone(target, lineup);
+}
+
+bool build_starts(const struct build *build, const struct lineup *lineup)
+{
+    if (build->standing != STANDING_UNTRIED || build->silos.living == 0 || lineup_is_target(lineup, build) ||
+        lineup->rollout.state == ROLLOUT_STATE_PAUSED || lineup->rollout.is_one_way) {
+        return false;
+    }
+    bool takes_over = !lineup_is_open(lineup) || (lineup_is_stuck(lineup) && build->clock.gain_left_us > 0);
+    return build->left_us == 0 || (build->started_us > build->left_us && takes_over);
+}
+
+const struct build *lineup_next_start(const struct lineup *lineup)
+{
+    const struct build *best = NULL;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        bool is_better =
+            best == NULL || ((build->left_us == 0) == (best->left_us == 0) ? build->started_us > best->started_us
+                                                                           : build->left_us == 0);
+        best = is_better && build_starts(build, lineup) ? build : best;
+    }
+    return best;
+}

@@ -1,0 +1,193 @@
+/* The standing of builds, and when a rollout starts or is undone. docs/how/builds.md has the rules. Pure.
+ *
+ * A lineup has the builds of one service. For silos without a service, it has the versions of one actor type. shares.h gives the
+ * builds of a lineup their actors, and readiness.h lets their silos in. Times are microseconds of one clock. */
+#ifndef QVT_RULES_ROLLOUTS_BUILDS_H
+#define QVT_RULES_ROLLOUTS_BUILDS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "quark/version/v1/silo.fields.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "qvt/slice.h"
+
+#define LINEUP_BUILDS_MAX 100u
+#define LINEUP_PROVEN_MAX 4u
+
+/* The silos of a build. The first four numbers count SCHEDULABLE silos, each a part of those before it. */
+struct build_silos {
+    uint32_t living;   /* JOINING or ACTIVE */
+    uint32_t offered;  /* ACTIVE */
+    uint32_t eligible; /* not suspect */
+    uint32_t healthy;  /* not unhealthy */
+    uint32_t ready;    /* the living ones that have passed a readiness check */
+    uint32_t running;  /* not DEAD, whatever their scheduling */
+};
+
+static inline void build_silos_add(struct build_silos *sum, const struct build_silos *more)
+{
+    sum->living += more->living;
+    sum->offered += more->offered;
+    sum->eligible += more->eligible;
+    sum->healthy += more->healthy;
+    sum->ready += more->ready;
+    sum->running += more->running;
+}
+
+/* What a tracker has seen of a build's silos. Start from all zero. */
+struct build_clock {
+    int64_t absent_us;    /* for so long it has had no silo, while another build had one */
+    int64_t gain_left_us; /* its last gain of a silo counts for so long */
+    uint32_t living;      /* at the last tick */
+    /* These two are about the whole lineup, and only the current build keeps them. */
+    uint32_t least_size; /* since the size fell below the remembered one */
+    int64_t shrunk_us;   /* the time since it fell to least_size */
+};
+
+struct build {
+    uint64_t key;
+    qvt_slice name; /* borrowed */
+    enum proto_standing standing;
+    struct build_silos silos;
+    int64_t left_us;        /* as Build.left_at; 0: it waits for its first rollout */
+    int64_t started_us;     /* when its youngest living silo started */
+    bool is_absolute;       /* as Build.absolute */
+    bool lacks_states;      /* it cannot read the saved states */
+    bool is_barred;         /* the current build cannot read what it saves, so only a one-way rollout gives it actors */
+    bool is_newcomer;       /* the service is settling, and this build was deployed after the loss of data */
+    bool is_idle;           /* the record gives it no actors */
+    uint32_t size;          /* as Build.size */
+    uint32_t standby_silos; /* as Build.standby_silos */
+    struct build_clock clock;
+    uint32_t basis_points; /* its share of the actors */
+    bool is_due;           /* the service is settling, and the newest claim gives this build a rollout */
+    const void *record;    /* this member and the next one are for the owner of the lineup */
+    const void *sample;
+};
+
+/* The open rollout of a lineup. */
+struct lineup_rollout {
+    uint64_t target;                /* the key of its build */
+    enum proto_rollout_state state; /* UNSPECIFIED: none is open */
+    uint32_t basis_points;          /* that its step gives the target; 0: it takes no overflow either */
+    int64_t lacked_us;              /* for so long the target has had fewer silos than it needs */
+    bool is_one_way;
+    bool is_by_hand;
+    bool is_for_testers; /* its step is 0 %, and testers may reach the target */
+};
+
+struct lineup {
+    struct lineup_rollout rollout;
+    uint32_t size;            /* how many silos all actors need, but at most as many as are offered */
+    uint32_t remembered_size; /* the size before silos left, for the limit of load; 0: none */
+    double max_load;          /* as RolloutPolicy.max_load */
+    bool keeps_current;       /* as RolloutPolicy.keep_current */
+    bool is_settling;         /* nobody knows yet which build is current, so builds without a claim count as proven */
+    int64_t gone_after_us;    /* a build is gone when it has been absent for so long */
+    uint32_t count;
+    struct build builds[LINEUP_BUILDS_MAX]; /* the proven ones first: the current build, and then the one before it */
+};
+
+/* Makes a lineup without builds, with the built-in limit of load. */
+void lineup_init(struct lineup *lineup, int64_t gone_after_us);
+
+/* Each function that changes a lineup may move its builds, so pointers to them do not last. */
+
+/* NULL: the lineup has no such build. */
+struct build *lineup_find(struct lineup *lineup, uint64_t key);
+
+/* Appends an untried build, or a proven one while the lineup settles. If the lineup is full, it first forgets the oldest build without silos that is neither proven nor the
+ * target. NULL: there is no such build. */
+struct build *lineup_add(struct lineup *lineup, uint64_t key, qvt_slice name);
+
+/* NULL: no build is proven. */
+const struct build *lineup_current(const struct lineup *lineup);
+
+static inline bool lineup_is_open(const struct lineup *lineup)
+{
+    return lineup->rollout.state != ROLLOUT_STATE_UNSPECIFIED;
+}
+
+static inline bool lineup_is_target(const struct lineup *lineup, const struct build *build)
+{
+    return lineup_is_open(lineup) && lineup->rollout.target == build->key;
+}
+
+/* Whether the build is proven, but neither current nor the target. */
+static inline bool lineup_is_earlier(const struct lineup *lineup, const struct build *build)
+{
+    return build->standing == STANDING_PROVEN && build != lineup->builds && !lineup_is_target(lineup, build) &&
+           !lineup->is_settling;
+}
+
+/* NULL: no rollout is open. */
+const struct build *lineup_target(const struct lineup *lineup);
+
+/* Whether some proven build that can read the saved states has a living silo. The build with the key `but` does not count; 0: all do. */
+bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but);
+
+/* Whether the build was current earlier, and nobody deploys it again. */
+bool build_is_standby(const struct build *build, const struct lineup *lineup);
+
+/* The build that would be current if the current one were rejected: the last proven one that can read the saved states. NULL: none. */
+const struct build *lineup_fallback(const struct lineup *lineup);
+
+/* Sorts the builds by trust: proven ones, untried ones, the target, and then a frozen target and rejected builds. */
+void lineup_sort(struct lineup *lineup);
+
+/* ---- time ---- */
+
+/* Moves the clock of a build of the lineup on by elapsed_us. Call it only for time in which the tracker heard silos. */
+void build_tick(struct build *build, const struct lineup *lineup, int64_t elapsed_us);
+
+bool build_is_gone(const struct build *build, const struct lineup *lineup);
+
+/* Whether the lineup has had fewer silos for so long that it forgets its remembered size. */
+bool lineup_has_shrunk(const struct lineup *lineup);
+
+/* Whether the open rollout has lacked silos for so long that the deployment may have gone back to another build. */
+bool lineup_is_stuck(const struct lineup *lineup);
+
+/* ---- standing ---- */
+
+/* The build becomes current. Each untried build then needs a new silo for its next rollout, and those without silos are forgotten. */
+void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us);
+
+/* Gives a build of a settling lineup the standing that a silo claims, unless a later decision is known. A rejection wins a tie. While
+ * a lineup settles, left_us is the time of that decision, or 0 for a build without a claim. */
+void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed claimed, int64_t decided_us);
+
+/* Ends the settling. Builds keep their claimed standing. If no claim names a current build, the one with the most living silos becomes
+ * current, and of several the first. A newcomer is passed over. The other builds without a claim wait for their first rollout.
+ * If all builds are rejected, the lineup goes on settling. */
+void lineup_settle(struct lineup *lineup, int64_t now_us);
+
+/* Rejects the build. If it is the current one, lineup_fallback becomes current. */
+void lineup_reject(struct lineup *lineup, uint64_t key, bool is_absolute, int64_t now_us);
+
+/* Sets left_us to now_us, which may be 0. If the clock was set back, it takes the start of the build's youngest silo
+ * instead. That silo would otherwise look like a new one, and start a rollout. */
+void build_leave(struct build *build, int64_t now_us);
+
+/* The open rollout is undone or replaced. Its target stays untried, unless the rollout was frozen. */
+void lineup_give_up(struct lineup *lineup, int64_t now_us);
+
+/* Opens the rollout. If its target was rejected, it is untried again. No other rollout is open. */
+void lineup_open(struct lineup *lineup, struct lineup_rollout rollout);
+
+/* If the current build is gone, makes the last proven one that has silos current again. Returns whether it did so. */
+bool lineup_follow_current(struct lineup *lineup, int64_t now_us);
+
+/* ---- starts ---- */
+
+/* Whether the open rollout ends, because its target is gone. */
+bool lineup_is_undone(const struct lineup *lineup);
+
+/* Whether a rollout of the build starts now. It replaces the open one. */
+bool build_starts(const struct build *build, const struct lineup *lineup);
+
+/* Of the builds that start: one that waits for its first rollout, or else the one with the youngest silo. NULL: none starts. */
+const struct build *lineup_next_start(const struct lineup *lineup);
+
+#endif

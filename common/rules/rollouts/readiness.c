@@ -1,0 +1,31 @@
+#include "rules/rollouts/readiness.h"
+
+uint32_t readiness_places(uint32_t needed, uint32_t admitted, bool is_held)
+{
+    uint32_t places = needed > 0 ? needed - 1 : 0;
+    return is_held && admitted < places ? admitted : places;
+}
+
+enum readiness readiness_judge(const struct lineup *lineup, const struct build *build, bool was_ready, uint32_t places)
+{
+    bool must_serve = build->basis_points > 0 && !lineup_has_proven_silos(lineup, 0);
+    if (build->lacks_states) {
+        return READINESS_LACKS_STATES;
+    }
+    if (build->standing == STANDING_REJECTED) {
+        return must_serve && was_ready ? READINESS_READY : READINESS_REJECTED;
+    }
+    if (build->standing == STANDING_PROVEN || must_serve) {
+        return READINESS_READY;
+    }
+    if (!lineup_is_target(lineup, build)) {
+        /* The deployment may have gone back to this build. It can only go on if these silos are ready again. */
+        return was_ready && (!lineup_is_open(lineup) || lineup_is_stuck(lineup)) ? READINESS_READY : READINESS_UNTRIED;
+    }
+    if (was_ready && !lineup->rollout.is_for_testers) {
+        return READINESS_READY;
+    }
+    return lineup->keeps_current         ? READINESS_KEEPS_CURRENT
+           : build->silos.ready < places ? READINESS_READY
+                                         : READINESS_NO_PLACE;
+}

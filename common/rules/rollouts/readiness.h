@@ -1,0 +1,24 @@
+/* Whether a silo is ready, so that its deployment may replace the next one. docs/how/shares.md has the rules. Pure. */
+#ifndef QVT_RULES_ROLLOUTS_READINESS_H
+#define QVT_RULES_ROLLOUTS_READINESS_H
+
+#include "rules/rollouts/builds.h"
+
+enum readiness {
+    READINESS_READY,
+    READINESS_LACKS_STATES,
+    READINESS_REJECTED,
+    READINESS_UNTRIED,
+    READINESS_KEEPS_CURRENT,
+    READINESS_NO_PLACE /* the target has as many ready silos as it may have */
+};
+
+/* How many silos of the target may be ready. needed: for the step that runs, or for the next one if that has passed. admitted: the most
+ * that were ready at a time. is_held: the rollout lets no further silo in, for example because it is paused.
+ * It is one less than needed, because a deployment removes an old silo for each ready one and then starts the next. */
+uint32_t readiness_places(uint32_t needed, uint32_t admitted, bool is_held);
+
+/* Judges a silo of the build. The lineup has its shares. places: as readiness_places says. */
+enum readiness readiness_judge(const struct lineup *lineup, const struct build *build, bool was_ready, uint32_t places);
+
+#endif

@@ -1,0 +1,147 @@
+/* What a rollout does next, and what it waits for: pure functions on plain numbers. */
+#ifndef QVT_RULES_ROLLOUTS_ROLLOUT_PLAN_H
+#define QVT_RULES_ROLLOUTS_ROLLOUT_PLAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "quark/version/v1/upgrade.fields.h"
+#include "rules/rollouts/rollout.h"
+#include "rules/rollouts/shares.h"
+
+enum { TESTER_TOKEN_BYTES = 16 };
+
+/* Describes a service's open rollout for a proxy. All members are zero if no rollout is open. */
+struct type_rollout {
+    uint64_t number;
+    uint64_t target_key;                           /* the key of its build */
+    bool is_for_testers;                           /* its step is 0 % */
+    char tester_token[2 * TESTER_TOKEN_BYTES + 1]; /* hex digits; empty: it has no testers */
+};
+
+static inline bool rollout_is_open(enum proto_rollout_state state)
+{
+    return state >= ROLLOUT_STATE_RUNNING && state <= ROLLOUT_STATE_FROZEN;
+}
+
+/* Whether the rollout is frozen without a finding. That happens if a build cannot read the saved states, or if the rollout could not
+ * begin. Its target then gets neither actors nor testers. */
+static inline bool rollout_bars_target(enum proto_rollout_state state, bool has_decision)
+{
+    return state == ROLLOUT_STATE_FROZEN && !has_decision;
+}
+
+/* What is known of the target version of one actor type. */
+enum rollout_flag {
+    ROLLOUT_UNREADABLE = 1, /* the current version cannot read the states that it writes */
+    ROLLOUT_WORSE = 2,      /* there is a finding about its calls */
+    ROLLOUT_CRASHES = 4,    /* its silos crash too often */
+    ROLLOUT_SUSPECTED = 8,
+    ROLLOUT_SILENT = 16,
+    ROLLOUT_UNCOMPARED = 32,    /* one of the versions has too few calls in this step, in all types together */
+    ROLLOUT_UNHEARD = 64,       /* some of its silos are suspect while expiry is paused, so they may have crashed */
+    ROLLOUT_HARMED = 128,       /* both versions fail far more than the baseline */
+    ROLLOUT_LACKS_STATES = 256, /* it cannot read the saved states, so it gets no actors */
+    ROLLOUT_OUTVOTED = 512,     /* there is a finding about its votes */
+    ROLLOUT_QUESTIONED = 1024,  /* the same, but the change may be meant */
+};
+
+/* One actor type of the rollout. */
+struct rollout_plan_type {
+    uint32_t size;      /* rules/rollouts/shares.h */
+    uint32_t min_ready; /* of the type's policy */
+    struct build_silos target;
+    struct build_silos current;
+    unsigned flags; /* enum rollout_flag */
+};
+
+struct rollout_plan_question {
+    enum proto_rollout_state state;
+    uint32_t step_basis_points; /* of this step */
+    uint32_t next_basis_points; /* of the next step; 0: the last one runs */
+    uint32_t basis_points;      /* the share now; it lies between these two */
+    bool has_passed;            /* this step needs nothing more, and the next one lacks silos */
+    int64_t left_us;            /* the rest of this step's time; 0 or less: it is over */
+    bool is_held;               /* a silo asks that the step does not end yet */
+    bool lacks_reports;         /* the tracker has just begun to count, and has not heard all silos of the target yet */
+    bool lacks_approval;        /* the step needs an approval, and nobody has given it */
+    bool lacks_type;            /* the target lacks an actor type that callers still use */
+    bool shares_address;        /* calls for the target may reach another build */
+    bool lacks_votes;           /* the step still waits for the votes of a busy endpoint */
+    bool is_asking;             /* a question has frozen the rollout */
+    bool one_way;
+    bool require_comparison;
+    bool rolls_back; /* after a finding; else the rollout freezes */
+    const struct rollout_plan_type *types;
+    size_t count; /* at least 1 */
+};
+
+enum rollout_next {
+    ROLLOUT_STAYS,
+    ROLLOUT_GROWS, /* the step has passed, and the share follows the target's silos */
+    ROLLOUT_STEPS, /* to the next step; after the last one the rollout is complete */
+    ROLLOUT_FREEZES,
+    ROLLOUT_ROLLS_BACK
+};
+
+enum rollout_wait {
+    ROLLOUT_WAITS_FOR_NOTHING,
+    ROLLOUT_WAITS_FOR_TIME,
+    ROLLOUT_WAITS_FOR_SILOS,
+    ROLLOUT_WAITS_FOR_REPORTS,
+    ROLLOUT_WAITS_FOR_EXPIRY,
+    ROLLOUT_WAITS_FOR_ADDRESS,
+    ROLLOUT_WAITS_FOR_HOLDER,
+    ROLLOUT_WAITS_FOR_FRESH_CALLS, /* there is a suspicion */
+    ROLLOUT_WAITS_FOR_RECOVERY,    /* both versions are harmed */
+    ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent */
+    ROLLOUT_WAITS_FOR_CALLERS,     /* of a type that the target lacks */
+    ROLLOUT_WAITS_FOR_COMPARISON,
+    ROLLOUT_WAITS_FOR_VOTES, /* this wait ends by itself */
+    ROLLOUT_WAITS_FOR_APPROVAL,
+    ROLLOUT_WAITS_FOR_RESUME,  /* it is paused */
+    ROLLOUT_WAITS_FOR_OPERATOR /* it is frozen */
+};
+
+/* Whether the wait is for silos or for evidence. A rollout that waits for these for too long is stalled. */
+static inline bool rollout_may_stall(enum rollout_wait wait)
+{
+    switch (wait) {
+    case ROLLOUT_WAITS_FOR_NOTHING:
+    case ROLLOUT_WAITS_FOR_TIME:
+    case ROLLOUT_WAITS_FOR_VOTES:
+    case ROLLOUT_WAITS_FOR_APPROVAL:
+    case ROLLOUT_WAITS_FOR_RESUME:
+    case ROLLOUT_WAITS_FOR_OPERATOR: return false;
+    default: return true;
+    }
+}
+
+struct rollout_plan {
+    enum rollout_next next;
+    enum rollout_wait waits_for;
+    enum rollout_flag objection; /* for FREEZES and ROLLS_BACK */
+    size_t type;                 /* the index of the type that decides */
+    uint32_t silos;              /* of the target, for the type that lacks the most */
+    uint32_t needed;             /* how many of them that type needs now */
+    uint32_t basis_points;       /* the share after GROWS */
+    bool time_runs;
+};
+
+/* How many silos of the target a share needs: that share of the size, and at least min_ready. A type that is smaller than
+ * min_ready needs only its size. Every type needs one silo, and a share of 0 needs no more. */
+uint32_t rollout_silos_needed(const struct rollout_plan_type *type, uint32_t basis_points);
+
+/* How many silos of the target count. Suspect and unhealthy ones do not, unless the current version's silos are no better. */
+uint32_t rollout_silos_counted(const struct rollout_plan_type *type);
+
+/* The share that the target needs silos for: that of the step, or that of the next one if the step has passed. */
+uint32_t rollout_share_ahead(const struct rollout_plan_question *question);
+
+/* The share that the current version gets back as a control if there is a suspicion. It is 0 except in the step of 100 %. */
+uint32_t rollout_control_share(const struct rollout_plan_question *question);
+
+struct rollout_plan rollout_plan_make(const struct rollout_plan_question *question);
+
+#endif

@@ -1,0 +1,76 @@
+/* The settings of a rollout, key by key: the request, then the own policy, then the cluster's default, then what is built in.
+ * docs/reference/policies.md has the rules. All functions are pure, and their results borrow from their arguments. */
+#ifndef QVT_RULES_ROLLOUTS_ROLLOUT_SETTINGS_H
+#define QVT_RULES_ROLLOUTS_ROLLOUT_SETTINGS_H
+
+#include <stdbool.h>
+
+#include "quark/version/v1/policy.pb-c.h"
+
+typedef Quark__Version__V1__Policy policy_message;
+typedef Quark__Version__V1__RolloutPolicy rollout_policy_message;
+
+enum rollout_setting {
+    SETTING_STEPS,
+    SETTING_ON_BAD_VERSION,
+    SETTING_REQUIRE_COMPARISON,
+    SETTING_KEEP_CURRENT,
+    SETTING_MAX_LOAD,
+    SETTING_FAILURES,
+    SETTING_LATENCY,
+    SETTING_ENDPOINTS,
+};
+
+#define ROLLOUT_SETTINGS (SETTING_ENDPOINTS + 1)
+
+/* As files name the keys: "keepCurrent", "tolerate.failures". */
+extern const char *const ROLLOUT_SETTING_NAMES[ROLLOUT_SETTINGS];
+
+enum setting_source { SOURCE_REQUEST, SOURCE_OWN, SOURCE_DEFAULT, SOURCE_BUILT_IN };
+
+/* The steps for actor types are those of a start by hand. They start no rollout. */
+extern const rollout_policy_message ROLLOUT_BUILT_IN_SERVICE, ROLLOUT_BUILT_IN_TYPE;
+
+/* Do not copy it, because `values` points into it. */
+struct rollout_settings {
+    rollout_policy_message values;
+    enum setting_source sources[ROLLOUT_SETTINGS];
+    Quark__Version__V1__Tolerance tolerance;
+    Google__Protobuf__FieldMask zero_keys;
+    char *zero_paths[ROLLOUT_SETTINGS];
+};
+
+static inline bool policy_inherits(const policy_message *policy)
+{
+    return policy == NULL || policy->rollout == NULL || policy->inherits;
+}
+
+static inline void policy_set_inherits(policy_message *policy, bool inherits)
+{
+    policy->_inherits_case = QUARK__VERSION__V1__POLICY___INHERITS_INHERITS;
+    policy->inherits = inherits;
+}
+
+/* Takes each key from the first source that sets it. `general` is the cluster's default. Each source may be NULL. */
+void rollout_settings_resolve(struct rollout_settings *out, const Quark__Version__V1__Rollout *request,
+                              const policy_message *own, const policy_message *general,
+                              const rollout_policy_message *built_in);
+
+/* Copies the values that come from the cluster's default into `room`, and returns them. Returns NULL if there are none. */
+rollout_policy_message *rollout_settings_inherited(struct rollout_settings *room,
+                                                   const struct rollout_settings *settings);
+
+/* The policy's `rollout` without the values that are the same in its `inherited`. Each zero key is listed once, and only if it has no
+ * other value. The policy must have a `rollout`. The result lives in `room`. */
+rollout_policy_message *rollout_settings_own(struct rollout_settings *room, const policy_message *policy);
+
+/* Whether it sets no key, not even to false or 0. */
+bool rollout_settings_are_empty(const rollout_policy_message *values);
+
+/* Whether `zero_keys` may list this name. */
+bool rollout_settings_is_zero_key(const char *name);
+
+/* Whether the mask lists this name. The mask may be NULL. */
+bool rollout_settings_has_zero(const Google__Protobuf__FieldMask *zero_keys, const char *name);
+
+#endif

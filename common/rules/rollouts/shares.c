@@ -1,0 +1,373 @@
+/* Gives the actors of a lineup to the most trusted builds that can carry them.
+ *
+ * The builds are served in rounds, and each round gives some of them as much as is left and their silos may carry. If actors are
+ * left after the last round, the limit of load cannot be kept, and all builds that may have actors share these. No function here can
+ * fail. */
+#include "rules/rollouts/shares.h"
+
+#include "rules/rollouts/rollout.h"
+
+#define ALL ROLLOUT_BASIS_POINTS_ALL
+
+/* ---- silos for a share ---- */
+
+uint32_t shares_needed(uint32_t size, uint32_t basis_points)
+{
+    return (uint32_t)(((uint64_t)size * basis_points + ALL - 1) / ALL);
+}
+
+uint32_t shares_carried(uint32_t size, uint32_t silos)
+{
+    if (silos >= size) {
+        return silos == 0 ? 0 : ALL;
+    }
+    return (uint32_t)((uint64_t)silos * ALL / size);
+}
+
+bool shares_is_short(uint32_t size, uint32_t basis_points, uint32_t silos)
+{
+    return (uint64_t)silos * 4 < (uint64_t)shares_needed(size, basis_points) * 3;
+}
+
+/* ---- sizes ---- */
+
+/* The size by which the limit of load is measured. */
+static uint32_t load_size_of(const struct lineup *lineup)
+{
+    return lineup->remembered_size > lineup->size ? lineup->remembered_size : lineup->size;
+}
+
+/* An earlier build may have one silo more than now and stay a standby, so that a restart does not look like a revert. */
+static void follow_standby(struct build *build, const struct lineup *lineup)
+{
+    const uint32_t running = build->silos.running;
+    if (!lineup_is_earlier(lineup, build) || running == 0) {
+        build->standby_silos = running;
+    } else if (build->standby_silos > running + 1) {
+        build->standby_silos = running + 1;
+    }
+}
+
+/* Whether the build's silos tell how many silos the actors need. */
+static bool raises_size(const struct lineup *lineup, const struct build *build, bool has_actors)
+{
+    return build->standing == STANDING_PROVEN ? !build_is_standby(build, lineup)
+                                              : has_actors || lineup_is_target(lineup, build);
+}
+
+void shares_follow_size(struct lineup *lineup)
+{
+    const uint32_t size_before = lineup->size;
+    uint32_t largest = 0, all = 0;
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        follow_standby(build, lineup);
+        if (build->silos.eligible > largest && raises_size(lineup, build, !build->is_idle)) {
+            largest = build->silos.eligible;
+        }
+        all += build->is_idle && build_is_standby(build, lineup) ? 0 : build->silos.offered;
+    }
+    lineup->size = lineup->keeps_current && largest > 0 ? largest : shares_size(size_before, largest, all);
+    if (lineup_current(lineup) != NULL) {
+        struct build *current = lineup->builds;
+        current->size =
+            shares_size(current->size > 0 ? current->size : size_before, current->silos.eligible, load_size_of(lineup));
+    }
+}
+
+uint32_t shares_lasting_size(const struct lineup *lineup, uint32_t size_before)
+{
+    uint32_t size = size_before;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (build->silos.eligible > size && !lineup_is_target(lineup, build) &&
+            raises_size(lineup, build, build->basis_points > 0)) {
+            size = build->silos.eligible;
+        }
+    }
+    return size < load_size_of(lineup) ? size : load_size_of(lineup);
+}
+
+/* Whether so many silos of the build have carried all actors before. */
+static bool has_carried_all(const struct build *build, uint32_t silos)
+{
+    return build->standing == STANDING_PROVEN && build->size > 0 && silos >= build->size;
+}
+
+/* ---- rounds ---- */
+
+/* What a build is in the rounds. These are bits, so that a round can serve several of them. */
+enum part {
+    CURRENT = 1,
+    REVERTED_TO = 2,
+    STANDBY = 4,
+    UNTRIED = 8,
+    TARGET = 16,
+    FROZEN = 32,
+    REJECTED = 64,
+    LAST_RESORT = 128,
+    FOR_TESTERS = 256,
+    PROVEN = CURRENT | REVERTED_TO | STANDBY
+};
+
+struct giving {
+    struct lineup *lineup;
+    uint32_t left;
+    unsigned parts[LINEUP_BUILDS_MAX]; /* 0: the build gets nothing */
+    uint32_t silos[LINEUP_BUILDS_MAX];
+};
+
+static unsigned part_of(const struct lineup *lineup, const struct build *build)
+{
+    /* While a lineup settles, the current build is short only because its silos have not come back yet. */
+    if (build->lacks_states ||
+        (lineup->is_settling && build->standing == STANDING_REJECTED && lineup_current(lineup) != NULL)) {
+        return 0;
+    }
+    if (lineup_is_target(lineup, build)) {
+        bool is_barred = lineup->rollout.basis_points == 0 || (build->is_barred && !lineup->rollout.is_one_way);
+        return lineup->rollout.is_for_testers                  ? FOR_TESTERS
+               : is_barred                                     ? LAST_RESORT
+               : lineup->rollout.state == ROLLOUT_STATE_FROZEN ? FROZEN
+                                                               : TARGET;
+    }
+    if (build->is_absolute || (build->is_barred && build != lineup_current(lineup))) {
+        return LAST_RESORT;
+    }
+    if (build->standing == STANDING_PROVEN) {
+        return build == lineup->builds ? CURRENT : build_is_standby(build, lineup) ? STANDBY : REVERTED_TO;
+    }
+    return build->standing == STANDING_UNTRIED ? UNTRIED : REJECTED;
+}
+
+/* If all silos are suspect, finds offer them, so they count then. */
+static void begin(struct giving *giving, struct lineup *lineup)
+{
+    bool has_eligible = false;
+    *giving = (struct giving){.lineup = lineup, .left = ALL};
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        lineup->builds[i].basis_points = 0;
+        giving->parts[i] = part_of(lineup, &lineup->builds[i]);
+        has_eligible = has_eligible || (giving->parts[i] != 0 && lineup->builds[i].silos.eligible > 0);
+    }
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        giving->silos[i] = has_eligible ? lineup->builds[i].silos.eligible : lineup->builds[i].silos.offered;
+    }
+}
+
+static uint32_t count_silos(const struct giving *giving, unsigned parts)
+{
+    uint32_t silos = 0;
+    for (uint32_t i = 0; i < giving->lineup->count; i++) {
+        silos += (giving->parts[i] & parts) != 0 ? giving->silos[i] : 0;
+    }
+    return silos;
+}
+
+/* The largest share that so many silos may get, rounded up. */
+static uint32_t capacity_of(const struct lineup *lineup, uint32_t silos)
+{
+    double exact = lineup->max_load * silos * ALL / (load_size_of(lineup) > 0 ? load_size_of(lineup) : 1);
+    return exact >= ALL ? ALL : (uint32_t)exact + (exact > (uint32_t)exact);
+}
+
+/* The same for silos of one build. */
+static uint32_t capacity_of_build(const struct lineup *lineup, const struct build *build, uint32_t silos)
+{
+    return has_carried_all(build, silos) ? ALL : capacity_of(lineup, silos);
+}
+
+/* Divides a share among the builds of these parts, by their silos. */
+static void divide(struct giving *giving, unsigned parts, uint32_t share)
+{
+    uint32_t silos = count_silos(giving, parts);
+    for (uint32_t i = 0; i < giving->lineup->count && silos > 0; i++) {
+        if ((giving->parts[i] & parts) != 0) {
+            uint32_t given = (uint32_t)((uint64_t)share * giving->silos[i] / silos);
+            giving->lineup->builds[i].basis_points += given;
+            giving->left -= given;
+            share -= given;
+            silos -= giving->silos[i];
+        }
+    }
+}
+
+/* Gives the builds of these parts at most this share, within the limit of load. */
+static void give(struct giving *giving, unsigned parts, uint32_t most)
+{
+    uint32_t room = capacity_of(giving->lineup, count_silos(giving, parts));
+    for (uint32_t i = 0; i < giving->lineup->count; i++) {
+        room = (giving->parts[i] & parts) != 0 && has_carried_all(&giving->lineup->builds[i], giving->silos[i]) ? ALL
+                                                                                                                : room;
+    }
+    for (uint32_t i = 0; i < giving->lineup->count; i++) {
+        uint32_t has = (giving->parts[i] & parts) != 0 ? giving->lineup->builds[i].basis_points : 0;
+        room -= has < room ? has : room;
+    }
+    most = most < room ? most : room;
+    divide(giving, parts, most < giving->left ? most : giving->left);
+}
+
+/* Actors of a one-way rollout cannot go back, so its target keeps its share whatever the load. */
+static void give_rounds(struct giving *giving)
+{
+    const struct lineup *lineup = giving->lineup;
+    if (lineup->rollout.is_one_way) {
+        divide(giving, TARGET | FROZEN, lineup->rollout.basis_points);
+    } else {
+        give(giving, TARGET | FROZEN, lineup->rollout.basis_points);
+    }
+    bool is_short =
+        lineup->is_settling || shares_is_short(load_size_of(lineup), giving->left, count_silos(giving, CURRENT));
+    give(giving, is_short ? CURRENT | REVERTED_TO : CURRENT, ALL);
+    give(giving, STANDBY, ALL);
+    give(giving, UNTRIED, ALL);
+    give(giving, TARGET, ALL);
+    give(giving, FROZEN | REJECTED, ALL);
+    divide(giving, ~(unsigned)(LAST_RESORT | FOR_TESTERS), giving->left);
+    divide(giving, LAST_RESORT, giving->left);
+    divide(giving, FOR_TESTERS, giving->left);
+    if (lineup_current(lineup) != NULL) {
+        giving->lineup->builds[0].basis_points += giving->left;
+    }
+}
+
+void shares_give(struct lineup *lineup)
+{
+    struct giving giving;
+    begin(&giving, lineup);
+    give_rounds(&giving);
+}
+
+/* ---- two builds ---- */
+
+/* Returns the index of the most trusted build that can carry the actors outside the target's share. If none can, it is that of the build
+ * with the most silos. Returns lineup->count if no other build may get actors. */
+static uint32_t pick_carrier(const struct giving *giving)
+{
+    const struct lineup *lineup = giving->lineup;
+    uint32_t taken = capacity_of(lineup, count_silos(giving, TARGET | FROZEN));
+    uint32_t rest = ALL - (taken < lineup->rollout.basis_points ? taken : lineup->rollout.basis_points);
+    uint32_t largest = lineup->count;
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        if ((giving->parts[i] & (PROVEN | UNTRIED | REJECTED)) == 0) {
+            continue;
+        }
+        /* The target's silos come before those of a rejected build. */
+        if (giving->parts[i] == REJECTED && largest < lineup->count && count_silos(giving, TARGET) > 0 &&
+            capacity_of(lineup, giving->silos[largest] + count_silos(giving, TARGET)) == ALL) {
+            break;
+        }
+        if (capacity_of_build(lineup, &lineup->builds[i], giving->silos[i]) >= rest) {
+            return i;
+        }
+        largest = largest == lineup->count || giving->silos[i] > giving->silos[largest] ? i : largest;
+    }
+    return largest;
+}
+
+/* Of the builds that can carry all actors together with the current one, the one that takes most from it. If none can, the one with the
+ * most silos. The builds have their shares. count: the current build needs no help. */
+static uint32_t pick_helper(const struct giving *giving)
+{
+    const struct lineup *lineup = giving->lineup;
+    const bool has_current = lineup_current(lineup) != NULL;
+    uint32_t best = lineup->count;
+    uint64_t most = 0;
+    for (uint32_t i = has_current; i < lineup->count && !(has_current && lineup->builds[0].basis_points == ALL); i++) {
+        const uint32_t share = lineup->builds[i].basis_points;
+        const uint32_t silos = share > 0 || (giving->parts[i] & ~(unsigned)LAST_RESORT) != 0 ? giving->silos[i] : 0;
+        const bool carries = silos > 0 && capacity_of(lineup, count_silos(giving, CURRENT) + silos) == ALL;
+        const uint64_t merit = carries ? (uint64_t)UINT32_MAX + 1 + share : silos;
+        best = merit > most ? i : best;
+        most = merit > most ? merit : most;
+    }
+    return best;
+}
+
+const struct build *shares_give_to_two(struct lineup *lineup)
+{
+    struct giving giving;
+    const struct build *first = lineup_is_open(lineup) ? lineup_target(lineup) : lineup_current(lineup);
+    begin(&giving, lineup);
+    give_rounds(&giving);
+    const uint32_t second = lineup_is_open(lineup) ? pick_carrier(&giving) : pick_helper(&giving);
+    begin(&giving, lineup);
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        giving.parts[i] = i == second || &lineup->builds[i] == first ? giving.parts[i] : 0;
+    }
+    give_rounds(&giving);
+    return second < lineup->count ? &lineup->builds[second] : NULL;
+}
+
+/* ---- ranks ---- */
+
+/* Builds with a higher number come earlier. */
+static int64_t precedence_of(const struct lineup *lineup, const struct build *build)
+{
+    if (lineup_is_target(lineup, build)) {
+        return INT64_MAX;
+    }
+    return build->standing != STANDING_PROVEN ? build->left_us : build == lineup->builds ? -2 : -1;
+}
+
+void shares_rank(const struct lineup *lineup, struct shares_ranks out[LINEUP_BUILDS_MAX])
+{
+    const struct build *builds = lineup->builds;
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        const int64_t own = precedence_of(lineup, &builds[i]);
+        uint32_t before = 0;
+        for (uint32_t k = 0; builds[i].basis_points > 0 && k < lineup->count; k++) {
+            const int64_t other = precedence_of(lineup, &builds[k]);
+            before += other > own || (other == own && k < i) ? builds[k].basis_points : 0;
+        }
+        out[i].first = rollout_share(before);
+        out[i].count = rollout_share(before + builds[i].basis_points) - out[i].first;
+    }
+}
+
+/* ---- what follows from the shares ---- */
+
+double shares_load(const struct lineup *lineup, const struct build *build)
+{
+    const uint32_t silos = build->silos.eligible;
+    const uint32_t size = has_carried_all(build, silos) ? build->size : load_size_of(lineup);
+    return silos == 0 ? 0 : (double)build->basis_points / ALL * size / silos;
+}
+
+uint32_t shares_unproven(const struct lineup *lineup)
+{
+    uint32_t share = 0;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        uint32_t allowed = lineup_is_target(lineup, build) ? lineup->rollout.basis_points : 0;
+        share +=
+            build->standing != STANDING_PROVEN && build->basis_points > allowed ? build->basis_points - allowed : 0;
+    }
+    return share;
+}
+
+uint32_t shares_silos_missing(const struct lineup *lineup)
+{
+    uint32_t share = shares_unproven(lineup), silos = 0, missing = 0;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        bool carries = (part_of(lineup, build) & PROVEN) != 0;
+        share += carries ? build->basis_points : 0;
+        silos += carries ? build->silos.eligible : 0;
+    }
+    while (share > 0 && share <= ALL && capacity_of_build(lineup, lineup->builds, silos + missing) < share) {
+        missing++;
+    }
+    return missing;
+}
+
+uint32_t shares_size(uint32_t size_before, uint32_t least, uint32_t all)
+{
+    return size_before < least ? least : size_before > all ? all : size_before;
+}
+
+uint32_t shares_overflow(uint32_t size, uint32_t current, uint32_t later)
+{
+    if (current == 0 || !shares_is_short(size, ROLLOUT_BASIS_POINTS_ALL, current)) {
+        return 0;
+    }
+    uint32_t helping = later < size - current ? later : size - current;
+    return shares_carried(current + helping, helping);
+}

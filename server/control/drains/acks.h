@@ -1,0 +1,58 @@
+/* Whether callers may still hold answers from before a change. Watchers that answer finds acknowledge changes. Callers that
+ * ask the tracker keep its answers for the cache time. The trackers on one store tell each other about theirs. */
+#ifndef QVT_SERVER_CONTROL_DRAINS_ACKS_H
+#define QVT_SERVER_CONTROL_DRAINS_ACKS_H
+
+#include "server/control/exchange.h"
+
+/* What a tracker knows of its callers. Times: store_monotonic_us; INT64_MIN: never. */
+struct acks_state {
+    uint64_t revision; /* every watcher that answers finds has acknowledged it; the head if there is none */
+    int64_t found_us;  /* when the tracker last answered a find itself */
+    int64_t left_us;   /* when a watcher that answers finds last left; it may still answer them */
+};
+
+/* Who knows the callers of this tracker. */
+struct acks_source {
+    void (*look)(void *data, struct acks_state *out);
+    void *data;
+    uint32_t cache_ttl_ms; /* how long callers may keep an answer */
+};
+
+struct acks {
+    struct acks_source source;
+    struct exchange exchange;
+    struct store *store;
+    struct acks_state own;    /* as acks_look found it */
+    struct acks_state others; /* the worst of what the other trackers told */
+    int64_t heard_us;         /* when they were last heard; INT64_MIN: never */
+    size_t older_count;       /* how many of them do not know overflows */
+};
+
+void acks_init(struct acks *acks, const struct acks_source *source, struct replica *replica, struct store *store,
+               const char *tracker);
+
+/* Tells the other trackers, and asks them. hurry: several times a second, because a drain waits for callers. Otherwise it is
+ * enough that the others know of this tracker, should it die. */
+void acks_turn(struct acks *acks, int64_t now_us, bool hurry);
+int64_t acks_deadline_us(const struct acks *acks);
+
+/* Call it after a load. The store may have lost what this tracker told, and the others would not wait for its callers. */
+void acks_tell_soon(struct acks *acks);
+
+/* Asks the other trackers each second while it is called. Returns whether they were heard in the last few seconds. */
+bool acks_keep_fresh(struct acks *acks, int64_t now_us);
+
+/* Whether every other tracker on the store knew overflows (PLACEMENT_OVERFLOW) and balance by load when they were last
+ * heard. Both came with one release. */
+bool acks_others_are_new(const struct acks *acks);
+
+/* Looks at the callers of this tracker. */
+void acks_look(struct acks *acks);
+
+/* Returns until when callers may hold answers from before the change `revision`, as of the last acks_look. This tracker
+ * applied the change at since_us, and last answered a find before it at found_us. INT64_MAX: some watchers have not
+ * acknowledged it yet. The caller must limit the result to one cache time after the change. */
+int64_t acks_held_until_us(const struct acks *acks, uint64_t revision, int64_t since_us, int64_t found_us);
+
+#endif

@@ -1,0 +1,673 @@
+/* Counts who asks which question, in 60 windows of 10 s.
+ *
+ * Each tracker tells the others once a window how often each caller asked in the last 10 minutes, and at once when a
+ * caller is new. What an ended tracker told stays until it is 10 minutes old. Callers that asked nothing for 10
+ * minutes are forgotten.
+ *
+ * demand_room.h limits what is kept, also of what other trackers tell. A caller that finds no room is counted without
+ * its name. A question that finds no room is counted in the rest of its type. If a find cannot be counted at all, or the
+ * wall clock steps, the demand is unknown for the next 10 minutes. */
+#include "server/control/drains/demand.h"
+
+#include <stdlib.h>
+
+#include "base/array.h"
+#include "base/minmax.h"
+#include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
+
+/* ---- look-up ---- */
+
+/* Orders two questions about one type. */
+static int compare_questions(const struct demand_question *a, const struct demand_question *b)
+{
+    int order = qvt_slice_compare(a->version, b->version);
+    order = order != 0 ? order : qvt_slice_compare(a->range, b->range);
+    order = order != 0 ? order : (a->mode > b->mode) - (a->mode < b->mode);
+    order = order != 0 ? order : (int)a->has_fingerprint - (int)b->has_fingerprint;
+    order = order != 0 ? order : (a->fingerprint > b->fingerprint) - (a->fingerprint < b->fingerprint);
+    order = order != 0 ? order : (int)a->has_no_older - (int)b->has_no_older;
+    order = order != 0 ? order : (int)a->no_older - (int)b->no_older;
+    return order != 0 ? order : (int)a->is_rest - (int)b->is_rest;
+}
+
+/* Returns the question, or NULL. *index is where it is or would be. */
+static struct demand_asked *search_question(const struct demand_type *type, const struct demand_question *question,
+                                            size_t *index)
+{
+    size_t end = type->count;
+    *index = 0;
+    while (*index < end) {
+        size_t middle = *index + (end - *index) / 2;
+        int order = compare_questions(&type->list[middle]->question, question);
+        if (order == 0) {
+            return type->list[*index = middle];
+        }
+        if (order < 0) {
+            *index = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return NULL;
+}
+
+static const struct demand_asked *find_rest(const struct demand_type *type)
+{
+    size_t index;
+    return search_question(type, &(struct demand_question){.is_rest = true}, &index);
+}
+
+static bool matches_type(const void *item, const void *key)
+{
+    return qvt_slice_equal(((const struct demand_type *)item)->name, *(const qvt_slice *)key);
+}
+
+static struct demand_type *find_type(const struct demand *demand, qvt_slice name)
+{
+    return table_find(&demand->types, table_hash(name, 0), matches_type, &name);
+}
+
+const struct demand_type *demand_about(const struct demand *demand, qvt_slice actor_type)
+{
+    static const struct demand_type NONE = {.count = 0};
+    const struct demand_type *type = find_type(demand, actor_type);
+    return type == NULL ? &NONE : type;
+}
+
+struct caller_key {
+    const struct demand_asked *asked;
+    qvt_slice name;
+};
+
+static bool matches_caller(const void *item, const void *key)
+{
+    const struct demand_caller *caller = item;
+    const struct caller_key *wanted = key;
+    return caller->asked == wanted->asked && qvt_slice_equal(caller->name, wanted->name);
+}
+
+static uint64_t hash_caller(const struct demand_asked *asked, qvt_slice name)
+{
+    return table_hash(name, (uintptr_t)asked);
+}
+
+static struct demand_caller *find_caller(const struct demand *demand, const struct demand_asked *asked, qvt_slice name)
+{
+    return table_find(&demand->callers, hash_caller(asked, name), matches_caller, &(struct caller_key){asked, name});
+}
+
+/* ---- adding and forgetting ---- */
+
+static qvt_slice keep_text(uint8_t **at, qvt_slice text)
+{
+    uint8_t *kept = *at;
+    if (text.len > 0) {
+        memcpy(kept, text.data, text.len);
+    }
+    *at += text.len;
+    return qvt_slice_make(kept, text.len);
+}
+
+/* Finds the type, or adds it. NULL: out of memory. */
+static struct demand_type *keep_type(struct demand *demand, qvt_slice name)
+{
+    struct demand_type *type = find_type(demand, name);
+    if (type == NULL && table_reserve(&demand->types, 1) == QVT_OK &&
+        (type = calloc(1, sizeof *type + name.len)) != NULL) {
+        uint8_t *text = (uint8_t *)(type + 1);
+        type->name = keep_text(&text, name);
+        table_add(&demand->types, table_hash(name, 0), type);
+    }
+    return type;
+}
+
+/* NULL: out of memory. */
+static struct demand_asked *insert_question(struct demand_type *type, size_t index,
+                                            const struct demand_question *question, struct room_ticket ticket)
+{
+    struct demand_asked **list = array_grow(type->list, type->count, sizeof(*list));
+    if (list == NULL) {
+        return NULL;
+    }
+    type->list = list;
+    struct demand_asked *asked = malloc(sizeof *asked + question->version.len + question->range.len);
+    if (asked == NULL) {
+        return NULL;
+    }
+    uint8_t *text = (uint8_t *)(asked + 1);
+    *asked = (struct demand_asked){.question = *question, .ticket = ticket};
+    asked->question.actor_type = type->name;
+    asked->question.version = keep_text(&text, question->version);
+    asked->question.range = keep_text(&text, question->range);
+    memmove(&list[index + 1], &list[index], (type->count++ - index) * sizeof(*list));
+    type->in_own_room += ticket.place == ROOM_OF_TYPE ? 1 : 0;
+    return list[index] = asked;
+}
+
+/* Finds the question, or adds it. NULL: no room, or out of memory. If it gets no caller, the next sweep removes it. */
+static struct demand_asked *keep_question(struct demand *demand, const struct registry *registry,
+                                          const struct demand_question *question, qvt_slice caller)
+{
+    const struct demand_type *known = demand_about(demand, question->actor_type);
+    struct room_ticket ticket;
+    size_t index;
+    struct demand_asked *asked = search_question(known, question, &index);
+    if (asked != NULL || !room_take_question(&demand->room, registry, question, caller, known->in_own_room, &ticket)) {
+        return asked;
+    }
+    struct demand_type *type = keep_type(demand, question->actor_type);
+    asked = type == NULL ? NULL : insert_question(type, index, question, ticket);
+    if (asked == NULL) {
+        room_return_question(&demand->room, &ticket);
+    }
+    return asked;
+}
+
+/* As keep_question, but a question without room becomes the rest. All types that no silo has share one rest. */
+static struct demand_asked *keep_question_or_rest(struct demand *demand, const struct registry *registry,
+                                                  const struct demand_question *question, qvt_slice caller)
+{
+    struct demand_asked *asked = keep_question(demand, registry, question, caller);
+    if (asked != NULL) {
+        return asked;
+    }
+    struct demand_question rest = {.is_rest = true};
+    if (registry_candidate_count(registry, question->actor_type) > 0) {
+        rest.actor_type = question->actor_type;
+    }
+    return keep_question(demand, registry, &rest, caller);
+}
+
+/* Finds the caller, or adds it. If there is no room for its name, it returns the caller without a name. NULL: out of
+ * memory. */
+static struct demand_caller *keep_caller(struct demand *demand, struct demand_asked *asked, qvt_slice name)
+{
+    struct demand_caller *caller = find_caller(demand, asked, name);
+    if (caller == NULL && !room_fits_name(&demand->room, &asked->ticket, asked->caller_count)) {
+        name = qvt_slice_make(NULL, 0);
+        caller = find_caller(demand, asked, name);
+    }
+    if (caller != NULL || table_reserve(&demand->callers, 1) != QVT_OK ||
+        (caller = calloc(1, sizeof *caller + name.len)) == NULL) {
+        return caller;
+    }
+    uint8_t *text = (uint8_t *)(caller + 1);
+    caller->name = keep_text(&text, name);
+    caller->asked = asked;
+    caller->hash = hash_caller(asked, name);
+    caller->next = asked->callers;
+    asked->callers = caller;
+    asked->caller_count++;
+    room_take_name(&demand->room, name);
+    table_add(&demand->callers, caller->hash, caller);
+    return caller;
+}
+
+/* Forgets the callers who asked nothing in the windows up to `last`. */
+static struct demand_caller *keep_recent(struct demand *demand, struct demand_caller *callers, int64_t last)
+{
+    struct demand_caller *kept = NULL;
+    struct demand_caller *next = NULL;
+    for (struct demand_caller *caller = callers; caller != NULL; caller = next) {
+        next = caller->next;
+        if (caller->window > last || caller->others_window > last) {
+            caller->next = kept;
+            kept = caller;
+        } else {
+            caller->asked->caller_count--;
+            room_return_name(&demand->room, caller->name);
+            table_remove(&demand->callers, caller->hash, caller);
+            free(caller);
+        }
+    }
+    return kept;
+}
+
+static void keep_recent_questions(struct demand *demand, struct demand_type *type, int64_t last)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < type->count; i++) {
+        struct demand_asked *asked = type->list[i];
+        asked->callers = keep_recent(demand, asked->callers, last);
+        if (asked->callers != NULL) {
+            type->list[kept++] = asked;
+        } else {
+            type->in_own_room -= asked->ticket.place == ROOM_OF_TYPE ? 1 : 0;
+            room_return_question(&demand->room, &asked->ticket);
+            free(asked);
+        }
+    }
+    type->count = kept;
+}
+
+/* Forgets the callers, questions and types that had no find after this window. */
+static void forget_until(struct demand *demand, int64_t last)
+{
+    struct demand_type *type = NULL;
+    size_t cursor = 0;
+    while ((type = table_next(&demand->types, &cursor)) != NULL) {
+        keep_recent_questions(demand, type, last);
+        if (type->count == 0) {
+            table_remove_at(&demand->types, &cursor);
+            free(type->list);
+            free(type);
+        }
+    }
+}
+
+/* ---- life ---- */
+
+#define CLOCK_STEP_US INT64_C(60000000)
+
+static const struct exchange_subject SUBJECT;
+
+static void begin_anew(struct demand *demand, int64_t wall_us)
+{
+    forget_until(demand, INT64_MAX);
+    demand->since_us = demand->lost_us = wall_us;
+    demand->heard_hash = 0;
+}
+
+void demand_begin_anew(struct demand *demand)
+{
+    begin_anew(demand, demand_now_us(demand));
+}
+
+int64_t demand_now_us(struct demand *demand)
+{
+    int64_t wall_us = store_wall_us(demand->exchange.store);
+    int64_t gap_us = wall_us - store_monotonic_us(demand->exchange.store);
+    int64_t step_us = gap_us - demand->clock_gap_us;
+    demand->clock_gap_us = gap_us;
+    if (step_us > CLOCK_STEP_US || step_us < -CLOCK_STEP_US) {
+        begin_anew(demand, wall_us);
+    }
+    return wall_us;
+}
+
+void demand_init(struct demand *demand, struct replica *replica, struct store *store, const char *tracker)
+{
+    *demand = (struct demand){.others_since_us = INT64_MAX};
+    exchange_init(&demand->exchange, &SUBJECT, demand, replica, store, tracker);
+    demand->since_us = demand_now_us(demand);
+    demand->lost_us = 0;
+}
+
+void demand_deinit(struct demand *demand)
+{
+    forget_until(demand, INT64_MAX);
+    table_deinit(&demand->types);
+    table_deinit(&demand->callers);
+}
+
+/* A tracker always tells all its callers. So the pause before it tells of a new one grows with their number and size. */
+#define TELL_PAUSE_US INT64_C(20000)
+#define TELL_PAUSE_PER_CALLER_US INT64_C(30)
+#define TELL_BYTES_PER_US 8
+
+void demand_turn(struct demand *demand, int64_t now_us)
+{
+    if (demand->has_new_question && demand_deadline_us(demand) <= now_us) {
+        int64_t bytes = (int64_t)(demand->room.question_bytes + demand->room.name_bytes);
+        demand->may_tell_us = now_us + TELL_PAUSE_US + TELL_PAUSE_PER_CALLER_US * (int64_t)demand->callers.count +
+                              bytes / TELL_BYTES_PER_US;
+        demand->exchange.next_us = now_us;
+    }
+    exchange_turn(&demand->exchange, now_us, demand->types.count > 0 ? EXCHANGE_EVERY_US : DEMAND_WINDOW_US);
+}
+
+int64_t demand_deadline_us(const struct demand *demand)
+{
+    int64_t due_us = exchange_deadline_us(&demand->exchange);
+    return demand->has_new_question && due_us != INT64_MAX && demand->may_tell_us < due_us ? demand->may_tell_us
+                                                                                           : due_us;
+}
+
+/* ---- counting ---- */
+
+/* The number of the window at this time. */
+static int64_t demand_window(int64_t wall_us)
+{
+    return wall_us / DEMAND_WINDOW_US;
+}
+
+/* Forgets who asked nothing for 10 minutes, if this is the first find or message to other trackers in the window. */
+static void demand_begin_window(struct demand *demand, int64_t window)
+{
+    if (demand->swept_window != window) {
+        demand->swept_window = window;
+        forget_until(demand, window - DEMAND_WINDOWS);
+    }
+}
+
+/* Makes the window the caller's newest one. If the wall clock went back by more than all windows, counting begins anew. */
+static void advance_window(struct demand_caller *caller, int64_t window)
+{
+    if (window - caller->window >= DEMAND_WINDOWS || caller->window - window >= DEMAND_WINDOWS) {
+        memset(caller->finds, 0, sizeof(caller->finds));
+        caller->sum = 0;
+        caller->window = window;
+    }
+    while (caller->window < window) {
+        uint32_t *oldest = &caller->finds[++caller->window % DEMAND_WINDOWS];
+        caller->sum -= *oldest;
+        *oldest = 0;
+    }
+}
+
+void demand_note(struct demand *demand, const struct registry *registry, const struct demand_question *question,
+                 qvt_slice name, uint64_t finds, int64_t wall_us)
+{
+    int64_t window = demand_window(wall_us);
+    if (finds == 0) {
+        return;
+    }
+    demand_begin_window(demand, window);
+    struct demand_asked *asked = keep_question_or_rest(demand, registry, question, name);
+    struct demand_caller *caller = asked == NULL ? NULL : keep_caller(demand, asked, name);
+    if (caller == NULL) {
+        demand->lost_us = wall_us;
+        return;
+    }
+    demand->has_new_question = demand->has_new_question || caller->window == 0;
+    caller->last_us = wall_us;
+    advance_window(caller, window);
+    uint32_t *count = &caller->finds[window % DEMAND_WINDOWS];
+    uint32_t added = finds > UINT32_MAX - *count ? UINT32_MAX - *count : (uint32_t)finds;
+    *count += added;
+    caller->sum += added;
+}
+
+/* ---- reading ---- */
+
+const struct demand_type *demand_next(const struct demand *demand, size_t *cursor)
+{
+    return table_next(&demand->types, cursor);
+}
+
+/* As demand_finds, but only what this tracker counted. */
+static uint64_t demand_own_finds(const struct demand_caller *caller, int64_t wall_us)
+{
+    int64_t last = demand_window(wall_us) - DEMAND_WINDOWS;
+    uint64_t finds = caller->window > last ? caller->sum : 0;
+    for (int64_t window = caller->window - DEMAND_WINDOWS + 1; finds > 0 && window <= last; window++) {
+        finds -= caller->finds[window % DEMAND_WINDOWS];
+    }
+    return finds;
+}
+
+uint64_t demand_finds(const struct demand_caller *caller, int64_t wall_us)
+{
+    bool is_recent = caller->others_window > demand_window(wall_us) - DEMAND_WINDOWS;
+    return demand_own_finds(caller, wall_us) + (is_recent ? caller->others_finds : 0);
+}
+
+bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us)
+{
+    const struct demand_caller *caller = asked->callers;
+    while (caller != NULL && demand_finds(caller, wall_us) == 0) {
+        caller = caller->next;
+    }
+    return caller != NULL;
+}
+
+bool demand_has_rest(const struct demand_type *type, int64_t wall_us)
+{
+    const struct demand_asked *rest = find_rest(type);
+    return rest != NULL && demand_was_asked(rest, wall_us);
+}
+
+int64_t demand_since_us(const struct demand *demand)
+{
+    int64_t since_us = demand->since_us < demand->others_since_us ? demand->since_us : demand->others_since_us;
+    int64_t lost_us = demand->lost_us > demand->others_lost_us ? demand->lost_us : demand->others_lost_us;
+    return since_us > lost_us ? since_us : lost_us;
+}
+
+bool demand_is_known(const struct demand *demand, int64_t wall_us)
+{
+    return wall_us - demand_since_us(demand) >= DEMAND_TIME_US;
+}
+
+struct placement_request demand_request(const struct demand_question *question)
+{
+    return (struct placement_request){
+        .actor_type = question->actor_type,
+        .version = question->version,
+        .range = question->range,
+        .has_fingerprint = question->has_fingerprint,
+        .fingerprint = question->fingerprint,
+        .mode = (int)question->mode,
+        .selector = SELECTOR_ALL,
+        .has_no_older = question->has_no_older,
+        .no_older = question->no_older,
+    };
+}
+
+/* ---- telling the other trackers ---- */
+
+static void tell_caller(const struct demand_caller *caller, uint64_t finds, struct encoder *encoder)
+{
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, QUESTION_CALLER_FIELD_NAME, caller->name);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_WINDOW, (uint64_t)caller->window);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_FINDS, finds);
+    if (demand_window(caller->last_us) == caller->window) {
+        uint64_t window_ms = (uint64_t)(caller->last_us % DEMAND_WINDOW_US) / 1000;
+        encode_uint(encoder, QUESTION_CALLER_FIELD_WINDOW_MS, window_ms);
+    }
+    encode_end(encoder, QUESTION_FIELD_CALLERS, offset);
+}
+
+static void tell_question(const struct demand_question *question, struct encoder *encoder)
+{
+    encode_bytes(encoder, QUESTION_FIELD_ACTOR_TYPE, question->actor_type);
+    encode_bytes(encoder, QUESTION_FIELD_VERSION, question->version);
+    encode_bytes(encoder, QUESTION_FIELD_RANGE, question->range);
+    encode_uint(encoder, QUESTION_FIELD_MODE, question->mode);
+    encode_uint(encoder, QUESTION_FIELD_IS_REST, question->is_rest);
+    if (question->has_fingerprint) {
+        encode_fixed64(encoder, QUESTION_FIELD_FINGERPRINT, question->fingerprint);
+    }
+    if (question->has_no_older) {
+        encode_varint(encoder, QUESTION_FIELD_NO_OLDER, question->no_older);
+    }
+}
+
+/* Writes a question with its callers, unless only other trackers were asked it. */
+static void tell_asked(const struct demand_asked *asked, int64_t wall_us, struct encoder *encoder)
+{
+    bool has_callers = false;
+    size_t offset = encode_begin(encoder);
+    tell_question(&asked->question, encoder);
+    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        uint64_t finds = demand_own_finds(caller, wall_us);
+        if (finds > 0) {
+            tell_caller(caller, finds, encoder);
+            has_callers = true;
+        }
+    }
+    if (!has_callers) {
+        encoder->out->len = offset;
+        return;
+    }
+    encode_end(encoder, DEMAND_FIELD_QUESTIONS, offset);
+}
+
+/* Writes all questions, and when a find was last lost. Older trackers do not know the rest of a type, so `lost_us`
+ * counts its finds as lost. Newer trackers read `gap_us`, which does not. */
+static void tell_types(const struct demand *demand, int64_t wall_us, struct encoder *encoder)
+{
+    const struct demand_type *type = NULL;
+    int64_t lost_us = demand->lost_us;
+    size_t cursor = 0;
+    while ((type = demand_next(demand, &cursor)) != NULL) {
+        for (size_t i = 0; i < type->count; i++) {
+            tell_asked(type->list[i], wall_us, encoder);
+        }
+        const struct demand_asked *rest = type->name.len == 0 ? NULL : find_rest(type);
+        for (const struct demand_caller *caller = rest == NULL ? NULL : rest->callers; caller != NULL;
+             caller = caller->next) {
+            lost_us = later_of(lost_us, caller->last_us);
+        }
+    }
+    encode_uint(encoder, DEMAND_FIELD_LOST_US, (uint64_t)lost_us);
+    encode_varint(encoder, DEMAND_FIELD_GAP_US, (uint64_t)demand->lost_us);
+}
+
+/* Writes the message for the other trackers, once in each window, and at once when somebody asks a new question. */
+static void tell_demand(void *data, struct encoder *encoder)
+{
+    struct demand *demand = data;
+    int64_t wall_us = demand_now_us(demand);
+    if (!demand->has_new_question && demand->told_window == demand_window(wall_us)) {
+        return;
+    }
+    demand_begin_window(demand, demand_window(wall_us));
+    encode_varint(encoder, DEMAND_FIELD_SINCE_US, (uint64_t)demand->since_us);
+    tell_types(demand, wall_us, encoder);
+    if (encoder->status == QVT_OK) {
+        demand->has_new_question = false;
+        demand->told_window = demand_window(wall_us);
+    }
+}
+
+/* ---- hearing the other trackers ---- */
+
+/* A message of another tracker that is being read. */
+struct hearing {
+    struct demand *demand;
+    const struct registry *registry;
+    int64_t wall_us;
+    struct demand_question question;
+    struct demand_asked *asked; /* where the callers of the question are counted; NULL: not looked up yet */
+};
+
+static void hear_caller(struct hearing *hearing, qvt_slice message)
+{
+    struct demand *demand = hearing->demand;
+    qvt_slice name = qvt_slice_make(NULL, 0);
+    int64_t window = 0;
+    int64_t window_us = 0;
+    uint64_t finds = 0;
+    struct wire_field field;
+    while (wire_next(&message, &field)) {
+        switch (field.number) {
+        case QUESTION_CALLER_FIELD_NAME: name = field.bytes; break;
+        case QUESTION_CALLER_FIELD_WINDOW: window = (int64_t)field.value; break;
+        case QUESTION_CALLER_FIELD_FINDS: finds = field.value; break;
+        case QUESTION_CALLER_FIELD_WINDOW_MS: window_us = (int64_t)(uint32_t)field.value * 1000; break;
+        default: break;
+        }
+    }
+    if (window <= demand_window(hearing->wall_us) - DEMAND_WINDOWS || window > demand_window(INT64_MAX / 2)) {
+        return;
+    }
+    if (hearing->asked == NULL) {
+        hearing->asked = keep_question_or_rest(demand, hearing->registry, &hearing->question, name);
+    }
+    struct demand_caller *caller = hearing->asked == NULL ? NULL : keep_caller(demand, hearing->asked, name);
+    if (caller == NULL) {
+        demand->others_lost_us = hearing->wall_us;
+        return;
+    }
+    caller->last_us = later_of(caller->last_us, window * DEMAND_WINDOW_US + window_us);
+    caller->others_window = later_of(caller->others_window, window);
+    caller->others_finds = (caller->is_heard ? caller->others_finds : 0) + finds;
+    caller->is_heard = true;
+}
+
+static void hear_question_field(struct demand_question *question, const struct wire_field *field)
+{
+    switch (field->number) {
+    case QUESTION_FIELD_ACTOR_TYPE: question->actor_type = field->bytes; break;
+    case QUESTION_FIELD_VERSION: question->version = field->bytes; break;
+    case QUESTION_FIELD_RANGE: question->range = field->bytes; break;
+    case QUESTION_FIELD_MODE: question->mode = (enum proto_compatibility_mode)field->value; break;
+    case QUESTION_FIELD_IS_REST: question->is_rest = field->value != 0; break;
+    case QUESTION_FIELD_FINGERPRINT:
+        question->has_fingerprint = true;
+        question->fingerprint = field->value;
+        break;
+    case QUESTION_FIELD_NO_OLDER:
+        question->has_no_older = true;
+        question->no_older = field->value != 0;
+        break;
+    default: break;
+    }
+}
+
+/* Reads one question. Its callers come after its other fields. */
+static void hear_question(struct hearing *hearing, qvt_slice message)
+{
+    struct wire_field field;
+    hearing->question = (struct demand_question){.mode = COMPATIBILITY_MODE_UNSPECIFIED};
+    hearing->asked = NULL;
+    while (wire_next(&message, &field)) {
+        if (field.number == QUESTION_FIELD_CALLERS) {
+            hear_caller(hearing, field.bytes);
+        } else {
+            hear_question_field(&hearing->question, &field);
+        }
+    }
+}
+
+/* Reads one tracker's message. If it has gap_us, that comes after lost_us and replaces it. */
+static void hear_value(struct hearing *hearing, qvt_slice value)
+{
+    struct demand *demand = hearing->demand;
+    struct wire_field field;
+    int64_t lost_us = 0;
+    while (wire_next(&value, &field)) {
+        int64_t time_us = (int64_t)field.value;
+        if (field.number == DEMAND_FIELD_SINCE_US) {
+            demand->others_since_us = time_us < demand->others_since_us ? time_us : demand->others_since_us;
+        } else if (field.number == DEMAND_FIELD_LOST_US || field.number == DEMAND_FIELD_GAP_US) {
+            lost_us = time_us;
+        } else if (field.number == DEMAND_FIELD_QUESTIONS) {
+            hear_question(hearing, field.bytes);
+        }
+    }
+    demand->others_lost_us = later_of(demand->others_lost_us, lost_us);
+}
+
+/* Prepares to read all messages anew. A caller that the others no longer name stays until its 10 minutes are over,
+ * because the store may have lost their messages. */
+static void begin_hearing(struct demand *demand)
+{
+    struct demand_caller *caller = NULL;
+    size_t cursor = 0;
+    demand->others_since_us = INT64_MAX;
+    demand->others_lost_us = 0;
+    while ((caller = table_next(&demand->callers, &cursor)) != NULL) {
+        caller->is_heard = false;
+    }
+}
+
+/* Values are heard more often than they change, so unchanged ones are skipped. */
+void demand_hear(struct demand *demand, const struct registry *registry, const struct store_value *values, size_t count)
+{
+    struct hearing hearing = {.demand = demand, .registry = registry, .wall_us = demand_now_us(demand)};
+    uint64_t hash = count;
+    for (size_t i = 0; i < count; i++) {
+        hash = table_hash(values[i].value, hash);
+    }
+    if (hash == demand->heard_hash) {
+        return;
+    }
+    demand->heard_hash = hash;
+    begin_hearing(demand);
+    for (size_t i = 0; i < count; i++) {
+        hear_value(&hearing, values[i].value);
+    }
+}
+
+static void hear_demand(void *data, const struct store_value *values, size_t count)
+{
+    struct demand *demand = data;
+    demand_hear(demand, replica_registry(demand->exchange.replica), values, count);
+}
+
+static const struct exchange_subject SUBJECT = {
+    .key = "demand", .ttl_ms = DEMAND_TIME_US / 1000, .tell = tell_demand, .hear = hear_demand};

@@ -1,0 +1,93 @@
+/* Takes drains from phase to phase. Each tracker keeps the drains that have not ended and submits a step when it is due. The
+ * registry takes each step once. */
+#ifndef QVT_SERVER_CONTROL_DRAINS_DRAIN_H
+#define QVT_SERVER_CONTROL_DRAINS_DRAIN_H
+
+#include "server/mirror/drains/drain.h"
+#include "server/record/table.h"
+#include "server/replica/replica.h"
+#include "server/control/drains/acks.h"
+
+enum { OPEN_DRAIN_WHY_MAX = 512 };
+
+/* A drain that has not ended. Times: store_monotonic_us. */
+struct open_drain {
+    uint64_t hash;
+    struct registry_drain drain;  /* holds a reference to its image */
+    int64_t announced_us;         /* INT64_MAX: it waits in the queue */
+    bool is_seen;                 /* found_us is set */
+    int64_t found_us;             /* when the tracker had last answered a find before the announcement */
+    bool is_told;                 /* the silo was told that it is UNREACHABLE */
+    bool is_empty;                /* the silo has reported since then that it is empty */
+    int64_t checked_us;           /* when the gate was last asked; INT64_MIN: never */
+    uint64_t offers_revision;     /* registry_offers_revision then */
+    bool is_needed;               /* the gate saw callers that need the silo's version */
+    bool lacks_room;              /* at that check, too many drains ran that it has to wait for */
+    char why[OPEN_DRAIN_WHY_MAX]; /* what the gate said */
+};
+
+struct open_drains {
+    struct replica *replica;
+    struct store *store;
+    struct table table; /* struct open_drain, by silo id */
+    bool is_stale;      /* it must be read anew from the registry */
+};
+
+/* Whether a silo may stop now. */
+struct drains_gate {
+    /* Runs the stop check for a drain of the queue, and sets its `why` ("": it may begin) and `is_needed`. */
+    void (*check)(void *data, struct open_drain *open);
+    /* Asks the other trackers for their callers, as exchange_ask. */
+    void (*ask_others)(void *data, exchange_on_heard on_heard, void *on_heard_data);
+    void *data;
+};
+
+struct drains {
+    struct replica *replica;
+    struct store *store;
+    struct drains_gate gate;
+    struct acks acks;
+    struct open_drains open;
+    struct drains_steps *steps; /* room for those of one command; NULL: none yet */
+    bool is_crowded;            /* in this turn, so many drains run that some of the queue may have to wait */
+    bool is_waiting;            /* a drain waits for callers */
+    bool is_stepping;           /* a command waits for its outcome */
+    bool is_asking;             /* the other trackers are being asked for their callers */
+    bool has_heard;             /* they were heard just before this turn */
+    bool cannot_ask;            /* the last try failed */
+    int64_t next_us;            /* when a step may be due; INT64_MAX: never */
+};
+
+void drains_init(struct drains *drains, const struct acks_source *source, const struct drains_gate *gate,
+                 struct replica *replica, struct store *store, const char *tracker);
+void drains_deinit(struct drains *drains);
+
+/* The mirror shows the change now. NULL: it was loaded anew. */
+void drains_note(struct drains *drains, const struct change *change);
+
+void drains_turn(struct drains *drains, int64_t now_us);
+int64_t drains_deadline_us(const struct drains *drains);
+
+/* The rest of the time of the silo's drain. Negative: no drain runs, or its request has named no time. */
+int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id);
+
+/* What the answer to a heartbeat says. */
+struct drains_answer {
+    enum proto_drain_phase phase; /* DRAIN_PHASE_UNSPECIFIED: nothing */
+    int64_t left_us;              /* the rest of the silo's time */
+};
+
+/* A silo that is DRAINING sent a heartbeat, and gets this answer. is_empty: it says that it has no actors left. */
+struct drains_answer drains_hear(struct drains *drains, const struct registry_silo *silo, bool is_empty);
+
+/* A silo in the queue. */
+struct drains_place {
+    uint32_t position; /* from 1 on; 0: it does not wait */
+    uint32_t running;  /* silos that drain, and that it has to wait for */
+    uint32_t most;     /* that may do so at once */
+    const char *why;   /* what holds it beside other drains; "": nothing. Borrowed until the next turn */
+};
+
+struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id);
+
+#endif

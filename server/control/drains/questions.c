@@ -1,0 +1,98 @@
+#include "server/control/drains/questions.h"
+
+#include <stdlib.h>
+
+/* Finds that a cache answered are counted up to this much later: libqvt reports them every 10 s. */
+#define COUNTED_LATE_US INT64_C(10000000)
+
+enum { PARTS_MAX = 50, MERGED_MAX = 1000 };
+
+static int compare_callers(const void *a, const void *b)
+{
+    const struct question_caller *left = a;
+    const struct question_caller *right = b;
+    int order = (int)right->unserved - (int)left->unserved;
+    order = order != 0 ? order : (left->finds < right->finds) - (left->finds > right->finds);
+    return order != 0 ? order : qvt_slice_compare(left->name, right->name);
+}
+
+static void swap_callers(struct question_caller *a, struct question_caller *b)
+{
+    struct question_caller held = *a;
+    *a = *b;
+    *b = held;
+}
+
+/* One step of quickselect, with the middle caller as the pivot. Returns the pivot's new index. */
+static size_t partition_callers(struct question_caller *callers, size_t count)
+{
+    size_t before = 0;
+    swap_callers(&callers[count / 2], &callers[count - 1]);
+    for (size_t i = 0; i + 1 < count; i++) {
+        if (compare_callers(&callers[i], &callers[count - 1]) < 0) {
+            swap_callers(&callers[i], &callers[before++]);
+        }
+    }
+    swap_callers(&callers[before], &callers[count - 1]);
+    return before;
+}
+
+/* Moves the `wanted` callers that rank highest to the front, in any order. Returns how many these are. */
+static size_t select_first(struct question_caller *callers, size_t count, size_t wanted)
+{
+    size_t first = 0;
+    size_t end = count;
+    for (unsigned steps = 0; first < wanted && wanted < end; steps++) {
+        /* The steps are limited, because callers can choose names that make each step remove only a few. */
+        if (steps == PARTS_MAX) {
+            qsort(callers + first, end - first, sizeof(*callers), compare_callers);
+            break;
+        }
+        size_t middle = first + partition_callers(callers + first, end - first);
+        if (middle < wanted) {
+            first = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return count < wanted ? count : wanted;
+}
+
+size_t question_callers_rank(struct question_caller *callers, size_t count)
+{
+    count = select_first(callers, count, QUESTION_CALLERS_SHOWN);
+    if (count > 1) {
+        qsort(callers, count, sizeof(*callers), compare_callers);
+    }
+    return count;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    const struct question_caller *left = a;
+    const struct question_caller *right = b;
+    int order = qvt_slice_compare(left->name, right->name);
+    return order != 0 ? order : (int)left->unserved - (int)right->unserved;
+}
+
+size_t question_callers_merge(struct question_caller *callers, size_t count)
+{
+    size_t kept = 0;
+    count = select_first(callers, count, MERGED_MAX);
+    if (count > 1) {
+        qsort(callers, count, sizeof(*callers), compare_names);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (kept > 0 && compare_names(&callers[kept - 1], &callers[i]) == 0) {
+            callers[kept - 1].finds += callers[i].finds;
+        } else {
+            callers[kept++] = callers[i];
+        }
+    }
+    return kept;
+}
+
+bool question_caller_has_died(const struct demand_caller *caller, const struct registry_silo *silo)
+{
+    return silo != NULL && silo->status == SILO_STATUS_DEAD && caller->last_us <= silo->dead_since_us + COUNTED_LATE_US;
+}

@@ -1,0 +1,351 @@
+/* Tells how many silos of an actor type can serve a question, before a stop and after it.
+ *
+ * The silos are read as groups that placement treats alike, so a question is judged once for each group. The
+ * stopping silos get groups of their own. A question that the rules refuse is served by nobody. The only failure is
+ * NO_MEMORY. */
+#include "server/control/drains/type_silos.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "rules/placement_request.h"
+#include "rules/rollouts/rollout.h"
+
+/* ---- who stops ---- */
+
+static int compare_silos(const void *a, const void *b)
+{
+    uintptr_t left = (uintptr_t) * (const struct registry_silo *const *)a;
+    uintptr_t right = (uintptr_t) * (const struct registry_silo *const *)b;
+    return (left > right) - (left < right);
+}
+
+/* A plan may name a silo twice. */
+static size_t drop_doubles(const struct registry_silo **silos, size_t count)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || silos[kept - 1] != silos[i]) {
+            silos[kept++] = silos[i];
+        }
+    }
+    return kept;
+}
+
+static int compare_added(const void *a, const void *b)
+{
+    const struct stop_added *left = *(const struct stop_added *const *)a;
+    const struct stop_added *right = *(const struct stop_added *const *)b;
+    int order = qvt_slice_compare(left->actor_type, right->actor_type);
+    return order != 0 ? order : (left > right) - (left < right);
+}
+
+static qvt_status sort_added(struct type_silos *silos)
+{
+    const struct stop_plan *plan = silos->plan;
+    silos->added_by_type = malloc(plan->added_count * sizeof(*silos->added_by_type));
+    if (silos->added_by_type == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < plan->added_count; i++) {
+        silos->added_by_type[i] = &plan->added[i];
+    }
+    qsort(silos->added_by_type, plan->added_count, sizeof(*silos->added_by_type), compare_added);
+    return QVT_OK;
+}
+
+qvt_status type_silos_init(struct type_silos *silos, const struct stop_plan *plan)
+{
+    *silos = (struct type_silos){.plan = plan};
+    if (plan->added_count > 0) {
+        QVT_TRY(sort_added(silos));
+    }
+    if (plan->silo_count == 0) {
+        return QVT_OK;
+    }
+    silos->gone = malloc(plan->silo_count * sizeof(*silos->gone));
+    if (silos->gone == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < plan->silo_count; i++) {
+        const struct registry_silo *silo = registry_silo(plan->registry, plan->silo_ids[i]);
+        if (silo != NULL) {
+            silos->gone[silos->gone_count++] = silo;
+        }
+    }
+    qsort(silos->gone, silos->gone_count, sizeof(*silos->gone), compare_silos);
+    silos->gone_count = drop_doubles(silos->gone, silos->gone_count);
+    return QVT_OK;
+}
+
+static void free_arrays(struct type_silos *silos)
+{
+    free(silos->candidates);
+    free(silos->groups);
+    free(silos->found);
+    free(silos->order);
+    free(silos->drops);
+}
+
+void type_silos_deinit(struct type_silos *silos)
+{
+    free_arrays(silos);
+    free(silos->gone);
+    free(silos->added_by_type);
+}
+
+bool type_silos_stops(const struct type_silos *silos, const struct registry_silo *silo)
+{
+    return silos->gone_count > 0 &&
+           bsearch(&silo, silos->gone, silos->gone_count, sizeof(*silos->gone), compare_silos) != NULL;
+}
+
+/* ---- the silos of a type ---- */
+
+static qvt_status make_room(struct type_silos *silos, size_t count)
+{
+    if (count <= silos->capacity) {
+        return QVT_OK;
+    }
+    free_arrays(silos);
+    silos->capacity = 0;
+    silos->candidates = malloc(count * sizeof(*silos->candidates));
+    silos->groups = malloc(count * sizeof(*silos->groups));
+    silos->found = malloc(count * sizeof(*silos->found));
+    silos->order = malloc(count * sizeof(*silos->order));
+    silos->drops = malloc(count * sizeof(*silos->drops));
+    if (silos->candidates == NULL || silos->groups == NULL || silos->found == NULL || silos->order == NULL ||
+        silos->drops == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    silos->capacity = count;
+    return QVT_OK;
+}
+
+/* Makes a silo that the plan stops count as schedulable before the stop, even if it drains already. */
+static void open_up(struct placement_candidate *candidate)
+{
+    if (candidate->status == SILO_STATUS_SHUTTING_DOWN) {
+        candidate->status = SILO_STATUS_ACTIVE;
+    }
+    if (candidate->scheduling != SCHEDULING_STAGED) {
+        candidate->scheduling = SCHEDULING_SCHEDULABLE;
+    }
+}
+
+/* Versions are compared by address, because the registry keeps each one, with its fingerprint and schema, only once. */
+static bool belongs_to_group(const struct type_silos *silos, uint32_t group, const struct placement_candidate *silo,
+                             bool stops)
+{
+    const struct placement_candidate *other = &silos->candidates[group];
+    return other->version == silo->version && other->build == silo->build && other->status == silo->status &&
+           other->scheduling == silo->scheduling && other->suspect == silo->suspect &&
+           silos->groups[group].stops == stops;
+}
+
+/* There is room for one more group. */
+static struct type_group *add_group(struct type_silos *silos, uint32_t *count, const struct placement_candidate *silo,
+                                    const struct registry_version *version, bool stops)
+{
+    silos->candidates[*count] = *silo;
+    silos->groups[*count] = (struct type_group){.version = version->text, .stops = stops};
+    return &silos->groups[(*count)++];
+}
+
+/* A group of the silo, which is added if it is missing. Dead silos may have several, so an empty one does not count. */
+static struct type_group *find_group(struct type_silos *silos, uint32_t *count, const struct placement_candidate *silo,
+                                     const struct registry_version *version, bool stops)
+{
+    for (uint32_t i = *count; i-- > 0;) { /* neighbours are often alike */
+        if (belongs_to_group(silos, i, silo, stops) &&
+            (silo->status != SILO_STATUS_DEAD || silos->groups[i].silos > 0)) {
+            return &silos->groups[i];
+        }
+    }
+    return add_group(silos, count, silo, version, stops);
+}
+
+/* There are never more groups than the registry has found, so they fit into the same array. Returns how many there are.
+ * Dead silos get a new group without a search, because after many releases each of them has a version of its own. */
+static uint32_t make_groups(struct type_silos *silos, uint32_t found)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < found; i++) {
+        const struct placement_candidate silo = silos->candidates[i];
+        const struct registry_group *group = &silos->found[i];
+        struct type_group *own = silo.status == SILO_STATUS_DEAD
+                                     ? add_group(silos, &count, &silo, group->version, false)
+                                     : find_group(silos, &count, &silo, group->version, false);
+        own->silos += group->count;
+    }
+    return count;
+}
+
+/* Moves the silos that stop to groups of their own. */
+static uint32_t part_stopping(struct type_silos *silos, uint32_t count, qvt_slice actor_type)
+{
+    for (size_t i = 0; i < silos->gone_count; i++) {
+        struct placement_candidate silo;
+        const struct registry_version *version =
+            registry_candidate(silos->plan->registry, silos->gone[i], actor_type, &silo);
+        if (version != NULL) {
+            find_group(silos, &count, &silo, version, false)->silos--;
+            open_up(&silo);
+            find_group(silos, &count, &silo, version, true)->silos++;
+        }
+    }
+    return count;
+}
+
+static void swap_groups(struct type_silos *silos, uint32_t a, uint32_t b)
+{
+    struct placement_candidate candidate = silos->candidates[a];
+    struct type_group group = silos->groups[a];
+    silos->candidates[a] = silos->candidates[b];
+    silos->groups[a] = silos->groups[b];
+    silos->candidates[b] = candidate;
+    silos->groups[b] = group;
+}
+
+static void add_silos(struct type_silos *silos, qvt_slice actor_type)
+{
+    const struct stop_added **added = silos->added_by_type;
+    uint32_t count = silos->stopping + silos->staying;
+    size_t first = 0;
+    for (size_t end = silos->plan->added_count; first < end;) {
+        size_t middle = first + (end - first) / 2;
+        if (qvt_slice_compare(added[middle]->actor_type, actor_type) < 0) {
+            first = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    silos->added = 0;
+    for (size_t i = first; i < silos->plan->added_count && qvt_slice_equal(added[i]->actor_type, actor_type); i++) {
+        silos->candidates[count + silos->added] = added[i]->candidate;
+        silos->groups[count + silos->added++] = (struct type_group){.silos = 1};
+    }
+}
+
+static const struct stop_share *find_share(const struct stop_plan *plan, qvt_slice actor_type)
+{
+    for (size_t i = plan->share_count; i-- > 0;) {
+        if (qvt_slice_equal(plan->shares[i].actor_type, actor_type)) {
+            return &plan->shares[i];
+        }
+    }
+    return NULL;
+}
+
+qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type)
+{
+    const struct registry *registry = silos->plan->registry;
+    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    uint32_t found = registry_group_count(registry, actor_type);
+    silos->state = state == NULL ? NULL : &state->placement;
+    silos->share = placement_has_rollout(silos->state) ? find_share(silos->plan, actor_type) : NULL;
+    QVT_TRY(make_room(silos, found + silos->gone_count + silos->plan->added_count + 1));
+    registry_groups(registry, actor_type, silos->candidates, silos->found);
+    uint32_t groups = part_stopping(silos, make_groups(silos, found), actor_type);
+    for (uint32_t i = groups; i-- > 0;) {
+        if (silos->groups[i].silos == 0) {
+            swap_groups(silos, i, --groups);
+        }
+    }
+    silos->stopping = 0;
+    for (uint32_t i = 0; i < groups; i++) {
+        if (silos->groups[i].stops) {
+            swap_groups(silos, i, silos->stopping++);
+        }
+    }
+    silos->staying = groups - silos->stopping;
+    add_silos(silos, actor_type);
+    return QVT_OK;
+}
+
+/* ---- who serves ---- */
+
+bool type_silos_serves(const struct type_silos *silos, uint32_t index)
+{
+    enum proto_drop_reason drop = silos->drops[index];
+    return drop == DROP_REASON_UNSPECIFIED || drop == DROP_REASON_SUSPECT || drop == DROP_REASON_SELECTOR ||
+           drop == DROP_REASON_LIMIT || drop == DROP_REASON_ROLLOUT;
+}
+
+/* By what a question is judged. */
+struct asked_under {
+    const struct placement_rules *rules;
+    const struct placement_state *state;
+    const struct semver *home; /* the version that the actor belongs to; NULL: the question is about no actor */
+};
+
+/* Counts the silos of these groups that serve the question. Without a home, every silo counts that can serve it, also
+ * if a find would prefer others. */
+static struct type_served ask_groups(const struct type_silos *silos, const struct demand_question *question,
+                                     const struct asked_under *under, uint32_t first, uint32_t count)
+{
+    const struct placement_candidate *candidates = &silos->candidates[first];
+    const struct type_group *groups = &silos->groups[first];
+    struct placement_request request = demand_request(question);
+    request.limit = under->home == NULL ? 1 : 0;
+    struct type_served served = {.all = 0};
+    struct placement_asked asked;
+    uint32_t chosen = 0;
+    if (placement_request_read(&asked, &request, under->rules, under->state, NULL) != QVT_OK) {
+        for (uint32_t i = 0; i < count; i++) {
+            silos->drops[i] = DROP_REASON_VERSION;
+        }
+        served.empty = count == 0 ? EMPTY_REASON_UNKNOWN_TYPE : EMPTY_REASON_NO_COMPATIBLE_VERSION;
+        return served;
+    }
+    asked.question.home = under->home;
+    served.mode = asked.question.mode;
+    placement_answer(&asked.question, candidates, count, silos->order, silos->drops, &chosen, &served.empty);
+    for (uint32_t i = 0; i < count; i++) {
+        bool serves = under->home == NULL ? type_silos_serves(silos, i) : silos->drops[i] == DROP_REASON_UNSPECIFIED;
+        served.all += serves ? groups[i].silos : 0;
+        served.ready += serves && !candidates[i].suspect ? groups[i].silos : 0;
+    }
+    return served;
+}
+
+struct type_served type_silos_before(const struct type_silos *silos, const struct demand_question *question,
+                                     const struct placement_rules *rules)
+{
+    const struct asked_under under = {.rules = rules, .state = silos->state};
+    return ask_groups(silos, question, &under, 0, silos->stopping + silos->staying);
+}
+
+void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules)
+{
+    const struct demand_question question = {.actor_type = actor_type};
+    const struct asked_under under = {.rules = rules, .state = silos->state};
+    (void)ask_groups(silos, &question, &under, 0, silos->stopping + silos->staying + silos->added);
+}
+
+/* Asks for an actor of the rollout's target, and for one of the current version. The answer with fewer eligible silos
+ * counts. */
+static struct type_served ask_for_actors(const struct type_silos *silos, const struct demand_question *question,
+                                         const struct placement_rules *rules, uint32_t basis_points)
+{
+    struct placement_state state = *silos->state;
+    struct asked_under under = {.rules = rules, .state = &state, .home = state.target};
+    uint32_t count = silos->staying + silos->added;
+    state.basis_points = basis_points;
+    struct type_served taken = ask_groups(silos, question, &under, silos->stopping, count);
+    under.home = state.current;
+    struct type_served others = ask_groups(silos, question, &under, silos->stopping, count);
+    if (basis_points == 0) {
+        return others;
+    }
+    return basis_points == ROLLOUT_BASIS_POINTS_ALL || taken.ready < others.ready ? taken : others;
+}
+
+struct type_served type_silos_left(const struct type_silos *silos, const struct demand_question *question,
+                                   const struct placement_rules *rules)
+{
+    const struct stop_share *share = silos->share;
+    const struct asked_under under = {.rules = rules, .state = silos->state};
+    return share != NULL ? ask_for_actors(silos, question, rules, share->basis_points)
+                         : ask_groups(silos, question, &under, silos->stopping, silos->staying + silos->added);
+}

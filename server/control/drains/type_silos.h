@@ -1,0 +1,72 @@
+/* Private to server/control: the silos that have an actor type, before a stop and after it, and how many of them can serve a
+ * question. */
+#ifndef QVT_SERVER_CONTROL_DRAINS_TYPE_SILOS_H
+#define QVT_SERVER_CONTROL_DRAINS_TYPE_SILOS_H
+
+#include "server/mirror/many.h"
+#include "server/control/drains/stop_check.h"
+
+/* Silos with the same version, status and scheduling. A question gets all of them or none. */
+struct type_group {
+    qvt_slice version; /* as one of them wrote it; empty for silos that are added */
+    uint32_t silos;
+    bool stops;
+};
+
+/* candidates[i] stands for the silos of groups[i]. First come the groups that stop, then those that stay, then those that
+ * are added. */
+struct type_silos {
+    const struct stop_plan *plan;
+    const struct registry_silo **gone; /* the silos that stop, by address, each once */
+    size_t gone_count;
+    const struct stop_added **added_by_type; /* those of the plan, sorted */
+    struct placement_candidate *candidates;
+    struct type_group *groups;
+    struct registry_group *found;
+    uint32_t *order;
+    enum proto_drop_reason *drops;
+    size_t capacity;                     /* of these arrays */
+    const struct placement_state *state; /* of the type; NULL: it had no rollout */
+    const struct stop_share *share;      /* that the plan assumes for the open rollout of the type; NULL: none */
+    uint32_t stopping;
+    uint32_t staying;
+    uint32_t added;
+};
+
+/* How many silos can serve a question. */
+struct type_served {
+    uint32_t all;
+    uint32_t ready;                     /* those that are not suspect */
+    enum proto_compatibility_mode mode; /* that applies to the question */
+    enum proto_empty_reason empty;      /* why there is none */
+};
+
+/* Suspect silos may be dead, so it is not enough that only they are left. */
+static inline bool type_served_loses_last(struct type_served before, struct type_served left)
+{
+    return before.ready > 0 ? left.ready == 0 : before.all > 0 && left.all == 0;
+}
+
+/* The plan is borrowed. NO_MEMORY. Call type_silos_deinit in any case. */
+QVT_MUST_CHECK qvt_status type_silos_init(struct type_silos *silos, const struct stop_plan *plan);
+void type_silos_deinit(struct type_silos *silos);
+
+/* Whether this silo stops. */
+bool type_silos_stops(const struct type_silos *silos, const struct registry_silo *silo);
+
+/* Reads the silos that have the type. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type);
+
+/* Asks the question by these rules, now and after the stop. A question that the rules refuse is served by nobody. */
+struct type_served type_silos_before(const struct type_silos *silos, const struct demand_question *question,
+                                     const struct placement_rules *rules);
+struct type_served type_silos_left(const struct type_silos *silos, const struct demand_question *question,
+                                   const struct placement_rules *rules);
+
+/* Asks for any version of the type, of all groups: those that stop, stay and are added. type_silos_serves has the result. */
+void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules);
+
+/* Whether the group with this index, of those that were asked last, can serve the question. */
+bool type_silos_serves(const struct type_silos *silos, uint32_t index);
+
+#endif

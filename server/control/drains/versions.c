@@ -1,0 +1,376 @@
+/* Lists the versions of an actor type.
+ *
+ * It makes an entry for each version that silos offer and for each question, sorts them, and joins the equal ones. Then it
+ * adds the callers, and gives each version its state, by the rules in versions.h.
+ *
+ * Whether a caller gets a silo is not recorded with its finds. Its question is asked again here, so this is also known for
+ * finds that libqvt or another tracker answered. Nothing is changed, and the only failure is NO_MEMORY. */
+#include "server/control/drains/versions.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/array.h"
+#include "base/check.h"
+#include "quark/version/v1/version_tracker.pb-c.h"
+#include "server/mirror/rollouts/service.h"
+#include "server/control/drains/type_silos.h"
+
+/* Callers that stopped longer ago are no trouble any more. After a rollout, many of them have just been replaced. */
+#define TROUBLE_US INT64_C(60000000)
+
+/* ---- entries ---- */
+
+int versions_compare(const struct version *a, const struct version *b)
+{
+    if (a->text.len > 0 && b->text.len > 0) {
+        return semver_compare(&b->semver, &a->semver);
+    }
+    int order = (a->text.len == 0) - (b->text.len == 0);
+    order = order != 0 ? order : (int)a->is_rest - (int)b->is_rest;
+    return order != 0 ? order : qvt_slice_compare(a->range, b->range);
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+    return versions_compare(a, b);
+}
+
+/* Callers may spell a version in other ways than silos do. Of equal entries, one of a silo comes first. */
+static int compare_spellings(const void *a, const void *b)
+{
+    const struct version *left = a;
+    const struct version *right = b;
+    int order = versions_compare(left, right);
+    order = order != 0 ? order : (left->silos == 0) - (right->silos == 0);
+    return order != 0 ? order : qvt_slice_compare(left->text, right->text);
+}
+
+static qvt_status add_entry(struct versions *versions, struct version entry)
+{
+    struct version *list = array_grow(versions->list, versions->count, sizeof(*list));
+    if (list == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    versions->list = list;
+    list[versions->count++] = entry;
+    return QVT_OK;
+}
+
+static void join_entries(struct versions *versions)
+{
+    struct version *list = versions->list;
+    size_t kept = 0;
+    if (versions->count > 1) {
+        qsort(list, versions->count, sizeof(*list), compare_spellings);
+    }
+    for (size_t i = 0; i < versions->count; i++) {
+        if (kept > 0 && versions_compare(&list[kept - 1], &list[i]) == 0) {
+            list[kept - 1].silos += list[i].silos;
+            list[kept - 1].eligible += list[i].eligible;
+        } else {
+            list[kept++] = list[i];
+        }
+    }
+    versions->count = kept;
+}
+
+/* After join_entries. NULL: there is none. */
+static struct version *find_entry(const struct versions *versions, const struct version *key)
+{
+    return versions->count == 0 ? NULL : bsearch(key, versions->list, versions->count, sizeof(*key), compare_entries);
+}
+
+static struct version *find_version(const struct versions *versions, const struct semver *semver)
+{
+    return find_entry(versions, &(struct version){.semver = *semver, .text = qvt_slice_text("any spelling")});
+}
+
+/* ---- who has it ---- */
+
+static bool is_eligible(const struct placement_candidate *silo)
+{
+    return silo->status == SILO_STATUS_ACTIVE &&
+           (silo->scheduling == SCHEDULING_SCHEDULABLE || silo->scheduling == SCHEDULING_UNSPECIFIED);
+}
+
+static qvt_status note_silos(struct versions *versions, const struct type_silos *silos)
+{
+    for (uint32_t i = 0; i < silos->staying; i++) {
+        const struct placement_candidate *silo = &silos->candidates[i];
+        const struct type_group *group = &silos->groups[i];
+        if (silo->status != SILO_STATUS_DEAD) {
+            QVT_TRY(add_entry(versions, (struct version){.semver = *silo->version,
+                                                         .text = group->version,
+                                                         .silos = group->silos,
+                                                         .eligible = is_eligible(silo) ? group->silos : 0}));
+        }
+    }
+    return QVT_OK;
+}
+
+/* ---- who asks for it ---- */
+
+static struct version entry_of(const struct demand_question *question)
+{
+    struct version entry = {.text = question->version};
+    if (!semver_read(&entry.semver, question->version)) {
+        return (struct version){.range = question->range, .is_rest = question->is_rest};
+    }
+    return entry;
+}
+
+/* Why the caller gets no silo, if its question gets none for the reason `empty`. A silo that has died needs none. */
+static enum proto_empty_reason unserved_reason(const struct registry *registry, const struct demand_caller *caller,
+                                               enum proto_empty_reason empty)
+{
+    bool is_unserved =
+        empty != EMPTY_REASON_UNSPECIFIED &&
+        (caller->name.len == 0 || !question_caller_has_died(caller, registry_silo(registry, caller->name)));
+    return is_unserved ? empty : EMPTY_REASON_UNSPECIFIED;
+}
+
+static qvt_status note_callers(const struct versions *versions, const struct demand_asked *asked,
+                               enum proto_empty_reason empty)
+{
+    const struct version key = entry_of(&asked->question);
+    struct version *version = find_entry(versions, &key);
+    QVT_ASSERT(version != NULL); /* make_entries made one for each question */
+    version->questions++;
+    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        uint64_t finds = demand_finds(caller, versions->wall_us);
+        if (finds == 0) {
+            continue;
+        }
+        struct question_caller *callers = array_grow(version->callers, version->caller_count, sizeof(*callers));
+        if (callers == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        enum proto_empty_reason unserved = unserved_reason(versions->registry, caller, empty);
+        version->callers = callers;
+        callers[version->caller_count++] = (struct question_caller){caller->name, finds, unserved};
+        version->finds += finds;
+        if (unserved != EMPTY_REASON_UNSPECIFIED && caller->last_us >= version->unserved_us) {
+            version->unserved = unserved;
+            version->unserved_us = caller->last_us;
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status note_questions(struct versions *versions, const struct type_silos *silos,
+                                 const struct demand_type *questions, const struct placement_rules *rules)
+{
+    for (size_t i = 0; i < questions->count; i++) {
+        const struct demand_asked *asked = questions->list[i];
+        if (demand_was_asked(asked, versions->wall_us)) {
+            QVT_TRY(note_callers(versions, asked, type_silos_left(silos, &asked->question, rules).empty));
+        }
+    }
+    for (size_t i = 0; i < versions->count; i++) {
+        struct version *version = &versions->list[i];
+        if (version->questions > 1) {
+            version->caller_count = question_callers_merge(version->callers, version->caller_count);
+        }
+        version->caller_count = question_callers_rank(version->callers, version->caller_count);
+    }
+    return QVT_OK;
+}
+
+/* ---- what it is ---- */
+
+/* The version that most eligible silos offer. The newest comes first. */
+static struct version *most_offered(const struct versions *versions)
+{
+    struct version *most = NULL;
+    for (size_t i = 0; i < versions->count; i++) {
+        struct version *version = &versions->list[i];
+        most = version->eligible > (most == NULL ? 0 : most->eligible) ? version : most;
+    }
+    return most;
+}
+
+static void set_states(struct versions *versions, const struct registry_type_state *state, bool has_service,
+                       bool is_known)
+{
+    bool has_current = state != NULL && state->placement.current != NULL;
+    struct version *current = has_current   ? find_version(versions, state->placement.current)
+                              : has_service ? NULL
+                                            : most_offered(versions);
+    bool has_target = state != NULL && state->placement.target != NULL;
+    struct version *target = has_target ? find_version(versions, state->placement.target) : NULL;
+    for (size_t i = 0; i < versions->count && versions->list[i].text.len > 0; i++) {
+        struct version *version = &versions->list[i];
+        version->state = version->finds > 0 ? VERSION_IN_USE : is_known ? VERSION_RETIRABLE : VERSION_UNKNOWN;
+    }
+    if (target != NULL) {
+        target->state = placement_has_rollout(&state->placement) ? VERSION_RAMPING : VERSION_IN_USE;
+    }
+    /* A new type has no current version while its first rollout is open, and after that was rolled back. */
+    if (current != NULL && (has_current || !(has_target || registry_type_was_rolled_back(state, &current->semver)))) {
+        current->state = VERSION_CURRENT;
+    }
+}
+
+/* For the silos of services, their builds say which versions are current or ramping. */
+static void set_states_of_builds(struct versions *versions, const struct type_silos *silos)
+{
+    for (uint32_t i = 0; i < silos->staying; i++) {
+        const struct placement_build *build = silos->candidates[i].build;
+        struct version *version = build == NULL ? NULL : find_version(versions, silos->candidates[i].version);
+        if (version != NULL && build->trust == 0) {
+            version->state = VERSION_CURRENT;
+        } else if (version != NULL && (build->is_target || build->slots > 0) && version->state != VERSION_CURRENT) {
+            version->state = build->is_target ? VERSION_RAMPING : VERSION_IN_USE;
+        }
+    }
+}
+
+/* Returns the newest version that can serve the question which was asked last. NULL: a version that is needed anyway
+ * can serve it. */
+static struct version *last_resort(const struct versions *versions, const struct type_silos *silos)
+{
+    struct version *newest = NULL;
+    for (uint32_t i = 0; i < silos->staying; i++) {
+        struct version *version =
+            type_silos_serves(silos, i) ? find_version(versions, silos->candidates[i].version) : NULL;
+        if (version != NULL && version->state != VERSION_RETIRABLE) {
+            return NULL;
+        }
+        newest = version != NULL && (newest == NULL || version < newest) ? version : newest;
+    }
+    return newest;
+}
+
+/* Marks a version as in use if some question has no other. A caller who asks for 1.0 may be served by 1.2 alone,
+ * although nobody names 1.2. */
+static void keep_last_resorts(struct versions *versions, const struct type_silos *silos,
+                              const struct demand_type *questions, const struct placement_rules *rules)
+{
+    for (size_t i = 0; i < questions->count; i++) {
+        const struct demand_asked *asked = questions->list[i];
+        if (demand_was_asked(asked, versions->wall_us) && type_silos_left(silos, &asked->question, rules).all > 0) {
+            struct version *version = last_resort(versions, silos);
+            if (version != NULL) {
+                version->state = VERSION_IN_USE;
+            }
+        }
+    }
+}
+
+/* ---- all of it ---- */
+
+static qvt_status make_entries(struct versions *versions, const struct type_silos *silos,
+                               const struct demand_type *questions, const struct registry_type_state *state)
+{
+    QVT_TRY(note_silos(versions, silos));
+    for (size_t i = 0; i < questions->count; i++) {
+        if (demand_was_asked(questions->list[i], versions->wall_us)) {
+            QVT_TRY(add_entry(versions, entry_of(&questions->list[i]->question)));
+        }
+    }
+    if (state != NULL && state->placement.current != NULL) {
+        QVT_TRY(
+            add_entry(versions, (struct version){.semver = *state->placement.current, .text = state->current_version}));
+    }
+    if (state != NULL && state->placement.target != NULL) {
+        QVT_TRY(
+            add_entry(versions, (struct version){.semver = *state->placement.target, .text = state->target_version}));
+    }
+    join_entries(versions);
+    return QVT_OK;
+}
+
+static qvt_status read_type(struct versions *versions, struct type_silos *silos, qvt_slice actor_type)
+{
+    const struct registry_type_state *state = registry_type_state(versions->registry, actor_type);
+    const struct demand_type *questions = demand_about(versions->demand, actor_type);
+    bool is_known =
+        demand_is_known(versions->demand, versions->wall_us) && !demand_has_rest(questions, versions->wall_us);
+    struct placement_rules rules;
+    (void)registry_policy_for(versions->registry, actor_type, &rules);
+    QVT_TRY(type_silos_read(silos, actor_type));
+    QVT_TRY(make_entries(versions, silos, questions, state));
+    QVT_TRY(note_questions(versions, silos, questions, &rules));
+    set_states(versions, state, registry_type_has_service(silos->plan->registry, actor_type), is_known);
+    set_states_of_builds(versions, silos);
+    if (is_known) {
+        keep_last_resorts(versions, silos, questions, &rules);
+    }
+    return QVT_OK;
+}
+
+qvt_status versions_read(struct versions *versions, qvt_slice actor_type)
+{
+    const struct stop_plan plan = {.registry = versions->registry, .demand = versions->demand};
+    struct type_silos silos;
+    versions_deinit(versions);
+    qvt_status status = type_silos_init(&silos, &plan);
+    status = status == QVT_OK ? read_type(versions, &silos, actor_type) : status;
+    type_silos_deinit(&silos);
+    return status;
+}
+
+void versions_deinit(struct versions *versions)
+{
+    for (size_t i = 0; i < versions->count; i++) {
+        free(versions->list[i].callers);
+    }
+    free(versions->list);
+    versions->list = NULL;
+    versions->count = 0;
+}
+
+/* ---- troubles ---- */
+
+const char *versions_reason_name(enum proto_empty_reason reason)
+{
+    return protobuf_c_enum_descriptor_get_value(&quark__version__v1__empty_reason__descriptor, (int)reason)->name +
+           strlen("EMPTY_REASON_");
+}
+
+static void count_unserved(struct caller_troubles *out, const struct demand_caller *caller,
+                           enum proto_empty_reason reason)
+{
+    out->unserved[reason]++;
+    if (out->last == NULL || caller->last_us > out->last->last_us) {
+        out->last = caller;
+        out->last_reason = reason;
+    }
+}
+
+static qvt_status count_troubles(struct caller_troubles *out, struct type_silos *silos, const struct demand_type *type)
+{
+    const struct stop_plan *plan = silos->plan;
+    struct placement_rules rules;
+    (void)registry_policy_for(plan->registry, type->name, &rules);
+    QVT_TRY(type_silos_read(silos, type->name));
+    out->rests += demand_has_rest(type, plan->wall_us) ? 1 : 0;
+    for (size_t i = 0; i < type->count; i++) {
+        enum proto_empty_reason empty = type_silos_left(silos, &type->list[i]->question, &rules).empty;
+        const struct demand_caller *caller = empty == EMPTY_REASON_UNSPECIFIED ? NULL : type->list[i]->callers;
+        for (; caller != NULL; caller = caller->next) {
+            if (plan->wall_us - caller->last_us < TROUBLE_US &&
+                unserved_reason(plan->registry, caller, empty) == empty) {
+                count_unserved(out, caller, empty);
+            }
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status versions_count_troubles(struct caller_troubles *out, const struct registry *registry,
+                                   const struct demand *demand, int64_t wall_us)
+{
+    const struct stop_plan plan = {.registry = registry, .demand = demand, .wall_us = wall_us};
+    const struct demand_type *type = NULL;
+    struct type_silos silos;
+    size_t cursor = 0;
+    *out = (struct caller_troubles){.rests = 0};
+    qvt_status status = type_silos_init(&silos, &plan);
+    while (status == QVT_OK && (type = demand_next(demand, &cursor)) != NULL) {
+        status = count_troubles(out, &silos, type);
+    }
+    type_silos_deinit(&silos);
+    return status;
+}

@@ -1,0 +1,76 @@
+/* The versions of an actor type, who uses them, and which of them nobody needs any more. Pure, as the stop check. */
+#ifndef QVT_SERVER_CONTROL_DRAINS_VERSIONS_H
+#define QVT_SERVER_CONTROL_DRAINS_VERSIONS_H
+
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/registry.h"
+#include "server/control/drains/questions.h"
+
+enum version_state {
+    VERSION_UNSPECIFIED = VERSION_STATE_UNSPECIFIED,
+    VERSION_CURRENT = VERSION_STATE_CURRENT,
+    VERSION_RAMPING = VERSION_STATE_RAMPING,
+    VERSION_IN_USE = VERSION_STATE_IN_USE,
+    VERSION_RETIRABLE = VERSION_STATE_RETIRABLE,
+    VERSION_UNKNOWN = VERSION_STATE_UNKNOWN
+};
+
+/* An entry of the list: a version, or callers that named none. */
+struct version {
+    struct semver semver;
+    qvt_slice text;  /* empty: the callers named no version, and the entry has no state and no silos */
+    qvt_slice range; /* that they named instead */
+    bool is_rest;    /* the entry is the type's rest (demand.h) */
+    enum version_state state;
+    uint32_t silos;     /* that are not DEAD */
+    uint32_t eligible;  /* ACTIVE and SCHEDULABLE */
+    uint64_t finds;     /* that asked for exactly this version */
+    uint32_t questions; /* that name it */
+    size_t caller_count;
+    struct question_caller *callers;  /* as question_callers_rank orders them */
+    enum proto_empty_reason unserved; /* why some of them would get no silo now */
+    int64_t unserved_us;              /* when the last of those asked; wall clock */
+};
+
+/* Start with {.registry = …, .demand = …, .wall_us = …}; these are borrowed. */
+struct versions {
+    const struct registry *registry;
+    const struct demand *demand;
+    int64_t wall_us;
+    struct version *list; /* as versions_compare orders them */
+    size_t count;
+};
+
+/* Reads the versions of the type, in place of those that were read before. Slices are borrowed from registry and demand.
+ *
+ * - CURRENT: as the last rollout left it. If the type never had a rollout: the version that most eligible silos offer, and
+ *   of several such versions the newest.
+ * - RAMPING: the target of the open rollout.
+ * - IN_USE: somebody asked for exactly this version, it takes the overflow of the current one, or it is the last
+ *   one that can serve a question.
+ * - RETIRABLE: the others, or UNKNOWN until finds were counted for 10 minutes, and while the type has a rest.
+ * NO_MEMORY. */
+QVT_MUST_CHECK qvt_status versions_read(struct versions *versions, qvt_slice actor_type);
+void versions_deinit(struct versions *versions);
+
+/* The newest version comes first. Entries without a version follow by their ranges, and the rest is last. */
+int versions_compare(const struct version *a, const struct version *b);
+
+/* "UNKNOWN_TYPE". Static. */
+const char *versions_reason_name(enum proto_empty_reason reason);
+
+/* What the callers of a cluster have trouble with. */
+struct caller_troubles {
+    /* By reason: callers that asked in the last minute and would get no silo now. A caller counts once for each question. */
+    uint32_t unserved[EMPTY_REASON_ARRAY_SIZE];
+    const struct demand_caller
+        *last; /* the one of them that asked last; NULL: there is none. Borrowed from the demand */
+    enum proto_empty_reason last_reason;
+    uint32_t rests; /* the actor types that have a rest; those that no silo has count as one */
+};
+
+/* NO_MEMORY. */
+QVT_MUST_CHECK qvt_status versions_count_troubles(struct caller_troubles *out, const struct registry *registry,
+                                                  const struct demand *demand, int64_t wall_us);
+
+#endif

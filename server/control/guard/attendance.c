@@ -1,0 +1,70 @@
+#include "server/control/guard/attendance.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+void attendance_note(struct attendance *attendance, uint64_t proxy_id, const char *actor_type, bool leaves,
+                     int64_t at_us)
+{
+    struct attendee *oldest = attendance->list;
+    for (struct attendee *each = attendance->list; each < attendance->list + attendance->count; each++) {
+        if (each->proxy_id == proxy_id && strcmp(each->actor_type, actor_type) == 0) {
+            each->last_us = at_us;
+            each->may_have_left = leaves;
+            return;
+        }
+        oldest = each->last_us < oldest->last_us ? each : oldest;
+    }
+    char *copy = strdup(actor_type);
+    if (copy != NULL) {
+        struct attendee *place = attendance->count < PROXIES_MAX ? &attendance->list[attendance->count++] : oldest;
+        free(place->actor_type);
+        *place = (struct attendee){proxy_id, copy, at_us, at_us, leaves};
+    }
+}
+
+void attendance_note_gap(struct attendance *attendance, int64_t since_us)
+{
+    for (size_t i = 0; i < attendance->count; i++) {
+        attendance->list[i].may_have_left |= since_us - attendance->list[i].last_us < PROXY_SILENT_US;
+    }
+}
+
+/* Takes the first successor that is free, so that later ones remain for proxies that fell silent later. */
+static bool take_successor(const struct attendance *attendance, const struct attendee *silent, bool *is_taken)
+{
+    const struct attendee *first = NULL;
+    for (size_t i = 0; i < attendance->count; i++) {
+        const struct attendee *each = &attendance->list[i];
+        if (!is_taken[i] && each->first_us > silent->last_us && strcmp(each->actor_type, silent->actor_type) == 0 &&
+            (first == NULL || each->first_us < first->first_us)) {
+            first = each;
+        }
+    }
+    if (first != NULL) {
+        is_taken[first - attendance->list] = true;
+    }
+    return first != NULL;
+}
+
+size_t attendance_missing(const struct attendance *attendance, int64_t now_us, const struct attendee *out[PROXIES_MAX])
+{
+    bool is_taken[PROXIES_MAX] = {false};
+    size_t count = 0;
+    for (const struct attendee *each = attendance->list; each < attendance->list + attendance->count; each++) {
+        const int64_t silent_us = now_us - each->last_us;
+        if (!each->may_have_left && silent_us >= PROXY_SILENT_US && silent_us < PROXY_MISSED_US &&
+            !take_successor(attendance, each, is_taken)) {
+            out[count++] = each;
+        }
+    }
+    return count;
+}
+
+void attendance_clear(struct attendance *attendance)
+{
+    for (size_t i = 0; i < attendance->count; i++) {
+        free(attendance->list[i].actor_type);
+    }
+    memset(attendance, 0, sizeof *attendance);
+}

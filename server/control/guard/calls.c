@@ -1,0 +1,503 @@
+/* Counts the calls that silos report with their heartbeats.
+ *
+ * The calls go into the table of traffic.c, and into the step of an open rollout if they are of one of its
+ * sides. The trackers exchange the counts of steps each second.
+ *
+ * A silo repeats a report if its heartbeat got no answer, perhaps at another tracker. So the trackers remember and
+ * exchange the numbers of the reports that they have counted. If there is no room for that number, the report is
+ * counted anyway. */
+#include "server/control/guard/calls.h"
+
+#include <stdlib.h>
+
+#include "base/minmax.h"
+#include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
+#include "server/mirror/rollouts/lineup.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+
+/* ---- the reports of silos ---- */
+
+#define KEPT_US INT64_C(600000000)
+#define SWEEP_EVERY_US INT64_C(60000000)
+#define TOLD_FOR_US INT64_C(60000000) /* a silo repeats a report sooner than this */
+
+/* What one heartbeat means for its calls. */
+struct report_facts {
+    bool is_repeated; /* they were counted already */
+    int64_t began_us; /* they lie between these times */
+    int64_t ended_us;
+    int64_t interval_us;       /* between the silo's heartbeats; 0: not known */
+    int64_t first_calls_us;    /* as in verdict_report, if the heartbeat has calls */
+    struct reporter *reporter; /* NULL: there was no room */
+};
+
+/* One process of a silo. */
+struct reporter {
+    uint64_t key;
+    uint64_t number;        /* of the last report that some tracker has counted */
+    int64_t known_us;       /* when this or another tracker last heard of it */
+    int64_t heard_us;       /* its last heartbeat to this tracker; INT64_MIN: none */
+    int64_t before_us;      /* the one before that */
+    int64_t first_calls_us; /* INT64_MAX: it has had none */
+    bool is_catching_up;    /* it ran before this tracker heard it, so its first two heartbeats may come at once */
+};
+
+/* Identifies a process of a silo. It keeps its instance id when it registers again. */
+static uint64_t key_of(const struct registry_silo *silo)
+{
+    return table_hash(silo->id, silo->instance_id.len > 0 ? table_hash(silo->instance_id, 0) : silo->incarnation);
+}
+
+/* Returns the time between two heartbeats, which is a third of the lease. */
+static int64_t due_every_us(const struct registry_silo *silo)
+{
+    return (int64_t)silo->lease_ttl_ms * 1000 / 3;
+}
+
+static bool has_reporter_key(const void *item, const void *key)
+{
+    return ((const struct reporter *)item)->key == *(const uint64_t *)key;
+}
+
+/* Forgets the processes that no tracker has heard since this time. */
+static void forget_before(struct reports *reports, int64_t before_us)
+{
+    struct reporter *reporter;
+    size_t cursor = 0;
+    while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
+        if (reporter->known_us < before_us) {
+            table_remove_at(&reports->reporters, &cursor);
+            free(reporter);
+        }
+    }
+}
+
+static void reports_deinit(struct reports *reports)
+{
+    forget_before(reports, INT64_MAX);
+    table_deinit(&reports->reporters);
+}
+
+/* Finds the process, or adds it. NULL: there is no room. */
+static struct reporter *find_reporter(struct reports *reports, const struct registry *registry, uint64_t key,
+                                      int64_t now_us)
+{
+    struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
+    if (reporter != NULL) {
+        return reporter;
+    }
+    if (now_us - reports->swept_us >= SWEEP_EVERY_US) {
+        reports->swept_us = now_us;
+        forget_before(reports, now_us - KEPT_US);
+    }
+    bool has_room = reports->reporters.count < 2 * (size_t)registry_limits(registry)->silos + 1000;
+    reporter = has_room && table_reserve(&reports->reporters, 1) == QVT_OK ? malloc(sizeof *reporter) : NULL;
+    if (reporter != NULL) {
+        *reporter = (struct reporter){
+            .key = key, .known_us = now_us, .heard_us = INT64_MIN, .before_us = INT64_MIN, .first_calls_us = INT64_MAX};
+        table_add(&reports->reporters, key, reporter);
+    }
+    return reporter;
+}
+
+static int64_t find_age_us(const struct reports *reports, const struct registry_silo *silo)
+{
+    int64_t age_us = store_wall_us(reports->store) - silo->started_at_us;
+    return age_us < 0 ? 0 : age_us;
+}
+
+/* Notes an answered heartbeat, and returns what it means for its calls. If this tracker has not heard the process
+ * before, its calls may date from its start. A lower number of the report is a repeat, unless the silo has no instance
+ * id and may be a new process. The interval is the shorter of the last two, so that one late heartbeat does not stretch
+ * it. */
+static struct report_facts reports_note(struct reports *reports, const struct registry *registry,
+                                        const struct registry_silo *silo,
+                                        const Quark__Version__V1__HeartbeatRequest *heartbeat)
+{
+    uint64_t number = heartbeat->report;
+    int64_t now_us = store_monotonic_us(reports->store);
+    struct reporter *reporter = find_reporter(reports, registry, key_of(silo), now_us);
+    bool is_first = reporter == NULL || reporter->heard_us == INT64_MIN;
+    int64_t before_us = is_first ? now_us - find_age_us(reports, silo) : reporter->heard_us;
+    struct report_facts facts = {.began_us =
+                                     is_first ? now_us - shorter_of(now_us - before_us, due_every_us(silo)) : before_us,
+                                 .ended_us = now_us,
+                                 .first_calls_us = before_us,
+                                 .reporter = reporter};
+    if (reporter == NULL) {
+        return facts;
+    }
+    facts.first_calls_us = earlier_of(reporter->first_calls_us, before_us);
+    facts.is_repeated =
+        number != 0 && (number == reporter->number || (number < reporter->number && silo->instance_id.len > 0));
+    if (is_first) {
+        reporter->is_catching_up = now_us - before_us > 2 * due_every_us(silo);
+    } else if (reporter->before_us != INT64_MIN) {
+        int64_t gap_us = now_us - reporter->heard_us;
+        facts.interval_us = reporter->is_catching_up ? 0 : shorter_of(gap_us, reporter->heard_us - reporter->before_us);
+        reporter->is_catching_up = false;
+    }
+    reporter->known_us = now_us;
+    if (!facts.is_repeated) {
+        reporter->number = number != 0 ? number : reporter->number;
+        reporter->before_us = reporter->heard_us;
+        reporter->heard_us = now_us;
+    }
+    return facts;
+}
+
+bool reports_are_in(const struct reports *reports, const struct registry_silo *silo, int64_t since_us)
+{
+    uint64_t key = key_of(silo);
+    const struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
+    return (reporter != NULL && reporter->before_us >= since_us) ||
+           store_monotonic_us(reports->store) - since_us >= 2 * due_every_us(silo);
+}
+
+/* Appends a field for each process whose numbered report this tracker has just counted. A silo that gets no answer repeats its
+ * report at another tracker, which must not count it again. */
+static void reports_tell(const struct reports *reports, uint32_t field, struct encoder *encoder)
+{
+    int64_t since_us = store_monotonic_us(reports->store) - TOLD_FOR_US;
+    const struct reporter *reporter;
+    size_t cursor = 0;
+    while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
+        if (reporter->number != 0 && reporter->heard_us >= since_us) {
+            size_t offset = encode_begin(encoder);
+            encode_fixed64(encoder, COUNTED_REPORT_FIELD_KEY, reporter->key);
+            encode_uint(encoder, COUNTED_REPORT_FIELD_NUMBER, reporter->number);
+            encode_end(encoder, field, offset);
+        }
+    }
+}
+
+/* Takes the content of such a field from another tracker. */
+static void reports_hear(struct reports *reports, const struct registry *registry, qvt_slice told)
+{
+    int64_t now_us = store_monotonic_us(reports->store);
+    struct wire_field fields[COUNTED_REPORT_FIELD_NUMBER + 1];
+    struct reporter *reporter = wire_read_fields(told, fields, COUNTED_REPORT_FIELD_NUMBER + 1)
+                                    ? find_reporter(reports, registry, fields[COUNTED_REPORT_FIELD_KEY].value, now_us)
+                                    : NULL;
+    if (reporter != NULL && fields[COUNTED_REPORT_FIELD_NUMBER].value > reporter->number) {
+        reporter->number = fields[COUNTED_REPORT_FIELD_NUMBER].value;
+        reporter->known_us = now_us;
+    }
+}
+
+/* ---- the types that are counted ---- */
+
+#define TELL_EVERY_US INT64_C(1000000)
+
+/* The counts of a tracker that has ended are used for so long. */
+#define CALLS_TTL_MS 600000
+
+/* Two services may have a type in common, so a type may be in several rollouts. */
+struct counted_name {
+    uint64_t rollout;
+    qvt_slice actor_type;
+};
+
+static bool has_name(const void *item, const void *key)
+{
+    const struct calls_of_type *type = item;
+    const struct counted_name *name = key;
+    return type->step->rollout == name->rollout && qvt_slice_equal(type->actor_type, name->actor_type);
+}
+
+static struct calls_of_type *find_type(const struct calls *calls, uint64_t rollout, qvt_slice actor_type)
+{
+    const struct counted_name name = {rollout, actor_type};
+    return calls->types.count == 0 ? NULL : table_find(&calls->types, table_hash(actor_type, rollout), has_name, &name);
+}
+
+void calls_add(struct calls *calls, struct calls_of_type *type)
+{
+    table_add(&calls->types, table_hash(type->actor_type, type->step->rollout), type);
+}
+
+void calls_remove(struct calls *calls, const struct calls_of_type *type)
+{
+    table_remove(&calls->types, table_hash(type->actor_type, type->step->rollout), type);
+}
+
+static const struct registry *registry_of(const struct calls *calls)
+{
+    return replica_registry(calls->exchange.replica);
+}
+
+/* ---- what trackers tell each other ---- */
+
+enum { TYPE_FIELDS = COUNTED_STEP_FIELD_PINS + 1 };
+
+static uint32_t share_of(const struct calls *calls, const struct calls_of_type *type)
+{
+    const struct registry_type_state *state = registry_type_state(registry_of(calls), type->actor_type);
+    return state == NULL ? 0 : state->placement.basis_points;
+}
+
+/* Writes the target's calls into `field`, and those of the current version into the next field. */
+static void tell_sides(struct encoder *encoder, uint32_t field, const struct comparison_sides *sides)
+{
+    exchange_put_calls(encoder, field, &sides->target);
+    exchange_put_calls(encoder, field + 1, &sides->current);
+}
+
+static void tell_type(const struct calls *calls, const struct calls_of_type *type, struct encoder *encoder)
+{
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, COUNTED_STEP_FIELD_ACTOR_TYPE, type->actor_type);
+    encode_uint(encoder, COUNTED_STEP_FIELD_ROLLOUT, type->step->rollout);
+    encode_uint(encoder, COUNTED_STEP_FIELD_SHARE, share_of(calls, type));
+    tell_sides(encoder, COUNTED_STEP_FIELD_TARGET, &type->own.step);
+    encode_uint(encoder, COUNTED_STEP_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us);
+    encode_uint(encoder, COUNTED_STEP_FIELD_STEP, type->step->step);
+    encode_uint(encoder, COUNTED_STEP_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us);
+    encode_uint(encoder, COUNTED_STEP_FIELD_SUSPICION, type->suspicion);
+    tell_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted);
+    tell_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh);
+    encode_uint(encoder, COUNTED_STEP_FIELD_PINS, type->own.has_pins);
+    encode_end(encoder, CALLS_FIELD_TYPES, offset);
+}
+
+static void tell_calls(void *data, struct encoder *encoder)
+{
+    const struct calls *calls = data;
+    const struct calls_of_type *type;
+    size_t cursor = 0;
+    while ((type = table_next(&calls->types, &cursor)) != NULL) {
+        tell_type(calls, type, encoder);
+    }
+    reports_tell(&calls->reports, CALLS_FIELD_REPORTS, encoder);
+}
+
+static void hear_sides(struct comparison_sides *sum, const struct wire_field *target_and_current)
+{
+    exchange_add_calls(&sum->target, target_and_current[0].bytes);
+    exchange_add_calls(&sum->current, target_and_current[1].bytes);
+}
+
+/* Whether another tracker's counts are of this tracker's step. It may be a step ahead or behind. */
+static bool is_same_step(const struct calls *calls, const struct calls_of_type *type, const struct wire_field *fields)
+{
+    const struct calls_step *step = type->step;
+    if (fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == 0) {
+        return fields[COUNTED_STEP_FIELD_ROLLOUT].value == step->rollout &&
+               fields[COUNTED_STEP_FIELD_SHARE].value == share_of(calls, type);
+    }
+    return (int64_t)fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == step->started_at_us &&
+           fields[COUNTED_STEP_FIELD_STEP].value == step->step;
+}
+
+static void hear_type(struct calls *calls, qvt_slice message)
+{
+    struct wire_field fields[TYPE_FIELDS];
+    struct calls_of_type *type =
+        wire_read_fields(message, fields, TYPE_FIELDS)
+            ? find_type(calls, fields[COUNTED_STEP_FIELD_ROLLOUT].value, fields[COUNTED_STEP_FIELD_ACTOR_TYPE].bytes)
+            : NULL;
+    if (type == NULL || !is_same_step(calls, type, fields)) {
+        return;
+    }
+    hear_sides(&type->others.step, &fields[COUNTED_STEP_FIELD_TARGET]);
+    if ((int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value > type->others.interval_us) {
+        type->others.interval_us = (int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value;
+    }
+    type->others.has_pins |= fields[COUNTED_STEP_FIELD_PINS].value != 0;
+    if (fields[COUNTED_STEP_FIELD_SUSPICION].value == type->suspicion) {
+        hear_sides(&type->others.doubted, &fields[COUNTED_STEP_FIELD_DOUBTED_TARGET]);
+        hear_sides(&type->others.fresh, &fields[COUNTED_STEP_FIELD_FRESH_TARGET]);
+    }
+}
+
+static void hear_calls(void *data, const struct store_value *values, size_t count)
+{
+    struct calls *calls = data;
+    struct calls_of_type *type;
+    size_t cursor = 0;
+    while ((type = table_next(&calls->types, &cursor)) != NULL) {
+        type->others = (struct verdict_counts){.interval_us = 0};
+    }
+    for (size_t i = 0; i < count; i++) {
+        qvt_slice rest = values[i].value;
+        struct wire_field field;
+        while (wire_next(&rest, &field)) {
+            if (field.number == CALLS_FIELD_TYPES) {
+                hear_type(calls, field.bytes);
+            } else if (field.number == CALLS_FIELD_REPORTS) {
+                reports_hear(&calls->reports, registry_of(calls), field.bytes);
+            }
+        }
+    }
+    calls->has_changed = calls->has_changed || count > 0;
+}
+
+static const struct exchange_subject SUBJECT = {
+    .key = "calls", .ttl_ms = CALLS_TTL_MS, .tell = tell_calls, .hear = hear_calls};
+
+/* ---- life ---- */
+
+void calls_init(struct calls *calls, struct replica *replica, struct store *store, const char *tracker)
+{
+    *calls = (struct calls){.reports = {.store = store}};
+    traffic_init(&calls->traffic, replica, store, tracker);
+    ballots_init(&calls->ballots, replica, store, tracker);
+    exchange_init(&calls->exchange, &SUBJECT, calls, replica, store, tracker);
+}
+
+void calls_deinit(struct calls *calls)
+{
+    reports_deinit(&calls->reports);
+    traffic_deinit(&calls->traffic);
+    table_deinit(&calls->types);
+}
+
+void calls_turn(struct calls *calls, int64_t now_us)
+{
+    traffic_turn(&calls->traffic, now_us);
+    if (calls->types.count > 0) {
+        exchange_turn(&calls->exchange, now_us, TELL_EVERY_US);
+    }
+    if (!list_is_empty(&calls->ballots.all)) {
+        exchange_turn(&calls->ballots.exchange, now_us, TELL_EVERY_US);
+    }
+}
+
+int64_t calls_deadline_us(const struct calls *calls)
+{
+    int64_t due_us = calls->types.count > 0 ? exchange_deadline_us(&calls->exchange) : INT64_MAX;
+    if (!list_is_empty(&calls->ballots.all)) {
+        due_us = earlier_of(due_us, exchange_deadline_us(&calls->ballots.exchange));
+    }
+    return earlier_of(due_us, traffic_deadline_us(&calls->traffic));
+}
+
+/* ---- counting ---- */
+
+/* NULL: no open rollout compares the silo's calls of this type. */
+static struct calls_of_type *find_compared(const struct calls *calls, const struct registry_silo *silo,
+                                           qvt_slice actor_type, bool *is_target)
+{
+    const struct rollout_place place = calls->types.count == 0
+                                           ? (struct rollout_place){.rollout = NULL}
+                                           : registry_rollout_place(registry_of(calls), silo, actor_type);
+    *is_target = place.side == ROLLOUT_SIDE_TARGET;
+    return place.rollout == NULL ? NULL : find_type(calls, place.rollout->number, actor_type);
+}
+
+static void count_methods(struct calls *calls, const struct registry_silo *silo, const struct report_facts *facts,
+                          const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
+{
+    bool is_target;
+    const struct calls_of_type *type = find_compared(calls, silo, qvt_slice_text(count->actor_type), &is_target);
+    if (type != NULL && type->step->ballot != NULL) {
+        struct ballot *ballot = type->step->ballot;
+        const struct votes_report from = {.type = type->index, .is_target = is_target, .has_pins = type->own.has_pins};
+        ballot->cold.since_us = later_of(ballot->cold.since_us, is_target ? facts->first_calls_us : INT64_MIN);
+        ballot_note_methods(ballot, from, facts->began_us, count, compared);
+    }
+}
+
+static void count_for_rollout(struct calls *calls, const struct registry_silo *silo, qvt_slice actor_type,
+                              struct verdict_report *report)
+{
+    struct calls_of_type *type = find_compared(calls, silo, actor_type, &report->is_target);
+    if (type != NULL) {
+        verdict_count(&type->own, report, type->step->cold, type->suspected_us);
+        calls->has_changed = true;
+    }
+}
+
+/* Returns how many actors were called. Older silos do not report that, so their actors in memory count instead. */
+static uint32_t count_actors(uint32_t called, const Quark__Version__V1__Activity *activity)
+{
+    uint32_t in_memory = activity == NULL ? 0 : activity->actors;
+    return called > 0 ? called : in_memory > 0 ? in_memory : VERDICT_MANY_ACTORS;
+}
+
+/* Without credentials, silos count as one team if their first actor type is the same. */
+static uint8_t team_of(const struct registry_silo *silo)
+{
+    qvt_slice versions = silo->versions, first;
+    return silo->team == 0 && silo_view_next_type(&versions, &first) ? silo_view_team(first) : silo->team;
+}
+
+static void count_calls(struct calls *calls, const struct registry_silo *silo, const struct traffic_names *names,
+                        const struct report_facts *facts, const struct joined_calls *joined,
+                        const Quark__Version__V1__Activity *activity)
+{
+    struct verdict_report report = {.calls = joined->visitors,
+                                    .began_us = facts->began_us,
+                                    .ended_us = facts->ended_us,
+                                    .interval_us = facts->interval_us,
+                                    .first_calls_us = facts->first_calls_us,
+                                    .has_pins = joined->has_pins};
+    if (comparison_count(&report.calls) > 0) {
+        traffic_note(&calls->traffic, names, team_of(silo), &report, count_actors(joined->actors, activity));
+        if (facts->reporter != NULL) {
+            facts->reporter->first_calls_us = facts->first_calls_us;
+        }
+    }
+    report.calls = joined->compared;
+    report.interval_us = comparison_count(&report.calls) > 0 ? report.interval_us : 0;
+    count_for_rollout(calls, silo, names->actor_type, &report);
+}
+
+bool calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
+                const Quark__Version__V1__HeartbeatRequest *heartbeat)
+{
+    const struct report_facts facts = reports_note(&calls->reports, registry_of(calls), silo, heartbeat);
+    const struct placement_build *build = registry_silo_build(registry_of(calls), silo);
+    const bool has_proxies = proxies != NULL && proxies_begin_heartbeat(proxies);
+    struct traffic_names names = {.service = {NULL, 0}};
+    if (build != NULL && !build->is_unnamed && (heartbeat->n_calls > 0 || has_proxies)) {
+        const struct silo_build own = silo_view_build(silo);
+        names = (struct traffic_names){.service = own.service,
+                                       .build = own.build_id.len > 0 ? own.build_id : silo_main_version(silo)};
+    }
+    for (size_t i = 0; i < heartbeat->n_calls; i++) {
+        const Quark__Version__V1__CallCount *count = heartbeat->calls[i];
+        struct semver version;
+        names.actor_type = qvt_slice_text(count->actor_type);
+        names.version = qvt_slice_text(count->version[0] == '\0' && silo->has_service ? "0" : count->version);
+        if ((count->ok | count->failed) == 0 || !semver_read(&version, names.version) ||
+            !placement_is(registry_silo_semver(registry_of(calls), silo, names.actor_type), &version)) {
+            continue;
+        }
+        struct joined_calls joined = {.actors = count->actors};
+        comparison_add(&joined.visitors, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
+        joined.compared = joined.visitors;
+        if (count->n_methods > 0 && !facts.is_repeated) {
+            count_methods(calls, silo, &facts, count, &joined.compared);
+        }
+        if (has_proxies) {
+            (void)proxies_join_calls(proxies, silo, names.actor_type, heartbeat->report, &joined);
+        }
+        if (!facts.is_repeated) {
+            count_calls(calls, silo, &names, &facts, &joined, heartbeat->activity);
+        }
+    }
+    struct silo_view_version offer;
+    for (qvt_slice rest = silo->versions; has_proxies && silo_view_next_version(&rest, &offer);) {
+        struct joined_calls joined = {.actors = 0};
+        names.actor_type = offer.actor_type;
+        names.version = offer.plain.len > 0 ? offer.plain : qvt_slice_text("0");
+        if (proxies_join_calls(proxies, silo, offer.actor_type, heartbeat->report, &joined) && !facts.is_repeated) {
+            count_calls(calls, silo, &names, &facts, &joined, heartbeat->activity);
+        }
+    }
+    return calls->types.count > 0 && build != NULL &&
+           registry_open_rollout(registry_of(calls), build_service(build)->image) != NULL;
+}
+
+struct verdict_counts calls_sum(const struct calls_of_type *type)
+{
+    struct verdict_counts sum = type->own;
+    comparison_join_sides(&sum.step, &type->others.step);
+    comparison_join_sides(&sum.doubted, &type->others.doubted);
+    comparison_join_sides(&sum.fresh, &type->others.fresh);
+    sum.interval_us = type->others.interval_us > sum.interval_us ? type->others.interval_us : sum.interval_us;
+    sum.has_pins |= type->others.has_pins;
+    return sum;
+}

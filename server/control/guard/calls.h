@@ -1,0 +1,72 @@
+/* Counts the calls that silos report with their heartbeats: for the baseline, for charts, and for the steps of open rollouts. On a store that
+ * trackers share, each of them also knows what the others were told. */
+#ifndef QVT_SERVER_CONTROL_GUARD_CALLS_H
+#define QVT_SERVER_CONTROL_GUARD_CALLS_H
+
+#include "server/mirror/registry.h"
+#include "server/record/table.h"
+#include "server/store/store.h"
+#include "server/control/guard/proxies.h"
+#include "server/control/guard/traffic.h"
+#include "server/control/guard/votes.h"
+
+/* When each process of a silo sent heartbeats to this tracker, and which of its reports were counted. Times:
+ * store_monotonic_us. */
+struct reports {
+    struct store *store;
+    struct table reporters; /* struct reporter */
+    int64_t swept_us;
+};
+
+/* Whether the silo has sent two heartbeats since then, or had the time for them. */
+bool reports_are_in(const struct reports *reports, const struct registry_silo *silo, int64_t since_us);
+
+/* The step for which the calls of a rollout's types are counted. Times: store_monotonic_us. */
+struct calls_step {
+    uint64_t rollout;
+    int64_t started_at_us; /* of the rollout, by the wall clock; a new cluster reuses the numbers of rollouts */
+    uint32_t step;
+    struct verdict_cold cold;
+    struct ballot *ballot; /* NULL: the rollout has no service */
+};
+
+/* The calls of one type in the step that runs. Its owner sets it up, and clears the counts that are outdated. */
+struct calls_of_type {
+    const struct calls_step *step;
+    qvt_slice actor_type;
+    uint32_t index;       /* among the rollout's types */
+    uint64_t suspicion;   /* the revision that raised it; 0: there is none */
+    int64_t suspected_us; /* as for verdict_count */
+    struct verdict_counts own;
+    struct verdict_counts others;
+};
+
+struct calls {
+    struct table types; /* struct calls_of_type */
+    struct reports reports;
+    struct traffic traffic;
+    struct ballots ballots;
+    struct exchange exchange;
+    bool has_changed; /* calls of an open rollout were counted; the one who judges them clears it */
+};
+
+/* Everything is borrowed. The calls must stay until the replica is closed. */
+void calls_init(struct calls *calls, struct replica *replica, struct store *store, const char *tracker);
+void calls_deinit(struct calls *calls);
+
+void calls_turn(struct calls *calls, int64_t now_us);
+int64_t calls_deadline_us(const struct calls *calls);
+
+/* Counts for the type until calls_remove. It is borrowed. There is room in calls->types (table_reserve). */
+void calls_add(struct calls *calls, struct calls_of_type *type);
+void calls_remove(struct calls *calls, const struct calls_of_type *type);
+
+/* The heartbeat of the silo was answered. Calls of a type count only if the silo offers the type at this version.
+ * The proxies add the calls that they have seen. They may be NULL. Returns whether the silo's service has an open rollout. */
+bool calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
+                const Quark__Version__V1__HeartbeatRequest *heartbeat);
+
+/* The counts of all trackers. */
+struct verdict_counts calls_sum(const struct calls_of_type *type);
+
+#endif

@@ -1,0 +1,69 @@
+#include "server/control/guard/fallback.h"
+
+#include "server/mirror/rollouts/lineup.h"
+
+/* The fallback of a service is its most trusted build with silos, the target aside. */
+static struct traffic_key find_fallback_key(const struct traffic *traffic, const rollout_message *rollout,
+                                            const rollout_type_message *type)
+{
+    const struct registry_service *service =
+        registry_service(replica_registry(traffic->exchange.replica), qvt_slice_text(rollout->service));
+    rollout_message from_fallback = *rollout;
+    for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
+        build_message *build = service->message->builds[i];
+        if (build->silos > 0 && !build->lacks_states && build->key != rollout->target_build->key) {
+            from_fallback.from_build = build;
+            break;
+        }
+    }
+    return traffic_key_of_side(&from_fallback, type, false);
+}
+
+/* Both sums end with the build's last call, so the smaller one is newer. It is taken if it has `enough` calls. */
+static void prefer_newer(struct comparison_calls *calls, const struct comparison_calls *other, uint64_t enough)
+{
+    if (comparison_count(other) >= enough && comparison_count(other) < comparison_count(calls)) {
+        *calls = *other;
+    }
+}
+
+static void replace_too_few(struct comparison_calls *calls, const struct comparison_calls *other)
+{
+    if (comparison_count(calls) < FALLBACK_CALLS_MIN && comparison_count(other) > comparison_count(calls)) {
+        *calls = *other;
+    }
+}
+
+struct fallback_type fallback_read_type(const struct traffic *traffic, const rollout_message *rollout,
+                                        const rollout_type_message *type, const struct verdict_counts *counts)
+{
+    const struct traffic_entry *fallback = traffic_find(traffic, find_fallback_key(traffic, rollout, type));
+    const struct traffic_entry *target = traffic_find(traffic, traffic_key_of_side(rollout, type, true));
+    const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
+    struct fallback_type out = {
+        .weight = (double)(1 + comparison_count(&counts->step.target) + comparison_count(&counts->step.current) +
+                           comparison_count(&past.steps.target) + comparison_count(&past.steps.current))};
+    if (fallback != target) { /* two builds with one id share an entry */
+        const struct traffic_period then = traffic_last_called(fallback);
+        out.fallback = traffic_sum(fallback, then);
+        out.target_then = traffic_sum(target, then);
+        out.target = traffic_sum(target, traffic_last_called(target));
+    }
+    /* A tracker that has just started has an empty table. It takes the newest step with calls, or the baseline. */
+    for (size_t i = type->n_steps + 1; i-- > 0;) {
+        const struct comparison_sides step = i == type->n_steps ? counts->step : rollout_read_step(type->steps[i]);
+        replace_too_few(&out.fallback, &step.current);
+        replace_too_few(&out.target, &step.target);
+    }
+    if (comparison_count(&out.fallback) == 0) {
+        out.fallback = past.baseline;
+    }
+    if (counts->step.current.left_out > 0 && comparison_count(&counts->step.current) >= FALLBACK_CALLS_MIN) {
+        out.fallback = counts->step.current; /* the table has the calls of earlier users too */
+    }
+    prefer_newer(&out.fallback, &counts->step.current, COMPARISON_CALLS_MIN);
+    prefer_newer(&out.target, &counts->step.target, COMPARISON_CALLS_MIN);
+    prefer_newer(&out.fallback, &counts->fresh.current, FALLBACK_CALLS_MIN);
+    prefer_newer(&out.target, &counts->fresh.target, COMPARISON_BAD_MIN);
+    return out;
+}

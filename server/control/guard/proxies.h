@@ -1,0 +1,71 @@
+/* What the proxies in front of silos report: which silos they still use, and how the calls ended. The store does not keep
+ * it. On a store that trackers share, each of them also knows what the others were told. */
+#ifndef QVT_SERVER_CONTROL_GUARD_PROXIES_H
+#define QVT_SERVER_CONTROL_GUARD_PROXIES_H
+
+#include "rules/guard/comparison.h"
+#include "server/mirror/registry.h"
+#include "server/record/table.h"
+#include "server/control/guard/attendance.h"
+#include "server/control/exchange.h"
+
+enum { PROXY_SILOS_MAX = 4096 };
+
+typedef Quark__Version__V1__ReportProxyRequest proxy_report;
+
+/* Times: store_monotonic_us. */
+struct proxies {
+    struct proxy {
+        proxy_report *report; /* the last one; one block of memory */
+        size_t size_bytes;    /* of that block */
+        int64_t heard_us;
+        bool is_own; /* the report came to this tracker */
+    } list[PROXIES_MAX];
+    size_t count;
+    struct table ledgers; /* struct ledger */
+    uint64_t heartbeats;  /* how many have begun */
+    struct exchange exchange;
+    struct attendance attendance;
+    int64_t began_us;   /* when the tracker started, or went on after a pause */
+    int64_t checked_us; /* when it last looked for silent proxies */
+    int64_t others_heard_us;
+    int64_t swept_us;
+};
+
+/* Everything is borrowed. The proxies must stay until the replica is closed. */
+void proxies_init(struct proxies *proxies, struct replica *replica, struct store *store, const char *tracker);
+void proxies_deinit(struct proxies *proxies);
+
+/* Keeps a copy of the report, which is valid, without its votes. RESOURCE_EXHAUSTED, NO_MEMORY. */
+QVT_MUST_CHECK qvt_status proxies_note(struct proxies *proxies, const proxy_report *report, qvt_error *error);
+
+/* Forgets silent proxies, and asks the other trackers for theirs. False: there may be proxies that the list lacks. */
+bool proxies_refresh(struct proxies *proxies);
+
+/* The same, at a slower pace. The tracker takes a turn that is seconds late for a pause of its own process. */
+void proxies_turn(struct proxies *proxies);
+int64_t proxies_deadline_us(const struct proxies *proxies);
+
+/* The report of the next proxy of the type, or NULL. Start with *cursor 0. */
+const proxy_report *proxies_next(const struct proxies *proxies, const char *actor_type, size_t *cursor);
+
+/* What the report says of the silo, or NULL. */
+const Quark__Version__V1__ProxiedCalls *proxy_report_find(const proxy_report *report, uint64_t incarnation);
+
+/* The calls of one type that count with one heartbeat. */
+struct joined_calls {
+    struct comparison_calls visitors; /* for baselines, charts and metrics */
+    struct comparison_calls compared; /* for the step of a rollout */
+    uint32_t actors;                  /* how many were called; 0: not known */
+    bool has_pins;
+};
+
+/* A heartbeat was answered. False: no proxy has reported on any silo. */
+bool proxies_begin_heartbeat(struct proxies *proxies);
+
+/* Joins the silo's own calls in *calls with those that proxies have reported since its last heartbeat. No call counts
+ * twice. number: the heartbeat's `report`. False: *calls is unchanged, as when this heartbeat has joined the type before. */
+bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *silo, qvt_slice actor_type,
+                        uint64_t number, struct joined_calls *calls);
+
+#endif

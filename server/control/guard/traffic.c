@@ -1,0 +1,613 @@
+/* Counts the calls that silos report: in minutes for baselines, and in points of 5 s for charts.
+ *
+ * Every 5 s, and sooner if an entry is new, each tracker tells the others its sums of the last 10 minutes. A baseline is
+ * this tracker's sum and the others' together. Sums from before a reset of the cluster are ignored.
+ *
+ * Every 2 s, each tracker tells the others the totals of the entries that had calls lately. A tracker adds to its
+ * points what these totals have gained since it last heard them. So a message that is lost or read twice does no harm.
+ * A tracker that starts later does not get the points from before.
+ *
+ * If room is short, entries that nobody needs any more are dropped. If that does not help, the calls of a new entry are
+ * not counted. A rollout from it then has no baseline, and `lost_us` tells the charts. */
+#include "server/control/guard/traffic.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/minmax.h"
+#include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
+#include "server/mirror/audit.h"
+#include "server/mirror/rollouts/lineup.h"
+#include "server/mirror/rollouts/version_facts.h"
+
+#define MINUTE_US INT64_C(60000000)
+#define RECENT_US (TRAFFIC_MINUTES * MINUTE_US)
+#define KEPT_US (60 * MINUTE_US)
+#define SWEEP_EVERY_US MINUTE_US
+#define CROWDED_US INT64_C(1000000)
+#define LISTEN_EVERY_US INT64_C(10000000) /* while nobody has reported calls */
+#define BASELINES_EVERY_US INT64_C(5000000)
+#define BASELINES_SOON_US INT64_C(500000)
+
+/* Charts wait at most so long for late reports. */
+#define DELAY_MAX_US INT64_C(20000000)
+
+#define SOURCES_MAX (4 * (size_t)TRAFFIC_ENTRIES_MAX)
+
+/* What one other tracker last told of one entry. */
+struct source {
+    uint64_t key;
+    struct comparison_calls calls;
+    int64_t until_us;
+};
+
+/* ---- time ---- */
+
+int64_t traffic_now_us(const struct traffic *traffic)
+{
+    return store_monotonic_us(traffic->exchange.store);
+}
+
+int64_t traffic_to_wall_us(const struct traffic *traffic)
+{
+    return store_wall_us(traffic->exchange.store) - traffic_now_us(traffic);
+}
+
+int64_t traffic_align_us(const struct traffic *traffic, int64_t time_us)
+{
+    return traffic->since_us + later_of(time_us - traffic->since_us, 0) / SERIES_INTERVAL_US * SERIES_INTERVAL_US;
+}
+
+struct traffic_period traffic_recent(const struct traffic *traffic)
+{
+    int64_t now_us = traffic_now_us(traffic);
+    return (struct traffic_period){traffic_align_us(traffic, now_us - (SERIES_POINTS - 1) * SERIES_INTERVAL_US),
+                                   traffic_align_us(traffic, now_us - traffic->delay_us)};
+}
+
+static void note_delay(struct traffic *traffic, int64_t delay_us, int64_t now_us)
+{
+    if (delay_us >= traffic->delay_us || now_us - traffic->delayed_us > DELAY_MAX_US) {
+        traffic->delay_us = delay_us < DELAY_MAX_US ? delay_us : DELAY_MAX_US;
+        traffic->delayed_us = now_us;
+    }
+}
+
+/* ---- keys and names ---- */
+
+/* Trackers of earlier releases compute the same hash. */
+struct traffic_key traffic_key_of_version(qvt_slice actor_type, const struct semver *version)
+{
+    return (struct traffic_key){version_key(actor_type, version)};
+}
+
+struct traffic_key traffic_key_of_build(qvt_slice actor_type, qvt_slice service, qvt_slice build)
+{
+    return (struct traffic_key){table_hash(actor_type, table_hash(build, table_hash(service, 0)))};
+}
+
+/* False: the names lack the type, or have neither a service nor a version. */
+static bool make_key(const struct traffic_names *names, struct traffic_key *out)
+{
+    struct semver version;
+    bool has_service = names->service.len > 0;
+    if (names->actor_type.len == 0 || (!has_service && !semver_read(&version, names->version))) {
+        return false;
+    }
+    *out = has_service ? traffic_key_of_build(names->actor_type, names->service, names->build)
+                       : traffic_key_of_version(names->actor_type, &version);
+    return true;
+}
+
+struct traffic_key traffic_key_of_side(const rollout_message *rollout, const rollout_type_message *type, bool is_target)
+{
+    const build_message *build = is_target ? rollout->target_build : rollout->from_build;
+    const qvt_slice actor_type = qvt_slice_text(type->actor_type);
+    const qvt_slice version = qvt_slice_text(is_target ? rollout_target(rollout, type) : type->from_version);
+    return build == NULL || build->unnamed
+               ? (struct traffic_key){version_text_key(actor_type, version)}
+               : traffic_key_of_build(actor_type, qvt_slice_text(rollout->service), qvt_slice_text(build_name(build)));
+}
+
+/* Copies the name to *at, which is all zero, and moves *at behind its NUL. */
+static char *put_name(char **at, qvt_slice name)
+{
+    char *copy = *at;
+    *at += name.len + 1;
+    return name.len == 0 ? copy : memcpy(copy, name.data, name.len);
+}
+
+static qvt_status name_entry(struct traffic_entry *entry, const struct traffic_names *names)
+{
+    struct semver_texts texts = {.plain = {.len = 0}};
+    if (names->service.len == 0) {
+        semver_texts(&texts, names->version, qvt_slice_make(NULL, 0));
+    }
+    char *at = calloc(1, names->actor_type.len + texts.plain.len + names->service.len + names->build.len + 4);
+    if (at == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    entry->actor_type = put_name(&at, names->actor_type);
+    entry->version = put_name(&at, texts.plain);
+    entry->service = put_name(&at, names->service);
+    entry->build = put_name(&at, names->build);
+    return QVT_OK;
+}
+
+/* ---- the table ---- */
+
+/* For entries and sources: both begin with their hash. */
+static bool has_hash(const void *item, const void *hash)
+{
+    return *(const uint64_t *)item == *(const uint64_t *)hash;
+}
+
+const struct traffic_entry *traffic_find(const struct traffic *traffic, struct traffic_key key)
+{
+    return table_find(&traffic->entries, key.hash, has_hash, &key.hash);
+}
+
+const struct traffic_entry *traffic_next(const struct traffic *traffic, size_t *cursor)
+{
+    const struct traffic_entry *entry;
+    do {
+        entry = table_next(&traffic->entries, cursor);
+    } while (entry != NULL && entry->actor_type == NULL);
+    return entry;
+}
+
+static const struct registry *registry_of(const struct traffic *traffic)
+{
+    return replica_registry(traffic->exchange.replica);
+}
+
+/* Whether the entry's silos have all left. */
+static bool is_abandoned(const struct traffic *traffic, const struct traffic_entry *entry)
+{
+    struct semver version;
+    if (entry->actor_type != NULL && entry->service[0] != '\0') {
+        const struct registry_service *service = registry_service(registry_of(traffic), qvt_slice_text(entry->service));
+        for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
+            if (service->message->builds[i]->silos > 0 &&
+                strcmp(build_name(service->message->builds[i]), entry->build) == 0) {
+                return false;
+            }
+        }
+        return service != NULL;
+    }
+    return entry->actor_type != NULL && semver_read(&version, qvt_slice_text(entry->version)) &&
+           registry_version_facts(registry_of(traffic), qvt_slice_text(entry->actor_type), &version).silos.living == 0;
+}
+
+/* Drops what has had no calls since before_us. INT64_MAX: drops everything. If room is short, abandoned entries go too. */
+static void forget_before(struct traffic *traffic, int64_t before_us, bool is_room_short)
+{
+    struct traffic_entry *entry;
+    struct source *source;
+    for (size_t cursor = 0; (entry = table_next(&traffic->entries, &cursor)) != NULL;) {
+        bool is_idle = entry->called_us < before_us && comparison_count(&entry->others.calls) == 0;
+        if (is_idle || before_us == INT64_MAX || (is_room_short && is_abandoned(traffic, entry))) {
+            table_remove_at(&traffic->entries, &cursor);
+            traffic->entries_by_team[entry->team]--;
+            free(entry->actor_type);
+            free(entry);
+        }
+    }
+    for (size_t cursor = 0; (source = table_next(&traffic->sources, &cursor)) != NULL;) {
+        if (source->until_us < before_us) {
+            table_remove_at(&traffic->sources, &cursor);
+            free(source);
+        }
+    }
+}
+
+static bool has_room(const struct traffic *traffic, uint8_t team)
+{
+    return traffic->entries_by_team[team] / 9 < TRAFFIC_ENTRIES_MAX - traffic->entries.count;
+}
+
+static bool make_room(struct traffic *traffic, uint8_t team)
+{
+    int64_t now_us = traffic_now_us(traffic);
+    size_t before = traffic->entries.count;
+    if (!has_room(traffic, team) && now_us >= traffic->crowded_us) {
+        forget_before(traffic, now_us - RECENT_US, true);
+        traffic->crowded_us = traffic->entries.count < before ? now_us : now_us + CROWDED_US;
+    }
+    return has_room(traffic, team);
+}
+
+/* Adds an item of this size that is all zero but for its hash. NULL: it does not fit, or there is no memory. */
+static void *add_item(struct traffic *traffic, struct table *table, bool fits, uint64_t hash, size_t size)
+{
+    uint64_t *item = fits && table_reserve(table, 1) == QVT_OK ? calloc(1, size) : NULL;
+    if (item == NULL) {
+        traffic->lost_us = traffic_now_us(traffic);
+        return NULL;
+    }
+    *item = hash;
+    table_add(table, hash, item);
+    return item;
+}
+
+/* Made when missing. NULL: there is no room. */
+static struct traffic_entry *find_entry(struct traffic *traffic, struct traffic_key key, uint8_t team)
+{
+    struct traffic_entry *entry = table_find(&traffic->entries, key.hash, has_hash, &key.hash);
+    if (entry == NULL &&
+        (entry = add_item(traffic, &traffic->entries, make_room(traffic, team), key.hash, sizeof *entry)) != NULL) {
+        entry->team = team;
+        entry->called_us = entry->own.until_us = INT64_MIN;
+        series_init(&entry->recent, traffic->since_us);
+        traffic->entries_by_team[team]++;
+    }
+    return entry;
+}
+
+/* The same by names. Also NULL if they are invalid. */
+static struct traffic_entry *find_named(struct traffic *traffic, const struct traffic_names *names, uint8_t team)
+{
+    struct traffic_key key;
+    struct traffic_entry *entry = make_key(names, &key) ? find_entry(traffic, key, team) : NULL;
+    return entry != NULL && (entry->actor_type != NULL || name_entry(entry, names) == QVT_OK) ? entry : NULL;
+}
+
+/* ---- counting ---- */
+
+static void add_to_points(struct traffic_entry *entry, const struct comparison_calls *calls, int64_t began_us,
+                          int64_t ended_us, int64_t now_us)
+{
+    entry->called_us = now_us;
+    series_slide(&entry->recent, now_us);
+    series_add(&entry->recent, calls, later_of(began_us, ended_us - TRAFFIC_SPAN_MAX_US), ended_us);
+}
+
+static uint32_t add_actors(uint32_t some, uint64_t more)
+{
+    return more < VERDICT_MANY_ACTORS - some ? some + (uint32_t)more : VERDICT_MANY_ACTORS;
+}
+
+static void add_to_minute(struct traffic_entry *entry, const struct verdict_report *report, uint32_t actors)
+{
+    int64_t number = report->ended_us / MINUTE_US;
+    struct traffic_minute *minute = &entry->minutes[number % TRAFFIC_MINUTES];
+    if (report->began_us >= entry->round_us) {
+        entry->round_us = report->ended_us;
+        entry->round_actors = 0;
+    }
+    entry->round_actors = add_actors(entry->round_actors, actors);
+    if (minute->number != number) {
+        *minute = (struct traffic_minute){.number = number};
+    }
+    comparison_join(&minute->calls, &report->calls);
+    minute->actors = entry->round_actors > minute->actors ? entry->round_actors : minute->actors;
+}
+
+void traffic_note(struct traffic *traffic, const struct traffic_names *names, uint8_t team,
+                  const struct verdict_report *report, uint32_t actors)
+{
+    struct traffic_entry *entry = find_named(traffic, names, team);
+    if (entry == NULL) {
+        return;
+    }
+    struct traffic_count *own = &entry->own;
+    if (own->until_us < report->ended_us - RECENT_US) {
+        entry->first_us = entry->round_us = report->began_us;
+        traffic->has_changed = true;
+    }
+    if (comparison_count(&own->calls) == 0) {
+        own->since_us = report->began_us;
+    }
+    comparison_join(&own->calls, &report->calls);
+    own->until_us = report->ended_us;
+    own->span_us = report->ended_us - report->began_us;
+    add_to_minute(entry, report, actors);
+    add_to_points(entry, &report->calls, report->began_us, report->ended_us, report->ended_us);
+    note_delay(traffic, own->span_us, report->ended_us);
+}
+
+/* ---- the newest calls ---- */
+
+/* How many of the entry's points begin before this time. NULL has none. */
+static int count_points_before(const struct traffic_entry *entry, int64_t time_us)
+{
+    const int64_t span_us = entry == NULL || time_us <= entry->recent.start_us ? 0 : time_us - entry->recent.start_us;
+    return (int)shorter_of((span_us + SERIES_INTERVAL_US - 1) / SERIES_INTERVAL_US, SERIES_POINTS);
+}
+
+struct traffic_period traffic_last_called(const struct traffic_entry *entry)
+{
+    enum { POINTS_MIN = 3, POINTS_MAX = 12 };
+    struct traffic_period period = {0, 0};
+    double calls = 0;
+    int points = 0;
+    for (int i = entry == NULL ? -1 : count_points_before(entry, entry->called_us) - 1; i >= 0; i--) {
+        if (entry->recent.points[i].calls > 0) {
+            period.start_us = entry->recent.start_us + i * SERIES_INTERVAL_US;
+            period.end_us = points == 0 ? period.start_us + SERIES_INTERVAL_US : period.end_us;
+            calls += (double)entry->recent.points[i].calls;
+        }
+        if (calls > 0 && ++points >= (calls < COMPARISON_CALLS_MIN ? POINTS_MAX : POINTS_MIN)) {
+            break;
+        }
+    }
+    return period;
+}
+
+struct comparison_calls traffic_sum(const struct traffic_entry *entry, struct traffic_period period)
+{
+    double calls = 0, failed = 0;
+    const int end = count_points_before(entry, period.end_us);
+    for (int i = count_points_before(entry, period.start_us); entry != NULL && i < end; i++) {
+        calls += (double)entry->recent.points[i].calls;
+        failed += (double)entry->recent.points[i].failed;
+    }
+    return (struct comparison_calls){.ok = (uint64_t)llround(calls - failed), .failed = (uint64_t)llround(failed)};
+}
+
+/* ---- baselines ---- */
+
+static struct rollout_baseline read_own(const struct traffic_entry *entry, int64_t now_us)
+{
+    struct rollout_baseline own = {.time_us = 0};
+    const struct comparison_calls *parts[TRAFFIC_MINUTES];
+    size_t count = 0;
+    int64_t oldest = now_us / MINUTE_US - TRAFFIC_MINUTES + 1;
+    for (int64_t number = oldest > 0 ? oldest : 0; number < oldest + TRAFFIC_MINUTES; number++) {
+        const struct traffic_minute *minute = &entry->minutes[number % TRAFFIC_MINUTES];
+        if (minute->number == number && comparison_count(&minute->calls) > 0) {
+            parts[count++] = &minute->calls;
+            own.actors = minute->actors > own.actors ? minute->actors : own.actors;
+            own.time_us = now_us - (entry->first_us > oldest * MINUTE_US ? entry->first_us : oldest * MINUTE_US);
+        }
+    }
+    own.calls = comparison_sum_usual(parts, count);
+    return own;
+}
+
+/* Trackers hear different silos during the same time. So their actors add up, and their times do not. */
+static void add_tracker(struct rollout_baseline *sum, int64_t time_us, uint64_t actors)
+{
+    sum->time_us = time_us > sum->time_us ? time_us : sum->time_us;
+    sum->actors = add_actors(sum->actors, actors);
+}
+
+struct rollout_baseline traffic_baseline(const struct traffic *traffic, struct traffic_key key)
+{
+    const struct traffic_entry *entry = traffic_find(traffic, key);
+    if (entry == NULL) {
+        return (struct rollout_baseline){.time_us = 0};
+    }
+    struct rollout_baseline sum = read_own(entry, traffic_now_us(traffic));
+    comparison_join(&sum.calls, &entry->others.calls);
+    add_tracker(&sum, entry->others.time_us, entry->others.actors);
+    return sum;
+}
+
+/* ---- the baselines that trackers tell each other ---- */
+
+enum { BASELINE_FIELDS = BASELINE_VERSION_FIELD_TEAM + 1 };
+
+static qvt_slice store_id_of(const struct traffic *traffic)
+{
+    return qvt_slice_text(registry_head(registry_of(traffic))->store_id);
+}
+
+static void tell_baselines(void *data, struct encoder *encoder)
+{
+    struct traffic *traffic = data;
+    const struct traffic_entry *entry;
+    traffic->has_changed = false;
+    encode_bytes(encoder, BASELINE_FIELD_STORE_ID, store_id_of(traffic));
+    encode_uint(encoder, BASELINE_FIELD_MADE_US, (uint64_t)store_wall_us(traffic->exchange.store));
+    for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
+        const struct rollout_baseline own = read_own(entry, traffic_now_us(traffic));
+        if (comparison_count(&own.calls) > 0) {
+            size_t offset = encode_begin(encoder);
+            encode_fixed64(encoder, BASELINE_VERSION_FIELD_KEY, entry->key.hash);
+            exchange_put_calls(encoder, BASELINE_VERSION_FIELD_CALLS, &own.calls);
+            encode_uint(encoder, BASELINE_VERSION_FIELD_TIME_US, (uint64_t)own.time_us);
+            encode_uint(encoder, BASELINE_VERSION_FIELD_ACTORS, own.actors);
+            encode_uint(encoder, BASELINE_VERSION_FIELD_TEAM, entry->team);
+            encode_end(encoder, BASELINE_FIELD_VERSIONS, offset);
+        }
+    }
+}
+
+static void hear_baseline(struct traffic *traffic, const struct wire_field *fields)
+{
+    const struct traffic_key key = {fields[BASELINE_VERSION_FIELD_KEY].value};
+    struct traffic_entry *entry = find_entry(traffic, key, (uint8_t)fields[BASELINE_VERSION_FIELD_TEAM].value);
+    if (entry != NULL) {
+        exchange_add_calls(&entry->others.calls, fields[BASELINE_VERSION_FIELD_CALLS].bytes);
+        add_tracker(&entry->others, (int64_t)fields[BASELINE_VERSION_FIELD_TIME_US].value,
+                    fields[BASELINE_VERSION_FIELD_ACTORS].value);
+    }
+}
+
+/* Whether these sums were made since the last reset of the cluster. A fail-over changes the store id too, and a tracker
+ * that died with it cannot tell its sums again. But only a reset empties the audit log. */
+static bool is_since_reset(const struct traffic *traffic, const struct wire_field *fields)
+{
+    const int64_t made_us = (int64_t)fields[BASELINE_FIELD_MADE_US].value;
+    struct image *oldest = registry_first_of_kind(registry_of(traffic), RECORD_KIND_AUDIT);
+    return made_us >= traffic->forgot_us &&
+           (qvt_slice_equal(fields[BASELINE_FIELD_STORE_ID].bytes, store_id_of(traffic)) ||
+            (oldest != NULL && audit_view(oldest).time_us < made_us));
+}
+
+static void hear_baselines(void *data, const struct store_value *values, size_t count)
+{
+    struct traffic *traffic = data;
+    struct traffic_entry *entry;
+    for (size_t cursor = 0; (entry = table_next(&traffic->entries, &cursor)) != NULL;) {
+        entry->others = (struct rollout_baseline){.time_us = 0};
+    }
+    for (size_t i = 0; i < count; i++) {
+        qvt_slice rest = values[i].value;
+        struct wire_field field, fields[BASELINE_FIELDS];
+        const bool counts = wire_read_fields(rest, fields, BASELINE_FIELD_VERSIONS) && is_since_reset(traffic, fields);
+        while (counts && wire_next(&rest, &field)) {
+            if (field.number == BASELINE_FIELD_VERSIONS && wire_read_fields(field.bytes, fields, BASELINE_FIELDS)) {
+                hear_baseline(traffic, fields);
+            }
+        }
+    }
+}
+
+static const struct exchange_subject BASELINES = {
+    .key = "baseline", .ttl_ms = RECENT_US / 1000, .tell = tell_baselines, .hear = hear_baselines};
+
+/* ---- the totals that trackers tell each other ---- */
+
+enum { TOTAL_FIELDS = TRAFFIC_VERSION_FIELD_TEAM + 1 };
+
+static void tell_total(const struct traffic_entry *entry, int64_t to_wall_us, struct encoder *encoder)
+{
+    const struct traffic_count *own = &entry->own;
+    size_t offset = encode_begin(encoder);
+    encode_text(encoder, TRAFFIC_VERSION_FIELD_ACTOR_TYPE, entry->actor_type);
+    encode_text(encoder, TRAFFIC_VERSION_FIELD_VERSION, entry->version);
+    encode_fixed64(encoder, TRAFFIC_VERSION_FIELD_COUNT, entry->key.hash ^ (uint64_t)own->since_us);
+    exchange_put_calls(encoder, TRAFFIC_VERSION_FIELD_CALLS, &own->calls);
+    encode_uint(encoder, TRAFFIC_VERSION_FIELD_SINCE_US, (uint64_t)(own->since_us + to_wall_us));
+    encode_uint(encoder, TRAFFIC_VERSION_FIELD_UNTIL_US, (uint64_t)(own->until_us + to_wall_us));
+    encode_uint(encoder, TRAFFIC_VERSION_FIELD_SPAN_US, (uint64_t)own->span_us);
+    encode_text(encoder, TRAFFIC_VERSION_FIELD_SERVICE, entry->service);
+    encode_text(encoder, TRAFFIC_VERSION_FIELD_BUILD, entry->build);
+    encode_uint(encoder, TRAFFIC_VERSION_FIELD_TEAM, entry->team);
+    encode_end(encoder, TRAFFIC_FIELD_VERSIONS, offset);
+}
+
+static void tell_totals(void *data, struct encoder *encoder)
+{
+    const struct traffic *traffic = data;
+    const struct traffic_entry *entry;
+    int64_t lately_us = traffic_now_us(traffic) - TRAFFIC_SPAN_MAX_US, to_wall_us = traffic_to_wall_us(traffic);
+    for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
+        if (entry->own.until_us > lately_us) {
+            tell_total(entry, to_wall_us, encoder);
+        }
+    }
+}
+
+/* The clock of the other tracker may be wrong. So its times are kept between a day ago and now. */
+static int64_t read_time_us(const struct traffic *traffic, const struct wire_field *field, int64_t now_us)
+{
+    uint64_t wall_us = (uint64_t)(now_us + traffic_to_wall_us(traffic));
+    uint64_t age_us = field->value < wall_us ? wall_us - field->value : 0;
+    return now_us - (age_us < 24 * (uint64_t)KEPT_US ? (int64_t)age_us : 24 * KEPT_US);
+}
+
+/* Made when missing. If its count began long ago, nobody knows when those calls were, so they are left out. NULL: no room. */
+static struct source *find_source(struct traffic *traffic, uint64_t key, const struct traffic_count *told,
+                                  int64_t now_us)
+{
+    struct source *source = table_find(&traffic->sources, key, has_hash, &key);
+    bool fits = traffic->sources.count < SOURCES_MAX;
+    if (source == NULL && (source = add_item(traffic, &traffic->sources, fits, key, sizeof *source)) != NULL) {
+        bool is_new = told->since_us >= later_of(traffic->since_us, now_us - TRAFFIC_SPAN_MAX_US);
+        *source = is_new ? (struct source){.key = key, .until_us = told->since_us}
+                         : (struct source){key, told->calls, told->until_us};
+    }
+    return source;
+}
+
+static void hear_total(struct traffic *traffic, const char *tracker, const struct wire_field *fields, int64_t now_us)
+{
+    const struct traffic_names names = {
+        fields[TRAFFIC_VERSION_FIELD_ACTOR_TYPE].bytes, fields[TRAFFIC_VERSION_FIELD_VERSION].bytes,
+        fields[TRAFFIC_VERSION_FIELD_SERVICE].bytes, fields[TRAFFIC_VERSION_FIELD_BUILD].bytes};
+    uint64_t span_us = fields[TRAFFIC_VERSION_FIELD_SPAN_US].value;
+    struct traffic_count told = {.since_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_SINCE_US], now_us),
+                                 .until_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_UNTIL_US], now_us),
+                                 .span_us = span_us < TRAFFIC_SPAN_MAX_US ? (int64_t)span_us : TRAFFIC_SPAN_MAX_US};
+    exchange_add_calls(&told.calls, fields[TRAFFIC_VERSION_FIELD_CALLS].bytes);
+    uint64_t key = table_hash(qvt_slice_text(tracker), fields[TRAFFIC_VERSION_FIELD_COUNT].value);
+    struct source *source = find_source(traffic, key, &told, now_us);
+    if (source == NULL || comparison_count(&told.calls) <= comparison_count(&source->calls)) {
+        return;
+    }
+    const struct comparison_calls gained = comparison_calls_since(&told.calls, &source->calls);
+    /* The entry may have been idle. Its new reports ended after the last exchange. */
+    int64_t began_us = later_of(source->until_us, told.until_us - told.span_us - (now_us - traffic->heard_us));
+    *source = (struct source){key, told.calls, told.until_us}; /* first, because making room may free the source */
+    struct traffic_entry *entry = find_named(traffic, &names, (uint8_t)fields[TRAFFIC_VERSION_FIELD_TEAM].value);
+    if (entry != NULL) {
+        add_to_points(entry, &gained, began_us, told.until_us, now_us);
+        note_delay(traffic, now_us - began_us + EXCHANGE_EVERY_US, now_us);
+    }
+}
+
+static void hear_totals(void *data, const struct store_value *values, size_t count)
+{
+    struct traffic *traffic = data;
+    int64_t now_us = traffic_now_us(traffic);
+    for (size_t i = 0; i < count; i++) {
+        qvt_slice rest = values[i].value;
+        struct wire_field field, fields[TOTAL_FIELDS];
+        while (wire_next(&rest, &field)) {
+            if (field.number == TRAFFIC_FIELD_VERSIONS && wire_read_fields(field.bytes, fields, TOTAL_FIELDS)) {
+                hear_total(traffic, values[i].replica, fields, now_us);
+            }
+        }
+    }
+    traffic->heard_us = now_us;
+}
+
+static const struct exchange_subject TOTALS = {
+    .key = "traffic", .ttl_ms = TRAFFIC_SPAN_MAX_US / 1000, .tell = tell_totals, .hear = hear_totals};
+
+/* ---- life ---- */
+
+static void begin_counting(struct traffic *traffic)
+{
+    traffic->since_us = traffic->heard_us = traffic->swept_us = traffic_now_us(traffic);
+    traffic->lost_us = traffic->crowded_us = INT64_MIN;
+}
+
+void traffic_init(struct traffic *traffic, struct replica *replica, struct store *store, const char *tracker)
+{
+    *traffic = (struct traffic){.delay_us = 0};
+    exchange_init(&traffic->exchange, &TOTALS, traffic, replica, store, tracker);
+    exchange_init(&traffic->baselines, &BASELINES, traffic, replica, store, tracker);
+    begin_counting(traffic);
+}
+
+void traffic_deinit(struct traffic *traffic)
+{
+    forget_before(traffic, INT64_MAX, false);
+    table_deinit(&traffic->entries);
+    table_deinit(&traffic->sources);
+}
+
+void traffic_forget(struct traffic *traffic)
+{
+    forget_before(traffic, INT64_MAX, false);
+    begin_counting(traffic);
+    traffic->forgot_us = store_wall_us(traffic->exchange.store);
+}
+
+void traffic_turn(struct traffic *traffic, int64_t now_us)
+{
+    if (now_us - traffic->swept_us >= SWEEP_EVERY_US) {
+        traffic->swept_us = now_us;
+        forget_before(traffic, now_us - KEPT_US, false);
+    }
+    if (traffic->entries.count > 0) {
+        exchange_turn(&traffic->baselines, now_us, traffic->has_changed ? BASELINES_SOON_US : BASELINES_EVERY_US);
+    }
+    exchange_turn(&traffic->exchange, now_us, traffic->entries.count > 0 ? EXCHANGE_EVERY_US : LISTEN_EVERY_US);
+}
+
+int64_t traffic_deadline_us(const struct traffic *traffic)
+{
+    int64_t due_us = exchange_deadline_us(&traffic->exchange);
+    if (traffic->entries.count == 0) {
+        return due_us;
+    }
+    return earlier_of(earlier_of(due_us, exchange_deadline_us(&traffic->baselines)),
+                      traffic->swept_us + SWEEP_EVERY_US);
+}

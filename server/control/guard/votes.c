@@ -1,0 +1,470 @@
+/* Keeps the votes of open rollouts, and says when they stop one.
+ *
+ * Proxies and silos send votes with their reports. The trackers merge their votes each second. rules/guard/tally.h counts them.
+ *
+ * A tracker publishes its votes in pages, and the numbers of calls apart from them. So a page stays the same while users
+ * repeat their votes, and the store does not send it again.
+ *
+ * The record keeps only the table of endpoints. After a restart, its rows stand in until the new votes say as much. If
+ * memory is out, the votes of a report are lost. */
+#include "server/control/guard/votes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
+#include "rules/guard/finding.h"
+#include "rules/guard/tally.h"
+
+#define TALLY_EVERY_US INT64_C(250000)
+#define PROXY_REPORT_US INT64_C(1000000) /* the time that a proxy's report covers */
+
+typedef Quark__Version__V1__EndpointCalls endpoint_calls;
+
+struct shown_row {
+    endpoint_message message;
+    Quark__Version__V1__VoteCounts sides[2];
+};
+
+/* Times: as in ballot_question. */
+struct ballot_box {
+    struct votes votes;
+    struct tally tally;
+    struct shown_row rows[ENDPOINT_COUNT];
+    endpoint_message *table[ENDPOINT_COUNT]; /* each is in `rows` or in the record */
+    size_t count;
+    bool has_changed; /* since the tally */
+    int64_t may_tally_us;
+    int64_t found_us; /* since when the tally has had its finding */
+};
+
+static bool open_box(struct ballot *ballot)
+{
+    if (ballot->box == NULL && (ballot->box = calloc(1, sizeof *ballot->box)) == NULL) {
+        return false;
+    }
+    ballot->box->has_changed = true;
+    return true;
+}
+
+void ballot_follow(struct ballot *ballot, const rollout_message *rollout)
+{
+    const uint32_t step_before = ballot->rollout != NULL ? ballot->rollout->step : rollout->step;
+    if (rollout->step != step_before) {
+        ballot->has_heard_all = false;
+    }
+
+    /* After a loss of data, the step may go back. The votes of later steps would then keep new votes out. */
+    if (ballot->box != NULL && rollout->step < step_before) {
+        free(ballot->box);
+        ballot->box = NULL;
+    } else if (ballot->box != NULL) {
+        ballot->box->has_changed = true;
+        ballot->box->may_tally_us = 0;
+    }
+    ballot->rollout = rollout;
+}
+
+void ballot_deinit(struct ballot *ballot)
+{
+    list_remove(&ballot->in_ballots);
+    free(ballot->box);
+}
+
+/* ---- reports ---- */
+
+static void add_votes(struct ballot *ballot, struct votes_report report, int64_t began_us, const endpoint_calls *calls)
+{
+    struct vote votes[VOTES_REPORTED_MAX];
+    if (!ballot->is_open || !open_box(ballot)) {
+        return;
+    }
+    for (size_t i = 0; i < calls->n_votes && i < VOTES_REPORTED_MAX; i++) {
+        const Quark__Version__V1__Vote *vote = calls->votes[i];
+        if (vote->slot < VOTES_SLOTS) {
+            votes[report.count++] = (struct vote){(uint16_t)vote->slot, (uint16_t)vote->status, vote->time_ms,
+                                                  (enum proto_vote_kind)vote->kind};
+        }
+    }
+    report.votes = votes;
+    report.calls = calls->calls;
+    report.step = (uint8_t)ballot->rollout->step;
+    report.is_cold = began_us < ballot->cold.since_us + ballot->cold.time_us;
+    votes_add(&ballot->box->votes, &report);
+}
+
+/* Two services may have a type in common. The report's number then chooses between their rollouts. */
+const rollout_message *ballots_note_proxy(struct ballots *ballots, const proxy_report *report)
+{
+    const int64_t began_us = store_monotonic_us(ballots->exchange.store) - PROXY_REPORT_US;
+    const rollout_message *found = NULL;
+    for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
+        struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
+        const rollout_type_message *type = rollout_find_type(ballot->rollout, qvt_slice_text(report->actor_type));
+        found = type != NULL ? ballot->rollout : found;
+        if (type == NULL || ballot->rollout->number != report->voted_rollout) {
+            continue;
+        }
+        struct votes_report from = {.has_pins = report->pins};
+        while (ballot->rollout->actor_types[from.type] != type) {
+            from.type++;
+        }
+        for (size_t i = 0; i < report->n_endpoints; i++) {
+            from.endpoint = report->endpoints[i]->endpoint;
+            from.is_target = report->endpoints[i]->target;
+            add_votes(ballot, from, began_us, report->endpoints[i]);
+        }
+        break;
+    }
+    return found;
+}
+
+void ballot_note_methods(struct ballot *ballot, struct votes_report from, int64_t began_us,
+                         const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
+{
+    struct endpoint_name name;
+    from.endpoint = name.text;
+    from.is_method = true;
+    for (size_t i = 0; i < count->n_methods && i < ENDPOINT_PLACES; i++) {
+        const endpoint_calls *method = count->methods[i];
+        if (!endpoint_is_valid(method->endpoint) || method->failed > method->calls) {
+            continue;
+        }
+        endpoint_name_method(&name, qvt_slice_text(count->actor_type), qvt_slice_text(method->endpoint));
+        add_votes(ballot, from, began_us, method);
+        struct comparison_calls calls = {.ok = 0};
+        comparison_add(&calls, method->calls - method->failed, method->failed, method->latency_buckets,
+                       method->n_latency_buckets);
+        if (endpoint_is_listed(rollout_tolerated_endpoints(ballot->rollout), name.text)) {
+            *compared = comparison_calls_since(compared, &calls);
+        } else if (ballot->box != NULL && votes_is_one_sided(&ballot->box->votes, name.text, from.is_target)) {
+            calls.ok = calls.failed = 0;
+            *compared = comparison_calls_since(compared, &calls);
+        }
+    }
+}
+
+/* ---- other trackers ---- */
+
+enum { TOLD_SLOT_BYTES = 7, PAGE_BYTES = 512 * 1024 };
+_Static_assert(2 + sizeof(struct votes_slot) == TOLD_SLOT_BYTES, "CountedVotes has this layout");
+
+static void put_uint16(struct encoder *encoder, uint16_t value)
+{
+    encode_raw(encoder, qvt_slice_make((const uint8_t[]){(uint8_t)value, (uint8_t)(value >> 8)}, 2));
+}
+
+static uint16_t read_uint16(const uint8_t *bytes)
+{
+    return (uint16_t)(bytes[0] | bytes[1] << 8);
+}
+
+/* The fields that each CountedVotes has. */
+static void tell_identity(struct encoder *encoder, const rollout_message *rollout, const char *name,
+                          const struct votes_endpoint *endpoint)
+{
+    encode_uint(encoder, COUNTED_VOTES_FIELD_ROLLOUT, rollout->number);
+    encode_uint(encoder, COUNTED_VOTES_FIELD_STARTED_AT_US, (uint64_t)timestamp_us(rollout->started_at));
+    encode_text(encoder, COUNTED_VOTES_FIELD_ENDPOINT, name);
+    encode_uint(encoder, COUNTED_VOTES_FIELD_TYPE, endpoint->type);
+    encode_uint(encoder, COUNTED_VOTES_FIELD_IS_METHOD, endpoint->is_method);
+}
+
+static void tell_calls(void *data, struct encoder *encoder)
+{
+    const struct ballots *ballots = data;
+    for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
+        const struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
+        for (size_t i = 0; ballot->box != NULL && i < ENDPOINT_COUNT; i++) {
+            const char *name = endpoint_table_name(&ballot->box->votes.table, i);
+            const struct votes_endpoint *endpoint = &ballot->box->votes.endpoints[i];
+            if (name[0] == '\0') {
+                continue;
+            }
+
+            const size_t offset = encode_begin(encoder);
+            tell_identity(encoder, ballot->rollout, name, endpoint);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_CURRENT_CALLS, endpoint->sides[false].calls);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_TARGET_CALLS, endpoint->sides[true].calls);
+            encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
+        }
+    }
+}
+
+static void tell_endpoint(struct encoder *encoder, const rollout_message *rollout, const char *name,
+                          const struct votes_endpoint *endpoint)
+{
+    const size_t offset = encode_begin(encoder);
+    for (size_t kind = 0; kind < VOTE_KIND_ARRAY_SIZE; kind++) {
+        put_uint16(encoder, endpoint->statuses[kind]);
+    }
+    encode_end(encoder, COUNTED_VOTES_FIELD_STATUSES, offset);
+    tell_identity(encoder, rollout, name, endpoint);
+
+    for (uint32_t side = 0; side < 2; side++) {
+        const size_t slots_offset = encode_begin(encoder);
+        for (size_t i = 0; i < VOTES_SLOTS; i++) {
+            const struct votes_slot *slot = &endpoint->sides[side].slots[i];
+            if (slot->kind != 0) {
+                put_uint16(encoder, (uint16_t)i);
+                encode_raw(encoder, qvt_slice_make(slot, sizeof *slot));
+            }
+        }
+        encode_end(encoder, COUNTED_VOTES_FIELD_CURRENT_SLOTS + side, slots_offset);
+    }
+    encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
+}
+
+/* If the page is full, the next one goes on with the other endpoints. */
+static size_t tell_votes(void *data, struct encoder *encoder)
+{
+    struct ballots *ballots = data;
+    const size_t page = ballots->page;
+    size_t seen = 0;
+
+    for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
+        const struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
+        for (size_t i = 0; ballot->box != NULL && i < ENDPOINT_COUNT; i++) {
+            const char *name = endpoint_table_name(&ballot->box->votes.table, i);
+            if (name[0] != '\0' && seen++ >= ballots->told) {
+                tell_endpoint(encoder, ballot->rollout, name, &ballot->box->votes.endpoints[i]);
+            }
+            if (encoder->out->len >= PAGE_BYTES) {
+                ballots->page++;
+                ballots->told = seen;
+                return page;
+            }
+        }
+    }
+
+    ballots->page = 0;
+    ballots->told = 0;
+    return page;
+}
+
+/* Leaves out the votes of a step that this tracker has not reached. It merges all pages again in that step. */
+static void hear_endpoint(struct ballot *ballot, const struct wire_field *fields)
+{
+    const qvt_slice text = fields[COUNTED_VOTES_FIELD_ENDPOINT].bytes;
+    const qvt_slice statuses = fields[COUNTED_VOTES_FIELD_STATUSES].bytes;
+    struct endpoint_name name = {""};
+    struct votes_endpoint told = {.type = (uint32_t)fields[COUNTED_VOTES_FIELD_TYPE].value,
+                                  .is_method = fields[COUNTED_VOTES_FIELD_IS_METHOD].value != 0};
+    if (text.len == 0 || text.len > ENDPOINT_NAME_MAX || !endpoint_is_valid(memcpy(name.text, text.data, text.len)) ||
+        told.type >= ballot->rollout->n_actor_types || !open_box(ballot)) {
+        return;
+    }
+    for (size_t kind = 0; kind < VOTE_KIND_ARRAY_SIZE && kind < statuses.len / 2; kind++) {
+        told.statuses[kind] = read_uint16(statuses.data + 2 * kind);
+    }
+    for (size_t side = 0; side < 2; side++) {
+        const qvt_slice slots = fields[COUNTED_VOTES_FIELD_CURRENT_SLOTS + side].bytes;
+        told.sides[side].calls = fields[COUNTED_VOTES_FIELD_CURRENT_CALLS + side].value;
+        for (size_t at = 0; at + TOLD_SLOT_BYTES <= slots.len; at += TOLD_SLOT_BYTES) {
+            struct votes_slot slot;
+            memcpy(&slot, slots.data + at + 2, sizeof slot);
+            if (slot.step <= ballot->rollout->step) {
+                told.sides[side].slots[read_uint16(slots.data + at) % VOTES_SLOTS] = slot;
+            }
+        }
+    }
+    votes_merge(&ballot->box->votes, name.text, &told);
+}
+
+/* NULL: the CountedVotes is of no open rollout. */
+static struct ballot *find_ballot(const struct ballots *ballots, const struct wire_field *fields)
+{
+    const uint64_t number = fields[COUNTED_VOTES_FIELD_ROLLOUT].value;
+    const int64_t started_at_us = (int64_t)fields[COUNTED_VOTES_FIELD_STARTED_AT_US].value;
+
+    for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
+        struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
+        if (number == ballot->rollout->number && started_at_us == timestamp_us(ballot->rollout->started_at)) {
+            return ballot;
+        }
+    }
+    return NULL;
+}
+
+/* Skips the votes that a ballot has merged already. It never skips calls, because they may have come before the votes that
+ * gave their endpoint a place. */
+static void hear_value(const struct ballots *ballots, const struct store_value *value)
+{
+    struct wire_field field, fields[COUNTED_VOTES_FIELD_TARGET_CALLS + 1];
+    for (qvt_slice rest = value->value; wire_next(&rest, &field);) {
+        if (field.number != VOTES_FIELD_ENDPOINTS ||
+            !wire_read_fields(field.bytes, fields, sizeof fields / sizeof fields[0])) {
+            continue;
+        }
+
+        struct ballot *ballot = find_ballot(ballots, fields);
+        const bool has_calls =
+            fields[COUNTED_VOTES_FIELD_CURRENT_CALLS].value > 0 || fields[COUNTED_VOTES_FIELD_TARGET_CALLS].value > 0;
+        if (ballot != NULL && (has_calls || !value->is_repeated || !ballot->has_heard_all)) {
+            hear_endpoint(ballot, fields);
+        }
+    }
+}
+
+static void hear_votes(void *data, const struct store_value *values, size_t count)
+{
+    struct ballots *ballots = data;
+    for (size_t i = 0; i < count; i++) {
+        hear_value(ballots, &values[i]);
+    }
+
+    for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
+        LIST_ENTRY(node, struct ballot, in_ballots)->has_heard_all = true;
+    }
+}
+
+void ballots_init(struct ballots *ballots, struct replica *replica, struct store *store, const char *tracker)
+{
+    static const struct exchange_subject subject = {
+        .key = "votes", .ttl_ms = 120000, .tell = tell_calls, .tell_page = tell_votes, .hear = hear_votes};
+    ballots->page = 0;
+    ballots->told = 0;
+    list_init(&ballots->all);
+    exchange_init(&ballots->exchange, &subject, ballots, replica, store, tracker);
+}
+
+/* ---- the table of endpoints ---- */
+
+static endpoint_message *show_row(struct shown_row *room, struct tally_row *row)
+{
+    for (size_t i = 0; i < 2; i++) {
+        const struct tally_side *side = &row->sides[i];
+        room->sides[i] =
+            (Quark__Version__V1__VoteCounts){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__vote_counts__descriptor),
+                                             .votes = side->votes,
+                                             .failed = side->of_kind[VOTE_KIND_FAILED],
+                                             .dropped = side->of_kind[VOTE_KIND_DROPPED],
+                                             .refused = side->of_kind[VOTE_KIND_REFUSED],
+                                             .redirected = side->of_kind[VOTE_KIND_REDIRECTED],
+                                             .empty = side->of_kind[VOTE_KIND_EMPTY],
+                                             .timed = side->timed,
+                                             .slow = side->of_kind[VOTE_KIND_SLOW],
+                                             .median_ms = side->median_ms};
+    }
+    room->message = (endpoint_message){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__compared_endpoint__descriptor),
+                                       .endpoint = row->endpoint.text,
+                                       .target = &room->sides[true],
+                                       .current = &room->sides[false],
+                                       .slow_above_ms = row->slow_above_ms,
+                                       .unseen = row->is_unseen,
+                                       .tolerated = row->is_tolerated};
+    return &room->message;
+}
+
+static uint32_t count_votes(const endpoint_message *row)
+{
+    return row->target == NULL || row->current == NULL ? 0 : row->target->votes + row->current->votes;
+}
+
+/* The record's row stands in if this tracker knows fewer votes, and these are too few to judge the target. */
+static void make_table(struct ballot_box *box, const rollout_message *rollout)
+{
+    for (box->count = 0; box->count < box->tally.count; box->count++) {
+        box->table[box->count] = show_row(&box->rows[box->count], &box->tally.rows[box->count]);
+    }
+    for (size_t i = 0; i < rollout->n_endpoints; i++) {
+        endpoint_message *noted = rollout->endpoints[i];
+        size_t at = 0;
+        while (at < box->tally.count && strcmp(box->table[at]->endpoint, noted->endpoint) != 0) {
+            at++;
+        }
+        if (at == box->tally.count && box->count < ENDPOINT_COUNT) {
+            box->table[box->count++] = noted;
+        } else if (at < box->tally.count && count_votes(noted) > count_votes(box->table[at]) &&
+                   box->tally.rows[at].sides[true].votes < VOTES_ENOUGH &&
+                   strcmp(noted->endpoint, box->tally.finding.endpoint.text) != 0) {
+            box->table[at] = noted;
+        }
+    }
+}
+
+/* ---- findings ---- */
+
+/* What the votes may show without stopping the rollout, after an operator has resumed this finding; NULL: nothing. The
+ * sums of calls cover all endpoints. */
+static finding_message *find_accepted(const comparison_message *resumed)
+{
+    static char all[1];
+    static finding_message failed = {.endpoint = all, .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_FAILED};
+    static finding_message slow = {.endpoint = all, .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW};
+    const enum comparison_verdict verdict = rollout_read_comparison(resumed).verdict;
+    if (resumed != NULL && finding_counts_votes(resumed)) {
+        return resumed->votes;
+    }
+    return verdict == COMPARISON_FAILS_MORE ? &failed : verdict == COMPARISON_SLOWER ? &slow : NULL;
+}
+
+static void make_tally(struct ballot_box *box, const rollout_message *rollout)
+{
+    const step_state_message *step = rollout_step_state(rollout);
+    const size_t in_step = step == NULL ? 0 : step->n_accepted;
+    const comparison_message *resumed = (int)rollout->state == ROLLOUT_STATE_FROZEN ? NULL : rollout->decision;
+    finding_message *accepted[2 * ROLLOUT_ACCEPTED_MAX];
+    size_t count = 0;
+    for (; count < rollout->n_accepted_findings && count < ROLLOUT_ACCEPTED_MAX; count++) {
+        accepted[count] = rollout->accepted_findings[count];
+    }
+    for (size_t i = 0; i <= in_step && i < ROLLOUT_ACCEPTED_MAX; i++) {
+        accepted[count] = find_accepted(i < in_step ? step->accepted[i] : resumed);
+        count += accepted[count] != NULL;
+    }
+    tally_make(&box->tally, &box->votes,
+               &(struct tally_question){.step = (uint8_t)rollout->step,
+                                        .tolerance = rollout_read_tolerance(rollout),
+                                        .tolerated = rollout_tolerated_endpoints(rollout),
+                                        .accepted = accepted,
+                                        .accepted_count = count});
+}
+
+/* Whether an endpoint of the current build fails for at least 3 users, and for more than 4 % of them. */
+static bool is_current_failing(const struct tally *tally)
+{
+    for (size_t i = 0; i < tally->count; i++) {
+        const struct tally_side *side = &tally->rows[i].sides[false];
+        if (side->of_kind[VOTE_KIND_FAILED] >= 3 && 25 * side->of_kind[VOTE_KIND_FAILED] > side->votes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A proxy reports both builds at once, so its finding needs no wait. But silos report at different moments. And if the
+ * current build fails too, only the next heartbeats show whether it is the worse one. */
+static unsigned flag_finding(const struct ballot_box *box, const struct ballot_question *question)
+{
+    const bool is_in_doubt = box->tally.finding.is_method || is_current_failing(&box->tally);
+    if (is_in_doubt && question->now_us - box->found_us < question->settle_us) {
+        return ROLLOUT_SUSPECTED;
+    }
+    if (is_in_doubt && question->is_fallback_worse) {
+        return 0;
+    }
+    return box->tally.finding.is_question ? ROLLOUT_QUESTIONED : ROLLOUT_OUTVOTED;
+}
+
+struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_question *question)
+{
+    const rollout_message *rollout = ballot->rollout;
+    struct ballot_box *box = ballot->box;
+    if (box == NULL) {
+        return (struct rollout_votes){.endpoints = rollout->endpoints, .count = rollout->n_endpoints};
+    }
+    const struct tally_finding *finding = &box->tally.finding;
+    if (box->has_changed && (question->needs_newest || question->now_us >= box->may_tally_us)) {
+        const enum comparison_verdict before = finding->verdict;
+        make_tally(box, rollout);
+        make_table(box, rollout);
+        box->found_us = finding->verdict == before ? box->found_us : question->now_us;
+        box->may_tally_us = question->now_us + TALLY_EVERY_US;
+        box->has_changed = false;
+    }
+    /* At 100 %, the current build votes only for moments. An outage of both builds would look like a fault of the target. */
+    const bool counts = tally_stops(finding, question->is_time_over) && rollout_next_basis_points(rollout) != 0;
+    return (struct rollout_votes){&box->tally, counts ? flag_finding(box, question) : 0, box->table, box->count};
+}

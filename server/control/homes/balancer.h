@@ -1,0 +1,23 @@
+/* Asks rules/homes/home_load.h from time to time whether slots should move because of load or health. Every tracker does so. */
+#ifndef QVT_SERVER_CONTROL_HOMES_BALANCER_H
+#define QVT_SERVER_CONTROL_HOMES_BALANCER_H
+
+#include "server/control/drains/acks.h"
+#include "server/control/homes/loads.h"
+
+struct balancer {
+    struct loads loads;
+    struct replica *replica;
+    struct store *store;
+    int64_t next_us; /* of the next round */
+};
+
+/* Everything is borrowed. The balancer must stay until the replica is closed. */
+void balancer_init(struct balancer *balancer, struct replica *replica, struct store *store, const char *tracker);
+void balancer_deinit(struct balancer *balancer);
+
+/* Moves nothing while the acks show an older tracker, because that one would move the slots back. */
+void balancer_turn(struct balancer *balancer, struct acks *acks, int64_t now_us);
+int64_t balancer_deadline_us(const struct balancer *balancer);
+
+#endif

@@ -1,0 +1,295 @@
+/* Keeps the last LoadReport of each silo, and passes it on to the other trackers.
+ *
+ * A report stays encoded, because that is small and can be passed on as it is. It is read when the balancer or GetHomes
+ * asks for a type. What a silo says of slots that it does not hold is ignored then.
+ *
+ * A heartbeat with a malformed report is refused. If memory is out, a report is dropped, and the silo's load soon counts as
+ * not known. */
+#include "server/control/homes/loads.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/wire.h"
+#include "quark/tracker/v1/exchange.fields.h"
+#include "rules/validate.h"
+
+typedef Quark__Version__V1__LoadReport load_report;
+
+/* ---- what a silo may report ---- */
+
+static qvt_status check_type(const Quark__Version__V1__TypeLoad *type, qvt_error *error)
+{
+    QVT_TRY(validate_actor_type(qvt_slice_text(type->actor_type), "load.types.actor_type", error));
+    if (type->n_loads != type->n_slots) {
+        return qvt_error_field(error, "load.types.loads", "%zu loads for %zu slots; each slot needs one", type->n_loads,
+                               type->n_slots);
+    }
+    for (size_t i = 0; i < type->n_slots; i++) {
+        if (type->slots[i] >= HOME_SLOTS || (i > 0 && type->slots[i] <= type->slots[i - 1])) {
+            return qvt_error_field(error, "load.types.slots", "%u: slots are 0 to %u, in ascending order",
+                                   (unsigned)type->slots[i], HOME_SLOTS - 1);
+        }
+    }
+    if (type->n_actors > HOME_LOAD_ACTORS_MAX) {
+        return qvt_error_field(error, "load.types.actors", "%zu actors; a type has at most %u", type->n_actors,
+                               HOME_LOAD_ACTORS_MAX);
+    }
+    for (size_t i = 0; i < type->n_actors; i++) {
+        QVT_TRY(validate_actor_id(qvt_slice_text(type->actors[i]->actor_id), "load.types.actors.actor_id", error));
+    }
+    return QVT_OK;
+}
+
+qvt_status loads_check(const load_report *report, qvt_error *error)
+{
+    size_t slots = 0;
+    if (report == NULL) {
+        return QVT_OK;
+    }
+    if (!home_weight_is_valid(report->weight)) {
+        return qvt_error_field(error, "load.weight", "%g: a weight is %g to %g", report->weight, HOME_WEIGHT_MIN,
+                               HOME_WEIGHT_MAX);
+    }
+    for (size_t i = 0; i < report->n_types; i++) {
+        QVT_TRY(check_type(report->types[i], error));
+        slots += report->types[i]->n_slots;
+    }
+    const size_t bytes = protobuf_c_message_get_packed_size(&report->base);
+    if (slots > HOME_LOAD_SLOTS_MAX || bytes > HOME_LOAD_BYTES_MAX) {
+        return qvt_error_field(error, "load.types", "%zu slots in %zu bytes; a report has at most %u in %u", slots,
+                               bytes, HOME_LOAD_SLOTS_MAX, HOME_LOAD_BYTES_MAX);
+    }
+    return QVT_OK;
+}
+
+/* ---- the table ---- */
+
+static int64_t now_us(const struct loads *loads)
+{
+    return store_monotonic_us(loads->exchange.store);
+}
+
+static bool has_incarnation(const void *item, const void *incarnation)
+{
+    return ((const struct reported_load *)item)->incarnation == *(const uint64_t *)incarnation;
+}
+
+static struct reported_load *look_up(const struct loads *loads, uint64_t incarnation)
+{
+    return table_find(&loads->silos, table_hash_number(incarnation), has_incarnation, &incarnation);
+}
+
+/* Whether the report still counts. It may be two exchanges older than the silo's lease, because another tracker may
+ * have passed it on. */
+static bool is_recent(const struct loads *loads, const struct reported_load *load)
+{
+    const struct registry_silo *silo = registry_silo_with(replica_registry(loads->exchange.replica), load->incarnation);
+    return silo_lives(silo) &&
+           now_us(loads) - load->heard_us <= (int64_t)silo->lease_ttl_ms * 1000 + 2 * EXCHANGE_EVERY_US;
+}
+
+struct reported_load *loads_find(const struct loads *loads, uint64_t incarnation)
+{
+    struct reported_load *load = look_up(loads, incarnation);
+    return load != NULL && is_recent(loads, load) ? load : NULL;
+}
+
+static void free_load(struct reported_load *load)
+{
+    buf_deinit(&load->report);
+    free(load);
+}
+
+void loads_forget_old(struct loads *loads)
+{
+    size_t cursor = 0;
+    struct reported_load *load;
+    while (loads->silos.count > 0 && (load = table_next(&loads->silos, &cursor)) != NULL) {
+        if (!is_recent(loads, load)) {
+            table_remove_at(&loads->silos, &cursor);
+            free_load(load);
+        }
+    }
+}
+
+/* Finds or adds the silo's item, with an empty report that has room for so many bytes. NULL: out of memory. */
+static struct reported_load *make_room(struct loads *loads, uint64_t incarnation, size_t bytes)
+{
+    struct reported_load *load = look_up(loads, incarnation);
+    if (load == NULL) {
+        load = table_reserve(&loads->silos, 1) == QVT_OK ? calloc(1, sizeof *load) : NULL;
+        if (load == NULL) {
+            return NULL;
+        }
+        *load = (struct reported_load){.incarnation = incarnation, .even_us = now_us(loads)};
+        table_add(&loads->silos, table_hash_number(incarnation), load);
+    }
+    buf_clear(&load->report);
+    if (buf_reserve(&load->report, bytes + 1) != QVT_OK) {
+        table_remove(&loads->silos, table_hash_number(incarnation), load);
+        free_load(load);
+        return NULL;
+    }
+    return load;
+}
+
+/* Reads the sums out of load->report, which has just been replaced. */
+static void take_report(struct reported_load *load, uint64_t number, int64_t heard_us, bool is_own)
+{
+    struct wire_field fields[LOAD_REPORT_FIELD_TYPES];
+    const bool is_read = wire_read_fields(buf_slice(&load->report), fields, LOAD_REPORT_FIELD_TYPES);
+    double weight;
+    memcpy(&weight, &fields[LOAD_REPORT_FIELD_WEIGHT].value, sizeof weight);
+    load->number = number;
+    load->heard_us = heard_us;
+    load->is_own = is_own;
+    load->term_sum = fields[LOAD_REPORT_FIELD_TERM_SUM].value;
+    load->said = (struct home_load){
+        .is_known = is_read,
+        .load = (double)fields[LOAD_REPORT_FIELD_LOAD].value,
+        .weight = weight != 0 && home_weight_is_valid(weight) ? weight : 1,
+        .calls_per_minute = (double)fields[LOAD_REPORT_FIELD_CALLS_PER_MINUTE].value,
+        .measured_us = (int64_t)(uint32_t)fields[LOAD_REPORT_FIELD_MEASURED_MS].value * 1000,
+    };
+}
+
+void loads_note(struct loads *loads, const struct registry_silo *silo,
+                const Quark__Version__V1__HeartbeatRequest *heartbeat)
+{
+    if (heartbeat->load == NULL || silo->homed == HOMED_NOT) {
+        return;
+    }
+    const ProtobufCMessage *report = &heartbeat->load->base;
+    struct reported_load *load = make_room(loads, silo->incarnation, protobuf_c_message_get_packed_size(report));
+    if (load != NULL) {
+        load->report.len = protobuf_c_message_pack(report, load->report.data);
+        take_report(load, heartbeat->report, now_us(loads), true);
+    }
+}
+
+/* ---- one type ---- */
+
+/* The report's TypeLoad for the type; empty: none. */
+static qvt_slice find_type(const struct reported_load *load, qvt_slice actor_type)
+{
+    qvt_slice rest = buf_slice(&load->report);
+    struct wire_field field, name;
+    while (wire_next(&rest, &field)) {
+        qvt_slice type = field.bytes;
+        if (field.number == LOAD_REPORT_FIELD_TYPES && wire_next(&type, &name) &&
+            name.number == TYPE_LOAD_FIELD_ACTOR_TYPE && qvt_slice_equal(name.bytes, actor_type)) {
+            return type;
+        }
+    }
+    return qvt_slice_make(NULL, 0);
+}
+
+/* protobuf-c has written the report, so each list is packed into one field. */
+static void read_slots(qvt_slice type, uint64_t incarnation, const struct home_slot *slots, uint32_t *slot_loads)
+{
+    struct wire_field fields[TYPE_LOAD_FIELD_LOADS + 1];
+    uint64_t slot, load;
+    const bool is_read = wire_read_fields(type, fields, TYPE_LOAD_FIELD_LOADS + 1);
+    while (is_read && wire_next_number(&fields[TYPE_LOAD_FIELD_SLOTS].bytes, WIRE_VARINT, &slot) &&
+           wire_next_number(&fields[TYPE_LOAD_FIELD_LOADS].bytes, WIRE_VARINT, &load)) {
+        if (slot < HOME_SLOTS && slots[slot].holder == incarnation) {
+            slot_loads[slot] = (uint32_t)load;
+        }
+    }
+}
+
+void loads_read_type(const struct loads *loads, qvt_slice actor_type, const struct registry_homes *homes,
+                     uint32_t slot_loads[HOME_SLOTS], loads_on_actor on_actor, void *data)
+{
+    memset(slot_loads, 0, HOME_SLOTS * sizeof slot_loads[0]);
+    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
+        const struct reported_load *load = loads_find(loads, homes->scene.silos[i].incarnation);
+        struct wire_field field, actor[ACTOR_LOAD_FIELD_LOAD + 1];
+        if (load == NULL) {
+            continue;
+        }
+        qvt_slice type = find_type(load, actor_type);
+        read_slots(type, load->incarnation, homes->slots, slot_loads);
+        while (on_actor != NULL && wire_next(&type, &field)) {
+            if (field.number != TYPE_LOAD_FIELD_ACTORS ||
+                !wire_read_fields(field.bytes, actor, ACTOR_LOAD_FIELD_LOAD + 1)) {
+                continue;
+            }
+            const qvt_slice actor_id = actor[ACTOR_LOAD_FIELD_ACTOR_ID].bytes;
+            const uint32_t slot = rollout_slot(actor_type, actor_id);
+            if (homes->slots[slot].holder == load->incarnation) {
+                on_actor(data, actor_id, slot, (uint32_t)actor[ACTOR_LOAD_FIELD_LOAD].value);
+            }
+        }
+    }
+}
+
+/* ---- other trackers ---- */
+
+static void tell_loads(void *data, struct encoder *encoder)
+{
+    const struct loads *loads = data;
+    const struct reported_load *load;
+    size_t cursor = 0;
+    while ((load = table_next(&loads->silos, &cursor)) != NULL) {
+        if (load->is_own && is_recent(loads, load)) {
+            size_t offset = encode_begin(encoder);
+            encode_uint(encoder, HEARD_LOAD_FIELD_INCARNATION, load->incarnation);
+            encode_uint(encoder, HEARD_LOAD_FIELD_NUMBER, load->number);
+            encode_uint(encoder, HEARD_LOAD_FIELD_AGE_US, (uint64_t)(now_us(loads) - load->heard_us));
+            encode_message(encoder, HEARD_LOAD_FIELD_REPORT, buf_slice(&load->report));
+            encode_end(encoder, LOADS_FIELD_SILOS, offset);
+        }
+    }
+}
+
+/* Keeps a report that another tracker passes on, if it is newer than the one here. If the silo does not number its
+ * reports, their ages decide. */
+static void hear_silo(struct loads *loads, const struct wire_field *fields)
+{
+    const uint64_t incarnation = fields[HEARD_LOAD_FIELD_INCARNATION].value,
+                   number = fields[HEARD_LOAD_FIELD_NUMBER].value;
+    const int64_t heard_us = now_us(loads) - (int64_t)(uint32_t)fields[HEARD_LOAD_FIELD_AGE_US].value;
+    const qvt_slice report = fields[HEARD_LOAD_FIELD_REPORT].bytes;
+    const struct reported_load *kept = loads_find(loads, incarnation);
+    if (kept != NULL && (number == 0 ? heard_us <= kept->heard_us + EXCHANGE_EVERY_US : number <= kept->number)) {
+        return;
+    }
+    struct reported_load *load = make_room(loads, incarnation, report.len);
+    if (load != NULL) {
+        (void)!buf_append_slice(&load->report, report); /* it has room */
+        take_report(load, number, heard_us, false);
+    }
+}
+
+static void hear_loads(void *data, const struct store_value *values, size_t count)
+{
+    struct wire_field silo, fields[HEARD_LOAD_FIELD_REPORT + 1];
+    for (size_t i = 0; i < count; i++) {
+        qvt_slice rest = values[i].value;
+        while (wire_next(&rest, &silo)) {
+            if (silo.number == LOADS_FIELD_SILOS && wire_read_fields(silo.bytes, fields, HEARD_LOAD_FIELD_REPORT + 1)) {
+                hear_silo(data, fields);
+            }
+        }
+    }
+}
+
+static const struct exchange_subject SUBJECT = {.key = "loads", .ttl_ms = 5000, .tell = tell_loads, .hear = hear_loads};
+
+void loads_init(struct loads *loads, struct replica *replica, struct store *store, const char *tracker)
+{
+    *loads = (struct loads){.silos.count = 0};
+    exchange_init(&loads->exchange, &SUBJECT, loads, replica, store, tracker);
+}
+
+void loads_deinit(struct loads *loads)
+{
+    size_t cursor = 0;
+    struct reported_load *load;
+    while ((load = table_next(&loads->silos, &cursor)) != NULL) {
+        free_load(load);
+    }
+    table_deinit(&loads->silos);
+}

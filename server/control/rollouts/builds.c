@@ -1,0 +1,238 @@
+#include "server/control/rollouts/builds.h"
+
+#include <stdlib.h>
+
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/mirror/rollouts/version_facts.h"
+
+#define RETRY_US INT64_C(1000000)
+#define TICK_EVERY_US INT64_C(1000000)
+#define PAUSE_US INT64_C(50000)
+#define PAUSE_PER_LINEUP_US INT64_C(50)
+
+/* A longer time between two ticks means that the process stood still. */
+#define GAP_MAX_US (3 * TICK_EVERY_US)
+
+/* ---- clocks ---- */
+
+/* Returns the build's clock, and makes it if it is missing. NULL: there is no memory, so no time passes for this
+ * build. */
+static struct lineup_clock *find_clock(struct builds *builds, uint64_t key)
+{
+    struct lineup_clock *clock = lineup_clock_of(&builds->clocks, key);
+    if (clock == NULL && table_reserve(&builds->clocks, 1) == QVT_OK && (clock = calloc(1, sizeof *clock)) != NULL) {
+        clock->key = key;
+        table_add(&builds->clocks, key, clock);
+    }
+    return clock;
+}
+
+/* Frees the clocks that the last tick did not use. */
+static void drop_unticked(struct builds *builds)
+{
+    struct lineup_clock *clock;
+    for (size_t cursor = 0; (clock = table_next(&builds->clocks, &cursor)) != NULL;) {
+        if (!clock->is_ticked) {
+            table_remove_at(&builds->clocks, &cursor);
+            free(clock);
+        }
+    }
+    for (size_t cursor = 0; (clock = table_next(&builds->clocks, &cursor)) != NULL;) {
+        clock->is_ticked = false;
+    }
+}
+
+/* One look at all lineups. */
+struct tick {
+    struct builds *builds;
+    const struct registry *registry;
+    int64_t elapsed_us;
+    uint64_t rollout; /* the number of the one that the next member is about */
+    bool lacks_silos;
+    bool is_restless; /* time matters to some lineup */
+    bool is_due;
+};
+
+static bool lacks_silos(struct tick *tick, const rollout_message *rollout)
+{
+    struct rollout_view view;
+    if (tick->rollout != rollout->number) {
+        tick->rollout = rollout->number;
+        tick->lacks_silos =
+            rollout_view_init(&view, tick->registry, rollout, NULL) == QVT_OK && view.plan.silos < view.plan.needed;
+        rollout_view_deinit(&view);
+    }
+    return tick->lacks_silos;
+}
+
+/* Adds the elapsed time to the clocks of the lineup's builds, and notes whether a command is due. Clocks run only while
+ * a rollout is open or about to start, while a service has lost silos, or while a proven build has silos and the current
+ * one has none. */
+static void tick_lineup(struct tick *tick, const struct image *record)
+{
+    const rollout_message *open = registry_open_rollout(tick->registry, record);
+    struct lineup lineup;
+    registry_read_lineup(&lineup, tick->registry, record);
+    const bool is_waiting =
+        image_kind(record) == RECORD_KIND_SERVICE && (lineup.is_settling || lineup_next_start(&lineup) != NULL);
+    const bool is_reverted =
+        lineup.count > 0 && lineup.builds[0].silos.running == 0 && lineup_has_proven_silos(&lineup, 0);
+    if (open == NULL && !is_waiting && !is_reverted && lineup.size >= lineup.remembered_size) {
+        return;
+    }
+    lineup_set_clocks(&lineup, &tick->builds->clocks);
+    for (struct build *build = lineup.builds; build < lineup.builds + lineup.count; build++) {
+        const int64_t elapsed_us = lineup_clock_of(&tick->builds->clocks, build->key) == NULL ? 0 : tick->elapsed_us;
+        struct lineup_clock *clock = find_clock(tick->builds, build->key);
+        build_tick(build, &lineup, elapsed_us);
+        if (clock != NULL) {
+            clock->build = build->clock;
+            clock->lacked_us = open != NULL && lineup_is_target(&lineup, build) && lacks_silos(tick, open)
+                                   ? clock->lacked_us + elapsed_us
+                                   : 0;
+            clock->is_ticked = true;
+        }
+    }
+    tick->is_restless = true;
+    tick->is_due = tick->is_due || is_waiting || lineup_is_undone(&lineup) || lineup_has_shrunk(&lineup) ||
+                   (lineup_is_stuck(&lineup) && lineup_next_start(&lineup) != NULL) ||
+                   lineup_follow_current(&lineup, 1);
+}
+
+static bool is_at_rest(const struct registry *registry, const struct image *record)
+{
+    const struct registry_type_state *state = registry_type_state(registry, image_key(record));
+    return !placement_has_rollout(&state->placement) &&
+           (state->placement.current == NULL ||
+            registry_version_is_offered(registry, state->actor_type, state->placement.current));
+}
+
+/* Ticks the lineups of all services, or of all actor types. Returns how many there are. */
+static int64_t tick_kind(struct tick *tick, uint32_t kind)
+{
+    const struct image *record = registry_first_of_kind(tick->registry, kind);
+    int64_t count = 0;
+    for (; record != NULL; record = registry_next_of_kind(tick->registry, record), count++) {
+        if (kind == RECORD_KIND_SERVICE || !is_at_rest(tick->registry, record)) {
+            tick_lineup(tick, record);
+        }
+    }
+    return count;
+}
+
+/* Ticks all lineups, and sets when to do so again. The clocks begin at zero after a time in which the tracker did not
+ * hear silos. They stand while expiry is paused. */
+static void tick_all(struct builds *builds, int64_t now_us)
+{
+    struct tick tick = {.builds = builds, .registry = replica_registry(builds->replica)};
+    const int64_t every_us = registry_limits(tick.registry)->gone_after_us / 8;
+    const bool hears = replica_may_step(builds->replica) && !replica_may_lack_silos(builds->replica);
+    size_t cursor = 0;
+    int64_t lineups = 0;
+    if (now_us - builds->ticked_us <= GAP_MAX_US && !registry_counts(tick.registry)->expiry_paused) {
+        tick.elapsed_us = now_us - builds->ticked_us;
+    }
+    if (hears) {
+        lineups = tick_kind(&tick, RECORD_KIND_SERVICE) + tick_kind(&tick, RECORD_KIND_ACTOR_TYPE);
+        tick.is_due =
+            tick.is_due || (builds->has_changed && (registry_has_services(tick.registry) ||
+                                                    registry_next_unrecorded(tick.registry, &cursor) != NULL));
+        builds->has_changed = false;
+    }
+    drop_unticked(builds);
+    builds->ticked_us = now_us;
+    builds->may_tick_us = now_us + PAUSE_US + PAUSE_PER_LINEUP_US * lineups;
+    builds->tick_us =
+        hears && !tick.is_restless ? INT64_MAX : now_us + (every_us < TICK_EVERY_US ? every_us : TICK_EVERY_US);
+    builds->due_us = tick.is_due && builds->due_us == INT64_MAX ? now_us : builds->due_us;
+}
+
+/* ---- turns ---- */
+
+void builds_init(struct builds *builds, struct replica *replica, struct store *store, struct rollout_witness *witness)
+{
+    *builds = (struct builds){.replica = replica, .store = store, .tick_us = INT64_MAX, .due_us = INT64_MAX};
+    witness->clocks = &builds->clocks;
+}
+
+void builds_deinit(struct builds *builds)
+{
+    drop_unticked(builds);
+    table_deinit(&builds->clocks);
+}
+
+static bool changes_rules(const struct change *change)
+{
+    for (size_t i = 0; change->event != CHANGE_EVENT_ROLLOUT_NOTED && i < change->put_count; i++) {
+        uint32_t kind = image_kind(change->puts[i]);
+        if (kind == RECORD_KIND_POLICY || kind == RECORD_KIND_ROLLOUT) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the change may have brought a new build without starting its rollout. Another tracker does that while it may
+ * take no steps. */
+static bool may_bring_build(const struct builds *builds, const struct change *change)
+{
+    return store_is_shared(builds->store) &&
+           (change->event == CHANGE_EVENT_SILO_REGISTERED || change->event == CHANGE_EVENT_SILO_VERSIONS_REGISTERED ||
+            change->event == CHANGE_EVENT_SILO_UPDATED);
+}
+
+/* While this tracker may take no steps, a registration starts no rollout. So a command must follow later. No command
+ * follows new shares, because trackers of two releases may compute different ones, and would overwrite each other without end. */
+void builds_note(struct builds *builds, const struct change *change)
+{
+    const struct registry *registry = replica_registry(builds->replica);
+    size_t cursor = 0;
+    if ((change == NULL || change_moves_offers(change)) &&
+        (registry_has_type_states(registry) || registry_has_services(registry) ||
+         registry_next_unrecorded(registry, &cursor) != NULL)) {
+        builds->has_changed |= change == NULL || change->event != CHANGE_EVENT_SHARES_CHANGED;
+        builds->tick_us = 0;
+    }
+    if ((change == NULL || changes_rules(change) || may_bring_build(builds, change) ||
+         !replica_may_step(builds->replica)) &&
+        builds->due_us == INT64_MAX && registry_follows_builds(registry)) {
+        builds->due_us = store_monotonic_us(builds->store);
+    }
+}
+
+/* Submits the command again if it changed something, because it changes only one build at a time. */
+static void on_outcome(void *data, const struct replica_outcome *outcome)
+{
+    struct builds *builds = data;
+    builds->is_busy = false;
+    if (outcome->status != QVT_OK || outcome->changed) {
+        builds->due_us = store_monotonic_us(builds->store) + (outcome->status == QVT_OK ? 0 : RETRY_US);
+    }
+}
+
+static int64_t next_tick_us(const struct builds *builds)
+{
+    return builds->tick_us > builds->may_tick_us ? builds->tick_us : builds->may_tick_us;
+}
+
+int64_t builds_deadline_us(const struct builds *builds)
+{
+    const int64_t due_us = builds->due_us < next_tick_us(builds) ? builds->due_us : next_tick_us(builds);
+    return builds->is_busy || replica_ready(builds->replica, NULL) != QVT_OK ? INT64_MAX : due_us;
+}
+
+void builds_turn(struct builds *builds, int64_t now_us)
+{
+    const struct command command = {.kind = COMMAND_FOLLOW_BUILDS};
+    if (builds_deadline_us(builds) > now_us) {
+        return;
+    }
+    if (next_tick_us(builds) <= now_us) {
+        tick_all(builds, now_us);
+    }
+    if (builds->due_us <= now_us) {
+        builds->due_us = INT64_MAX;
+        builds->is_busy = true;
+        replica_submit(builds->replica, &command, on_outcome, builds);
+    }
+}

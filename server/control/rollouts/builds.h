@@ -1,0 +1,31 @@
+/* Keeps the clocks of builds (rules/rollouts/builds.h), and submits COMMAND_FOLLOW_BUILDS when something may be due for silos that are registered
+ * already. A registration itself needs no such command: server/propose follows it in the same change. */
+#ifndef QVT_SERVER_CONTROL_ROLLOUTS_BUILDS_H
+#define QVT_SERVER_CONTROL_ROLLOUTS_BUILDS_H
+
+#include "server/mirror/rollouts/lineup.h"
+#include "server/replica/replica.h"
+
+struct builds {
+    struct replica *replica;
+    struct store *store;
+    struct table clocks; /* struct lineup_clock, of the lineups in which time matters */
+    int64_t ticked_us;   /* store_monotonic_us, as are the next two */
+    int64_t tick_us;     /* when to look at the lineups; INT64_MAX: after the next change */
+    int64_t may_tick_us; /* not before this time, so that other work has its turn */
+    int64_t due_us;      /* of the command; INT64_MAX: there is nothing to catch up on */
+    bool has_changed;    /* silos have changed since the last look */
+    bool is_busy;        /* a command is under way */
+};
+
+/* Everything is borrowed. The witness gets the clocks. The builds must stay until the replica is closed. */
+void builds_init(struct builds *builds, struct replica *replica, struct store *store, struct rollout_witness *witness);
+void builds_deinit(struct builds *builds);
+
+/* The mirror shows the change now. NULL: it was loaded anew. */
+void builds_note(struct builds *builds, const struct change *change);
+
+void builds_turn(struct builds *builds, int64_t now_us);
+int64_t builds_deadline_us(const struct builds *builds);
+
+#endif

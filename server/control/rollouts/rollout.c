@@ -1,0 +1,765 @@
+/* Measures the open rollouts, and takes their steps.
+ *
+ * Each open rollout has a measure: the time of its step, and a verdict on the calls of each type. The tracker makes
+ * the rollout's plan from that each second, and after a change. If the plan has something to do, it submits a command.
+ * If the command fails or has no effect, it is submitted again after a second.
+ *
+ * No command is submitted while the store may have lost a decision. If there is no memory for a measure, all
+ * rollouts are read again in a later turn. */
+#include "server/control/rollouts/rollout.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/minmax.h"
+#include "server/mirror/drains/drain.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+#include "server/control/rollouts/cut_off.h"
+#include "server/control/guard/fallback.h"
+
+/* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */
+#define MEASURE_EVERY_US INT64_C(1000000)
+
+/* ---- measuring one rollout ---- */
+
+/* A measure follows the record of its rollout. A new step clears the counts, a crash of the target sets the step's time back, and a
+ * suspicion begins the count of fresh calls.
+ *
+ * Each tracker keeps the step's time itself, and the record only gets it now and then. The time runs only while the tracker can
+ * count calls. It does not run while the store is out of reach, while silos register again after the store was emptied, or while
+ * the process stands still. */
+
+#define GAP_MAX_US (3 * MEASURE_EVERY_US)
+#define NOTE_EVERY_MAX_US INT64_C(60000000)
+#define USUAL_INTERVAL_US INT64_C(5000000) /* between two reports of a silo */
+
+struct measured_type {
+    struct calls_of_type calls;
+    struct verdict_memory memory;
+    struct comparison_past past;
+    bool is_alone; /* the current version has no silo */
+};
+
+struct measure {
+    struct calls *calls;
+    struct demand *demand;
+    const struct proxies *proxies;
+    struct image *image;
+    struct image *first_image; /* calls borrow the names of the types from it */
+    struct position head;      /* of the mirror when the measure took the record */
+    struct calls_step step;
+    struct ballot ballot;
+    struct rollout_evidence evidence;
+    bool time_runs;
+    bool may_step;            /* when the clock last advanced */
+    bool has_silos;           /* every type has a silo of the target */
+    uint32_t target_silos;    /* the most that a type had living at the last look */
+    uint32_t current_silos;   /* the same for the current version */
+    uint32_t offers;          /* of the target's silos at the last look, in all types together */
+    int64_t step_began_us;    /* by counted_us */
+    int64_t changed_us;       /* the same: when the record last changed */
+    int64_t ticked_us;        /* store_monotonic_us */
+    int64_t reports_since_us; /* the same: silos must report after it; INT64_MAX: they have */
+    int64_t counted_us;       /* a clock that runs while the tracker counts */
+    int64_t waits_since_us;   /* by that clock; INT64_MAX: the rollout waits for neither silos nor evidence */
+    int64_t spared_since_us;  /* by that clock: since when evidence.is_fallback_worse is true */
+    struct measured_type types[];
+};
+
+static const rollout_message *rollout_of(const struct measure *measure)
+{
+    return image_message(measure->image);
+}
+
+static struct store *store_of(const struct measure *measure)
+{
+    return measure->calls->exchange.store;
+}
+
+static const struct registry *registry_of(const struct measure *measure)
+{
+    return replica_registry(measure->calls->exchange.replica);
+}
+
+static uint32_t count_crashed(const rollout_message *rollout)
+{
+    return rollout->crashes == NULL ? 0 : rollout->crashes->processes;
+}
+
+/* ---- time ---- */
+
+/* Adds the time since the last call. If the store was out of reach or has had a fail-over, the silos must report again
+ * before a step ends. */
+static void advance_clock(struct measure *measure)
+{
+    int64_t now_us = store_monotonic_us(store_of(measure));
+    int64_t gap_us = now_us - measure->ticked_us;
+    bool is_cut_off = replica_age_ms(measure->calls->exchange.replica) > 0;
+    bool may_step = replica_may_step(measure->calls->exchange.replica);
+    if (is_cut_off || (measure->may_step && !may_step)) {
+        measure->reports_since_us = now_us;
+    }
+    measure->ticked_us = now_us;
+    measure->may_step = may_step;
+    if (!is_cut_off && gap_us <= GAP_MAX_US) {
+        measure->counted_us += gap_us;
+        measure->evidence.time_us += measure->time_runs ? gap_us : 0;
+        measure->evidence.target_run_us += gap_us * measure->target_silos;
+        measure->evidence.current_run_us += gap_us * measure->current_silos;
+    }
+}
+
+/* Begins the time in which the target's caches are cold, because it gets actors that it did not have. A step with an
+ * approval may last for any time. */
+static void cool_down(struct measure *measure)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    int64_t step_us = rollout->steps[rollout->step]->approval ? INT64_MAX : rollout_step_us(rollout);
+    measure->step.cold = (struct verdict_cold){verdict_cold_us(step_us), measure->ticked_us};
+}
+
+static qvt_status measure_view(struct measure *measure, struct rollout_view *view);
+
+/* Lets the step's time run or stand as the record asks for. After a failure, the next view does so. */
+static void set_clock(struct measure *measure)
+{
+    struct rollout_view view;
+    (void)!measure_view(measure, &view);
+    rollout_view_deinit(&view);
+}
+
+/* ---- following the record ---- */
+
+static void begin_step(struct measure *measure, bool takes_calls)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    measure->step.step = rollout->step;
+    measure->step_began_us = measure->counted_us;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        struct measured_type *type = &measure->types[i];
+        const struct rollout_past past = rollout_read_past(rollout->actor_types[i], rollout->step);
+        type->past = past.past;
+        type->calls.own = type->calls.others = (struct verdict_counts){.interval_us = 0};
+        type->calls.suspicion = 0;
+        type->calls.suspected_us = INT64_MAX;
+        if (takes_calls) {
+            type->calls.own.step = past.step;
+        }
+        verdict_begin_step(&type->memory, &past.carried, measure->counted_us);
+        if (!takes_calls && rollout_noted_us(rollout) > 0) {
+            verdict_recall_silence(&type->memory, &past.step);
+        }
+    }
+}
+
+static void follow_suspicion(struct measure *measure, struct measured_type *type, const comparison_message *suspicion,
+                             bool has_just_frozen)
+{
+    const struct comparison_sides none = {.target = {.ok = 0}};
+    struct calls_of_type *calls = &type->calls;
+    if ((suspicion == NULL ? 0 : suspicion->revision) == calls->suspicion) {
+        return;
+    }
+    if (suspicion != NULL) {
+        verdict_begin_suspicion(&type->memory, measure->counted_us);
+    } else if (!has_just_frozen) {
+        const struct verdict_counts counts = calls_sum(calls);
+        verdict_clear_suspicion(&type->memory, &counts);
+    }
+    calls->suspicion = suspicion == NULL ? 0 : suspicion->revision;
+    calls->suspected_us = suspicion == NULL ? INT64_MAX : measure->ticked_us;
+    calls->own.doubted = calls->own.fresh = calls->others.doubted = calls->others.fresh = none;
+}
+
+static void follow_suspicions(struct measure *measure, bool has_just_frozen)
+{
+    for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
+        follow_suspicion(measure, &measure->types[i], rollout_of(measure)->actor_types[i]->suspicion, has_just_frozen);
+    }
+}
+
+/* A type may get its baseline in the middle of a step. */
+static void follow_baselines(struct measure *measure)
+{
+    for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
+        measure->types[i].past.baseline = rollout_read_past(rollout_of(measure)->actor_types[i], 0).past.baseline;
+    }
+}
+
+/* Takes the run times of the record if another tracker has counted for longer. Both come from one tracker, because
+ * crashes are judged by their ratio. */
+static void follow_run_times(struct measure *measure)
+{
+    struct rollout_evidence *evidence = &measure->evidence;
+    int64_t target_us = duration_us(rollout_of(measure)->target_run_time);
+    int64_t current_us = duration_us(rollout_of(measure)->current_run_time);
+    if (target_us > evidence->target_run_us || current_us > evidence->current_run_us) {
+        evidence->target_run_us = target_us;
+        evidence->current_run_us = current_us;
+    }
+}
+
+/* Takes a new record of the rollout. After a loss of data, only the time in the record counts, because the step may
+ * have begun a second time. */
+static void measure_follow(struct measure *measure, struct image *image)
+{
+    struct image *old = measure->image;
+    const rollout_message *before = image_message(old), *rollout = image_message(image);
+    bool is_new_step = rollout->step != before->step;
+    bool has_crashed = count_crashed(rollout) != count_crashed(before);
+    const struct position *head = registry_head(registry_of(measure));
+    bool is_new_history = strcmp(head->store_id, measure->head.store_id) != 0;
+    advance_clock(measure);
+    measure->head = *head;
+    measure->image = image_ref(image);
+    if (is_new_step) {
+        begin_step(measure, false);
+    } else if (rollout_noted_us(rollout) - measure->evidence.time_us > EXCHANGE_EVERY_US) {
+        /* This tracker has missed a part of the step, in which the target had silos and should have answered. */
+        for (size_t i = 0; i < rollout->n_actor_types; i++) {
+            measure->types[i].memory.served = measure->types[i].memory.seen;
+        }
+    }
+    if (is_new_step || has_crashed || is_new_history || rollout_noted_us(rollout) > measure->evidence.time_us) {
+        measure->evidence.time_us = rollout_noted_us(rollout);
+    }
+    if (is_new_step || rollout_basis_points(rollout) != rollout_basis_points(before)) {
+        measure->waits_since_us = INT64_MAX;
+        cool_down(measure);
+    }
+    measure->changed_us = measure->counted_us;
+    follow_baselines(measure);
+    follow_run_times(measure);
+    follow_suspicions(measure, rollout_state_of(image) == ROLLOUT_STATE_FROZEN && rollout->state != before->state);
+    ballot_follow(&measure->ballot, rollout);
+    measure->offers = has_crashed ? 0 : measure->offers;
+    image_unref(old);
+    set_clock(measure);
+}
+
+/* ---- life ---- */
+
+/* Adjusts a measure for a rollout that was open before this tracker saw it. The target's caches may be warm already. If
+ * the record is older than the time between two notes, the rollout has waited since then. */
+static void join_late(struct measure *measure)
+{
+    int64_t age_us = store_wall_us(store_of(measure)) - image_origin(measure->image).time_us;
+    int64_t waited_us = age_us - rollout_note_every_us(rollout_of(measure));
+    measure->reports_since_us = measure->ticked_us;
+    measure->waits_since_us = waited_us > 0 ? -waited_us : 0;
+    measure->step.cold.since_us -= measure->evidence.time_us;
+}
+
+/* Begins to count the calls of this rollout. If `was_open`, this tracker has not seen it begin, and first waits for
+ * reports of the target's silos. The counts of the tracker's previous process come from a shared store, or else from
+ * the record. NO_MEMORY. */
+static qvt_status measure_new(struct measure **out, const struct rollouts *rollouts, struct image *image, bool was_open)
+{
+    struct calls *calls = rollouts->calls;
+    const rollout_message *rollout = image_message(image);
+    struct measure *measure = calloc(1, sizeof *measure + rollout->n_actor_types * sizeof measure->types[0]);
+    struct rollout_type_evidence *types = calloc(rollout->n_actor_types, sizeof *types);
+    if (measure == NULL || types == NULL || table_reserve(&calls->types, rollout->n_actor_types) != QVT_OK) {
+        free(measure);
+        free(types);
+        return QVT_NO_MEMORY;
+    }
+    measure->calls = calls;
+    measure->demand = rollouts->demand;
+    measure->proxies = rollouts->proxies;
+    measure->image = image_ref(image);
+    measure->first_image = image_ref(image);
+    measure->head = *registry_head(registry_of(measure));
+    measure->step = (struct calls_step){.rollout = rollout->number, .started_at_us = timestamp_us(rollout->started_at)};
+    measure->evidence = (struct rollout_evidence){.time_us = rollout_noted_us(rollout), .types = types};
+    measure->ticked_us = store_monotonic_us(store_of(measure));
+    measure->reports_since_us = measure->waits_since_us = INT64_MAX;
+    cool_down(measure);
+    begin_step(measure, !store_is_shared(store_of(measure)));
+    follow_run_times(measure);
+    follow_suspicions(measure, false);
+    ballot_follow(&measure->ballot, rollout);
+    if (rollout_has_service(rollout)) {
+        measure->step.ballot = &measure->ballot;
+        list_push_back(&calls->ballots.all, &measure->ballot.in_ballots);
+    }
+    if (was_open) {
+        join_late(measure);
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        measure->types[i].calls.step = &measure->step;
+        measure->types[i].calls.index = (uint32_t)i;
+        measure->types[i].calls.actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
+        calls_add(calls, &measure->types[i].calls);
+    }
+    set_clock(measure);
+    *out = measure;
+    return QVT_OK;
+}
+
+static void measure_free(struct measure *measure)
+{
+    for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
+        calls_remove(measure->calls, &measure->types[i].calls);
+    }
+    if (measure->step.ballot != NULL) {
+        ballot_deinit(&measure->ballot);
+    }
+    image_unref(measure->image);
+    image_unref(measure->first_image);
+    free(measure->evidence.types);
+    free(measure);
+}
+
+/* The newest record of the rollout. Borrowed. */
+static struct image *measure_image(const struct measure *measure)
+{
+    return measure->image;
+}
+
+/* Whether the record is of the measured rollout. Its number alone does not tell, because a store may lose a rollout. */
+static bool measure_is_of(const struct measure *measure, const rollout_message *rollout)
+{
+    return rollout->number == measure->step.rollout && rollout->n_actor_types == rollout_of(measure)->n_actor_types &&
+           timestamp_us(rollout->started_at) == measure->step.started_at_us;
+}
+
+/* ---- evidence ---- */
+
+static bool is_of_target(const struct measure *measure, const struct registry_silo *silo)
+{
+    for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
+        const struct rollout_place place =
+            registry_rollout_place(registry_of(measure), silo, measure->types[i].calls.actor_type);
+        if (place.side == ROLLOUT_SIDE_TARGET && place.rollout->number == measure->step.rollout) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool lacks_reports(struct measure *measure)
+{
+    if (measure->reports_since_us == INT64_MAX || measure->reports_since_us == measure->ticked_us) {
+        return measure->reports_since_us != INT64_MAX;
+    }
+    const struct registry_silo *silo = registry_capable_after(registry_of(measure), qvt_slice_make(NULL, 0));
+    for (; silo != NULL; silo = registry_capable_next(silo)) {
+        if (!reports_are_in(&measure->calls->reports, silo, measure->reports_since_us) && is_of_target(measure, silo)) {
+            return true;
+        }
+    }
+    measure->reports_since_us = INT64_MAX;
+    return false;
+}
+
+/* Returns the largest number of actors that the current version was seen to have, because it has fewer as the target's
+ * share grows. */
+static uint32_t count_actors(const struct measure *measure, const rollout_type_message *type)
+{
+    uint32_t before = type->baseline == NULL ? 0 : type->baseline->actors;
+    uint32_t lately =
+        traffic_baseline(&measure->calls->traffic, traffic_key_of_side(rollout_of(measure), type, false)).actors;
+    return lately > before ? lately : before;
+}
+
+static void judge_type(struct measure *measure, size_t index)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    const rollout_type_message *record = rollout->actor_types[index];
+    struct measured_type *type = &measure->types[index];
+    const struct verdict_counts counts = calls_sum(&type->calls);
+    const struct verdict_question question = {
+        .counts = &counts,
+        .past = &type->past,
+        .suspicion = rollout_read_comparison(record->suspicion),
+        .accepted = rollout_findings(rollout, record->actor_type),
+        .types = rollout->n_actor_types,
+        .now_us = measure->counted_us,
+        .tolerance = rollout_read_tolerance(rollout),
+        .asks_control = rollout_control_basis_points(rollout) > 0,
+        .cold_us = measure->step.cold.time_us,
+        .has_silos = measure->has_silos,
+        .is_alone = type->is_alone,
+        .basis_points = rollout_basis_points(rollout) + rollout_control_basis_points(rollout),
+        .actors = count_actors(measure, record),
+        .baseline_us = record->baseline == NULL ? 0 : duration_us(record->baseline->time),
+        .step_us = measure->evidence.time_us,
+    };
+    measure->evidence.types[index] =
+        (struct rollout_type_evidence){counts.step, verdict_make(&type->memory, &question)};
+    /* At 0 %, the target's calls come from testers, who have no vote. */
+    if (question.basis_points == 0) {
+        verdict_spare_target(&measure->evidence.types[index].verdict, record->suspicion != NULL, true);
+    }
+}
+
+/* Spares the target if a stop or a control would send its actors to a build that fails clearly more. Silos report at
+ * different moments, so an outage of both builds may look like this for up to two reports. */
+static void judge_fallback(struct measure *measure)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    struct rollout_evidence *evidence = &measure->evidence;
+    struct fallback_sum sum = {.types = rollout->n_actor_types, .has_failed_more = evidence->is_fallback_worse};
+    int64_t interval_us = 0;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct verdict_counts counts = calls_sum(&measure->types[i].calls);
+        const struct fallback_type type =
+            fallback_read_type(&measure->calls->traffic, rollout, rollout->actor_types[i], &counts);
+        fallback_add(&sum, &type);
+        interval_us = later_of(interval_us, counts.interval_us);
+    }
+    measure->spared_since_us = sum.has_failed_more ? measure->spared_since_us : measure->counted_us;
+    evidence->is_fallback_worse = fallback_fails_more(&sum);
+    const bool has_lasted =
+        interval_us > 0 && measure->counted_us - measure->spared_since_us >= 2 * interval_us + EXCHANGE_EVERY_US;
+    for (size_t i = 0; evidence->is_fallback_worse && i < rollout->n_actor_types; i++) {
+        verdict_spare_target(&evidence->types[i].verdict, rollout->actor_types[i]->suspicion != NULL, has_lasted);
+    }
+}
+
+static void judge_votes(struct measure *measure, bool needs_newest)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    int64_t interval_us = 0;
+    for (size_t i = 0; rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        const struct calls_of_type *calls = &measure->types[i].calls;
+        interval_us = later_of(interval_us, later_of(calls->own.interval_us, calls->others.interval_us));
+        measure->evidence.is_proxied |=
+            proxies_next(measure->proxies, rollout->actor_types[i]->actor_type, &(size_t){0}) != NULL;
+    }
+    const int64_t settle_us = 2 * (interval_us > 0 ? interval_us : USUAL_INTERVAL_US) + EXCHANGE_EVERY_US;
+    const struct ballot_question question = {.now_us = measure->counted_us,
+                                             .settle_us = settle_us,
+                                             .is_time_over = measure->evidence.time_us >= rollout_step_us(rollout),
+                                             .is_fallback_worse = measure->evidence.is_fallback_worse,
+                                             .needs_newest = needs_newest};
+    measure->evidence.votes = ballot_judge(&measure->ballot, &question);
+}
+
+/* Whether the calls of a step that waits for approval should be written into the record, where the approver reads them.
+ * An approval may take days, so the notes get rarer, down to one a minute. */
+static bool is_note_due(const struct measure *measure)
+{
+    int64_t unchanged_us = measure->counted_us - measure->changed_us;
+    int64_t tenth_us = (measure->counted_us - measure->step_began_us) / 10;
+    return rollout_lacks_approval(rollout_of(measure)) && unchanged_us >= ROLLOUT_NOTE_EVERY_MIN_US &&
+           (unchanged_us >= tenth_us || unchanged_us >= NOTE_EVERY_MAX_US);
+}
+
+/* Judges the calls, and returns the evidence for a rollout_witness. NULL: the batch of a command has changed the step
+ * or the crashes, and the measure does not know that yet. */
+static const struct rollout_evidence *measure_evidence(struct measure *measure, const rollout_message *rollout,
+                                                       bool needs_newest)
+{
+    if (rollout->step != measure->step.step || count_crashed(rollout) != count_crashed(rollout_of(measure))) {
+        return NULL;
+    }
+    advance_clock(measure);
+    measure->evidence.is_note_due = is_note_due(measure);
+    measure->evidence.lacks_reports = lacks_reports(measure);
+    measure->evidence.lacked_type =
+        cut_off_lacked_type(registry_of(measure), measure->demand, &measure->calls->traffic, rollout);
+    measure->evidence.holds_steps = !replica_may_step(measure->calls->exchange.replica);
+    measure->evidence.may_lack_silos = replica_may_lack_ready_silos(measure->calls->exchange.replica);
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        judge_type(measure, i);
+    }
+    judge_fallback(measure);
+    judge_votes(measure, needs_newest);
+    return &measure->evidence;
+}
+
+/* A proxy's vote does not name its silo. So after a silo of the target has started, all votes count as cold. */
+static void adjust_ballot(struct measure *measure, bool has_new_silo)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    struct ballot *ballot = &measure->ballot;
+    ballot->is_open = measure->has_silos && rollout_basis_points(rollout) > 0 &&
+                      !rollout_bars_target(rollout_state_of(measure->image), rollout->decision != NULL);
+    ballot->cold.time_us = measure->step.cold.time_us;
+    ballot->cold.since_us =
+        has_new_silo ? measure->ticked_us : later_of(ballot->cold.since_us, measure->step.cold.since_us);
+}
+
+/* Sets has_silos before calls are judged, because a target without silos must not count as silent. */
+static void look_for_silos(struct measure *measure)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    const uint32_t offers_before = measure->offers;
+    advance_clock(measure);
+    measure->has_silos = true;
+    measure->target_silos = measure->current_silos = measure->offers = 0;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct rollout_plan_type type = {
+            .target =
+                rollout_side_facts(registry_of(measure), rollout, rollout->actor_types[i], ROLLOUT_SIDE_TARGET).silos,
+            .current =
+                rollout_side_facts(registry_of(measure), rollout, rollout->actor_types[i], ROLLOUT_SIDE_CURRENT).silos};
+        measure->has_silos = measure->has_silos && type.target.offered > 0;
+        measure->target_silos = type.target.living > measure->target_silos ? type.target.living : measure->target_silos;
+        measure->current_silos =
+            type.current.living > measure->current_silos ? type.current.living : measure->current_silos;
+        measure->types[i].is_alone = type.current.offered == 0;
+        measure->offers += type.target.offered;
+    }
+    adjust_ballot(measure, measure->offers > offers_before);
+}
+
+/* Makes the view of the rollout, as rollout_view_init does. The plan in it decides whether the step's time runs from now on. */
+static qvt_status measure_view(struct measure *measure, struct rollout_view *view)
+{
+    const rollout_message *rollout = rollout_of(measure);
+    *view = (struct rollout_view){.types = NULL};
+    look_for_silos(measure);
+    QVT_TRY(rollout_view_init(view, registry_of(measure), rollout, measure_evidence(measure, rollout, false)));
+    measure->time_runs = view->plan.time_runs;
+    if (!measure->has_silos) {
+        cool_down(measure);
+    }
+    /* A deployment may start the next silo only when an old one has lost its pinned users. */
+    const bool awaits_pins = view->plan.waits_for == ROLLOUT_WAITS_FOR_SILOS &&
+                             registry_service_awaits_pins(registry_of(measure), qvt_slice_text(rollout->service));
+    if (awaits_pins || !rollout_may_stall(view->plan.waits_for)) {
+        measure->waits_since_us = INT64_MAX;
+    } else if (measure->waits_since_us == INT64_MAX) {
+        measure->waits_since_us = measure->counted_us;
+    }
+    return QVT_OK;
+}
+
+/* Returns for how long the rollout had waited for silos or evidence at the last view. If it was open before this
+ * tracker saw it, the earlier time counts only after the silos have reported. */
+static int64_t measure_waited_us(const struct measure *measure)
+{
+    if (measure->waits_since_us == INT64_MAX) {
+        return 0;
+    }
+    bool is_guess = measure->evidence.lacks_reports && measure->waits_since_us < 0;
+    return measure->counted_us - (is_guess ? 0 : measure->waits_since_us);
+}
+
+/* ---- all open rollouts ---- */
+
+/* After the rollouts were checked, other work has its turn for so long. */
+#define PAUSE_US INT64_C(50000)
+#define PAUSE_PER_TYPE_US INT64_C(100)
+
+#define RETRY_US INT64_C(1000000)
+
+struct open_rollout {
+    uint64_t number;
+    struct measure *measure;
+    int64_t retry_us; /* no command before, unless the record changes */
+};
+
+static bool has_number(const void *item, const void *key)
+{
+    return ((const struct open_rollout *)item)->number == *(const uint64_t *)key;
+}
+
+static struct open_rollout *find_number(const struct rollouts *rollouts, uint64_t number)
+{
+    return table_find(&rollouts->open, table_hash_number(number), has_number, &number);
+}
+
+static struct measure *find_measure(const struct rollouts *rollouts, const rollout_message *rollout)
+{
+    const struct open_rollout *open = find_number(rollouts, rollout->number);
+    return open != NULL && measure_is_of(open->measure, rollout) ? open->measure : NULL;
+}
+
+/* ---- following the mirror ---- */
+
+static void drop_open(struct rollouts *rollouts, struct open_rollout *open)
+{
+    table_remove(&rollouts->open, table_hash_number(open->number), open);
+    measure_free(open->measure);
+    free(open);
+}
+
+static qvt_status add_open(struct rollouts *rollouts, struct image *image, bool was_open)
+{
+    const rollout_message *rollout = image_message(image);
+    struct measure *measure = NULL;
+    QVT_TRY(table_reserve(&rollouts->open, 1));
+    QVT_TRY(measure_new(&measure, rollouts, image, was_open));
+    struct open_rollout *open = malloc(sizeof *open);
+    if (open == NULL) {
+        measure_free(measure);
+        return QVT_NO_MEMORY;
+    }
+    *open = (struct open_rollout){rollout->number, measure, INT64_MIN};
+    table_add(&rollouts->open, table_hash_number(open->number), open);
+    return QVT_OK;
+}
+
+/* Follows a record of a rollout: begins its measure, goes on with it, or ends it. */
+static void take_record(struct rollouts *rollouts, struct image *image, bool was_open)
+{
+    const rollout_message *rollout = image_message(image);
+    struct open_rollout *open = find_number(rollouts, rollout->number);
+    bool is_open = rollout_is_open(rollout_state_of(image));
+    if (is_open && find_measure(rollouts, rollout) != NULL) {
+        measure_follow(open->measure, image);
+        open->retry_us = INT64_MIN;
+        return;
+    }
+    if (open != NULL) {
+        /* If types have joined, the measure begins anew. It only waits for reports if it did so before. */
+        bool is_extended = timestamp_us(rollout->started_at) == open->measure->step.started_at_us;
+        was_open = was_open && (!is_extended || open->measure->reports_since_us != INT64_MAX);
+        drop_open(rollouts, open);
+    }
+    rollouts->is_stale |= is_open && add_open(rollouts, image, was_open) != QVT_OK;
+}
+
+/* Drops the measures of rollouts that the registry no longer has, or all if it is NULL. */
+static void drop_gone(struct rollouts *rollouts, const struct registry *registry)
+{
+    struct open_rollout *open;
+    size_t cursor = 0;
+    while ((open = table_next(&rollouts->open, &cursor)) != NULL) {
+        if (registry == NULL || registry_rollout(registry, open->number) == NULL) {
+            drop_open(rollouts, open);
+            cursor--;
+        }
+    }
+}
+
+static void read_all(struct rollouts *rollouts)
+{
+    const struct registry *registry = replica_registry(rollouts->replica);
+    struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
+    rollouts->is_stale = false;
+    drop_gone(rollouts, registry);
+    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+        take_record(rollouts, image, true);
+    }
+}
+
+void rollouts_note(struct rollouts *rollouts, const struct change *change)
+{
+    rollouts->has_changed = true;
+    if (change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
+        read_all(rollouts);
+        return;
+    }
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT) {
+            const rollout_message *rollout = image_message(change->puts[i]);
+            take_record(rollouts, change->puts[i], timestamp_us(rollout->started_at) != change->time_us);
+        }
+    }
+}
+
+/* ---- what commands and operators ask ---- */
+
+static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout, bool needs_newest)
+{
+    struct measure *measure = find_measure(data, rollout);
+    return measure == NULL ? NULL : measure_evidence(measure, rollout, needs_newest);
+}
+
+static struct rollout_baseline tell_baseline(void *data, const rollout_message *rollout,
+                                             const rollout_type_message *type)
+{
+    const struct rollouts *rollouts = data;
+    return traffic_baseline(&rollouts->calls->traffic, traffic_key_of_side(rollout, type, false));
+}
+
+static qvt_status check_callers(void *data, qvt_slice actor_type, qvt_slice target, qvt_error *error)
+{
+    const struct rollouts *rollouts = data;
+    return cut_off_check(replica_registry(rollouts->replica), rollouts->demand, actor_type, target, error);
+}
+
+qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout, struct rollout_status *status)
+{
+    const struct registry *registry = replica_registry(rollouts->replica);
+    struct measure *measure = find_measure(rollouts, rollout);
+    *status = (struct rollout_status){.is_stalled = false};
+    if (measure == NULL) {
+        return QVT_NOT_FOUND;
+    }
+    QVT_TRY(measure_view(measure, &status->view));
+    status->is_stalled = measure_waited_us(measure) > registry_limits(registry)->stalled_after_us;
+    return QVT_OK;
+}
+
+/* ---- turns ---- */
+
+/* The outcome does not matter, because the next check sees what is left to do. */
+static void on_outcome(void *data, const struct replica_outcome *outcome)
+{
+    (void)data;
+    (void)outcome;
+}
+
+static void submit_move(struct rollouts *rollouts, struct open_rollout *open, int64_t now_us)
+{
+    const struct command command = {
+        .kind = COMMAND_MOVE_ROLLOUT,
+        .move_rollout = {open->number, image_origin(measure_image(open->measure)).revision},
+    };
+    open->retry_us = now_us + RETRY_US;
+    replica_submit(rollouts->replica, &command, on_outcome, NULL);
+}
+
+static void look_at(struct rollouts *rollouts, struct open_rollout *open, int64_t now_us)
+{
+    struct rollout_view view;
+    if (measure_view(open->measure, &view) == QVT_OK) {
+        bool is_due = view.plan.next != ROLLOUT_STAYS || view.needs_update;
+        if (is_due && open->retry_us <= now_us && replica_may_step(rollouts->replica)) {
+            submit_move(rollouts, open, now_us);
+        }
+        int64_t left_us = view.question.left_us;
+        if (view.plan.time_runs && left_us > 0 && now_us + left_us < rollouts->next_us) {
+            rollouts->next_us = now_us + left_us;
+        }
+    }
+    rollout_view_deinit(&view);
+}
+
+int64_t rollouts_deadline_us(const struct rollouts *rollouts)
+{
+    if (rollouts->open.count == 0 && !rollouts->is_stale) {
+        return INT64_MAX;
+    }
+    bool has_changed = rollouts->has_changed || rollouts->calls->has_changed;
+    return has_changed && rollouts->may_look_us < rollouts->next_us ? rollouts->may_look_us : rollouts->next_us;
+}
+
+void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
+{
+    struct open_rollout *open;
+    size_t cursor = 0;
+    if (rollouts_deadline_us(rollouts) > now_us) {
+        return;
+    }
+    if (rollouts->is_stale) {
+        read_all(rollouts);
+    }
+    rollouts->has_changed = rollouts->calls->has_changed = false;
+    rollouts->may_look_us = now_us + PAUSE_US + PAUSE_PER_TYPE_US * (int64_t)rollouts->calls->types.count;
+    rollouts->next_us = now_us + MEASURE_EVERY_US;
+    while ((open = table_next(&rollouts->open, &cursor)) != NULL) {
+        look_at(rollouts, open, now_us);
+    }
+}
+
+void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls,
+                   struct demand *demand, const struct proxies *proxies)
+{
+    *rollouts = (struct rollouts){
+        .replica = replica, .store = store, .calls = calls, .demand = demand, .proxies = proxies, .is_stale = true};
+    rollouts->witness = (struct rollout_witness){tell_evidence, tell_baseline, check_callers, rollouts, NULL};
+}
+
+void rollouts_deinit(struct rollouts *rollouts)
+{
+    drop_gone(rollouts, NULL);
+    table_deinit(&rollouts->open);
+}

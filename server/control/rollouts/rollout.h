@@ -1,0 +1,46 @@
+/* Measures the open rollouts of a cluster, and submits a command when one of them has something to do. Every tracker of the cluster
+ * does so. The command names the record that the tracker saw, and the log skips it if another tracker was faster. */
+#ifndef QVT_SERVER_CONTROL_ROLLOUTS_ROLLOUT_H
+#define QVT_SERVER_CONTROL_ROLLOUTS_ROLLOUT_H
+
+#include "server/mirror/rollouts/rollout.h"
+#include "server/control/guard/calls.h"
+#include "server/control/drains/demand.h"
+
+struct rollouts {
+    struct replica *replica;
+    struct store *store;
+    struct calls *calls;
+    struct demand *demand;
+    const struct proxies *proxies;
+    struct rollout_witness witness; /* for commands */
+    struct table open;              /* struct open_rollout, by number */
+    bool is_stale;                  /* they must be read anew from the registry */
+    bool has_changed;               /* the mirror has changed since the last look */
+    int64_t may_look_us;
+    int64_t next_us; /* when to look even without a change */
+};
+
+/* Everything is borrowed. The rollouts must stay where they are until the replica is closed. */
+void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls,
+                   struct demand *demand, const struct proxies *proxies);
+void rollouts_deinit(struct rollouts *rollouts);
+
+/* The mirror shows the change now. NULL: it was loaded anew. */
+void rollouts_note(struct rollouts *rollouts, const struct change *change);
+
+void rollouts_turn(struct rollouts *rollouts, int64_t now_us);
+int64_t rollouts_deadline_us(const struct rollouts *rollouts);
+
+/* How an open rollout stands now. */
+struct rollout_status {
+    struct rollout_view view;
+    bool is_stalled;
+};
+
+/* End status->view with rollout_view_deinit, also after a failure. NOT_FOUND: the rollout is not measured. NO_MEMORY,
+ * DATA_LOSS. */
+QVT_MUST_CHECK qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout,
+                                          struct rollout_status *status);
+
+#endif

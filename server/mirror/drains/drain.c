@@ -1,0 +1,115 @@
+#include "server/mirror/drains/drain.h"
+
+#include "quark/version/v1/upgrade.pb-c.h"
+#include "rules/address.h"
+#include "server/mirror/state.h"
+#include "server/record/message_time.h"
+
+struct registry_drain drain_view(struct image *image)
+{
+    const Quark__Version__V1__Drain *drain = image == NULL ? NULL : image_message(image);
+    if (drain == NULL) {
+        return (struct registry_drain){.image = NULL};
+    }
+    return (struct registry_drain){
+        .image = image,
+        .silo_id = image_key(image),
+        .incarnation = drain->incarnation,
+        .phase = (enum proto_drain_phase)drain->phase,
+        .forced = drain->forced != 0,
+        .needed = drain->needed != 0,
+        .is_limited = drain->limited != 0,
+        .is_by_silo = drain->by_silo != 0,
+        .is_timeout_fixed = drain->timeout_fixed != 0,
+        .pins = (enum proto_drain_pins)drain->pins,
+        .started_at_us = timestamp_us(drain->started_at),
+        .changed_at_us = timestamp_us(drain->changed_at),
+        .announced_at_us = timestamp_us(drain->announced_at),
+        .timeout_us = duration_us(drain->timeout),
+        .announced_revision = drain->announced_revision,
+        .was_put_back = drain->put_back != 0,
+        .instance_id = qvt_slice_make(drain->instance_id.data, drain->instance_id.len),
+        .awaited_until_us = timestamp_us(drain->awaited_until),
+        .mod_revision = drain->mod_revision,
+        .etag = qvt_slice_text(drain->etag),
+    };
+}
+
+struct registry_drain registry_drain(const struct registry *registry, qvt_slice silo_id)
+{
+    const struct record *record = records_find(registry, RECORD_KIND_DRAIN, silo_id);
+    return drain_view(record == NULL ? NULL : record->image);
+}
+
+bool registry_silo_drains(const struct registry_silo *silo)
+{
+    return silo_lives(silo) && silo->scheduling == SCHEDULING_DRAINING &&
+           !address_is_displaced(silo->scheduling, silo->displaced_by);
+}
+
+enum proto_drain_pins registry_drain_pins(const struct registry *registry, const struct registry_silo *silo)
+{
+    if (!registry_silo_drains(silo)) {
+        return DRAIN_PINS_UNSPECIFIED;
+    }
+    const struct registry_drain drain = registry_drain(registry, silo->id);
+    if (!drain_has_silo(&drain, silo) || !silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
+        return DRAIN_PINS_ENDED;
+    }
+    return drain.pins == DRAIN_PINS_UNSPECIFIED ? DRAIN_PINS_KEPT : drain.pins;
+}
+
+bool registry_service_awaits_pins(const struct registry *registry, qvt_slice service)
+{
+    const struct image *drain = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
+    for (; drain != NULL; drain = registry_next_of_kind(registry, drain)) {
+        const struct registry_silo *silo = registry_silo(registry, image_key(drain));
+        if (registry_drain_pins(registry, silo) == DRAIN_PINS_AWAITED && service.len > 0 &&
+            qvt_slice_equal(silo_view_build(silo).service, service)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id)
+{
+    const struct registry_drain drain = registry_drain(registry, silo_id);
+    return drain_is_open(drain.phase) ||
+           (drain.image != NULL && registry_silo_drains(registry_silo(registry, silo_id)));
+}
+
+bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo)
+{
+    return drain->phase == DRAIN_PHASE_TIMED_OUT && registry_silo_drains(silo) &&
+           silo->incarnation == drain->incarnation;
+}
+
+bool drain_has_silo(const struct registry_drain *drain, const struct registry_silo *silo)
+{
+    return drain_is_open(drain->phase) && drain->awaited_until_us == 0 && silo_lives(silo) &&
+           silo->incarnation == drain->incarnation;
+}
+
+bool drain_delays(const struct registry_drain *drain, const struct registry_silo *silo,
+                  const struct registry_silo *waiting)
+{
+    return drain_has_silo(drain, silo) &&
+           (!drain->is_limited || (waiting != NULL && silo_view_share_type(silo, waiting)));
+}
+
+int64_t registry_awaited_until_us(const struct registry *registry)
+{
+    int64_t first_us = 0;
+    const struct record *record = records_after(registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
+    for (; record != NULL && record->kind == RECORD_KIND_DRAIN; record = record->next[0]) {
+        int64_t until_us = drain_view(record->image).awaited_until_us;
+        first_us = until_us != 0 && (first_us == 0 || until_us < first_us) ? until_us : first_us;
+    }
+    return first_us;
+}
+
+bool drain_is_of_another(const struct registry_drain *drain, const struct registry_silo *silo)
+{
+    return silo->instance_id.len > 0 && !qvt_slice_equal(silo->instance_id, drain->instance_id);
+}

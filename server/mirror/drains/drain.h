@@ -1,0 +1,67 @@
+/* Reads the record of a silo's last drain. */
+#ifndef QVT_SERVER_MIRROR_DRAINS_DRAIN_H
+#define QVT_SERVER_MIRROR_DRAINS_DRAIN_H
+
+#include "rules/drains/drain.h"
+#include "server/mirror/registry.h"
+
+/* Times are those of the store's wall clock. */
+struct registry_drain {
+    struct image *image; /* value: Drain; NULL: no record */
+    qvt_slice silo_id;
+    uint64_t incarnation;
+    enum proto_drain_phase phase;
+    bool forced;
+    bool needed;
+    bool is_limited; /* a silo's or a deployer's credential asked for it */
+    bool is_by_silo; /* the silo began it itself */
+    bool is_timeout_fixed;
+    enum proto_drain_pins pins;
+    int64_t started_at_us;
+    int64_t changed_at_us;
+    int64_t announced_at_us; /* 0: the silo is not DRAINING yet */
+    int64_t timeout_us;
+    uint64_t announced_revision;
+    bool was_put_back;        /* the store had lost it */
+    qvt_slice instance_id;    /* of the silo, if it was put back */
+    int64_t awaited_until_us; /* until then it waits for the silo to register again; 0: it does not */
+    uint64_t mod_revision;
+    qvt_slice etag; /* empty: no record */
+};
+
+/* The view borrows from the image. If that is NULL, the view is empty. */
+struct registry_drain drain_view(struct image *image);
+
+/* The last drain of the silo; phase DRAIN_PHASE_UNSPECIFIED: it never drained. Borrowed until the next apply. */
+struct registry_drain registry_drain(const struct registry *registry, qvt_slice silo_id);
+
+/* Whether the silo is to empty itself. A displaced silo (rules/address.h) is DRAINING too, but nobody asked it to. */
+bool registry_silo_drains(const struct registry_silo *silo);
+
+/* What the silo's drain does with its pins now. UNSPECIFIED: the silo is NULL, or does not drain. */
+enum proto_drain_pins registry_drain_pins(const struct registry *registry, const struct registry_silo *silo);
+
+/* Whether the drain of some silo of the service waits for pinned users. */
+bool registry_service_awaits_pins(const struct registry *registry, qvt_slice service);
+
+/* Whether the silo's last drain is open, or has left the silo DRAINING. */
+bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id);
+
+/* Whether the drain ended as TIMED_OUT, and its silo still runs and is DRAINING. silo: its record; NULL: it has none. */
+bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo);
+
+/* Whether the drain is open, and its incarnation of the silo lives. Other drains never wait for one that is not. */
+bool drain_has_silo(const struct registry_drain *drain, const struct registry_silo *silo);
+
+/* Whether a careful drain of the silo `waiting` has to count this drain among those that run or wait. If `waiting` is
+ * NULL: whether every careful drain has to. */
+bool drain_delays(const struct registry_drain *drain, const struct registry_silo *silo,
+                  const struct registry_silo *waiting);
+
+/* The earliest awaited_until_us of all drains; 0: none waits for its silo. */
+int64_t registry_awaited_until_us(const struct registry *registry);
+
+/* Whether the silo has registered as another instance than the one whose drain was put back. */
+bool drain_is_of_another(const struct registry_drain *drain, const struct registry_silo *silo);
+
+#endif

@@ -1,0 +1,24 @@
+/* Reads the labels in which silos tell their rollouts of trouble that no count of calls shows. */
+#ifndef QVT_SERVER_MIRROR_GUARD_SILO_NOTES_H
+#define QVT_SERVER_MIRROR_GUARD_SILO_NOTES_H
+
+#include "quark/version/v1/upgrade.pb-c.h"
+#include "server/mirror/registry.h"
+
+/* While a silo has this label, no step of its rollouts ends. The value says why. */
+#define SILO_NOTE_HOLD "qvt.hold"
+
+/* The status of the silo's rollouts shows the value of this label. */
+#define SILO_NOTE_WARNING "qvt.warning"
+
+/* Borrowed until the next apply. */
+struct silo_note {
+    qvt_slice silo_id; /* empty: there is no note */
+    qvt_slice text;
+};
+
+/* The note of the first silo that has the label, is not DEAD, and takes part in the rollout. It looks at all silos of the cluster. */
+struct silo_note rollout_find_note(const struct registry *registry, const Quark__Version__V1__Rollout *rollout,
+                                   const char *label);
+
+#endif

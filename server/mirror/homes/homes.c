@@ -1,0 +1,350 @@
+/* Reads the records of homes.
+ *
+ * registry_home reads one slot, for a find. registry_homes_new reads all slots of a type, with the silos that hold
+ * them or may take them. That is what rules/homes/home_plan.h needs for a plan.
+ *
+ * Both give NOT_FOUND if the type has no homes, and may run out of memory. */
+#include "server/mirror/homes/homes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "quark/version/v1/change.pb-c.h"
+#include "rules/homes/home_pace.h"
+#include "server/mirror/rollouts/service.h"
+#include "server/mirror/rollouts/type_state.h"
+#include "server/mirror/state.h"
+
+static bool has_incarnation(const void *item, const void *incarnation)
+{
+    return ((const struct record *)item)->silo->view.incarnation == *(const uint64_t *)incarnation;
+}
+
+const struct registry_silo *registry_silo_with(const struct registry *registry, uint64_t incarnation)
+{
+    const struct record *record =
+        table_find(&registry->incarnations, table_hash_number(incarnation), has_incarnation, &incarnation);
+    return record == NULL ? NULL : &record->silo->view;
+}
+
+static bool incarnation_lives(const void *registry, uint64_t incarnation)
+{
+    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    return silo_lives(silo);
+}
+
+bool registry_has_homes(const struct registry *registry)
+{
+    return registry->home_blocks > 0;
+}
+
+bool registry_has_holders(const struct registry *registry)
+{
+    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_HOMES);
+    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+        struct home_slot slots[HOME_BLOCK_SLOTS];
+        image_homes(image, slots);
+        for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+            if (slots[i].holder != 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* ---- the hold ---- */
+
+bool homes_are_on_hold(const struct image *setting, const struct position *head)
+{
+    const Quark__Version__V1__Setting *ended = setting == NULL ? NULL : image_message(setting);
+    return ended == NULL || ended->text[0] == '\0' || strcmp(ended->text, head->store_id) != 0;
+}
+
+bool registry_homes_are_on_hold(const struct registry *registry)
+{
+    const struct record *record = records_find(registry, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
+    return homes_are_on_hold(record == NULL ? NULL : record->image, &registry->head);
+}
+
+bool registry_is_end_of_hold(const struct image *record)
+{
+    return image_kind(record) == RECORD_KIND_SETTING &&
+           qvt_slice_equal(image_key(record), qvt_slice_text(SETTING_HOMES));
+}
+
+/* ---- slots ---- */
+
+/* A key begins with the number of its block. So block 0 of every type comes before all other blocks. */
+bool registry_next_homed_type(const struct registry *registry, const struct image **cursor, qvt_slice *actor_type)
+{
+    uint32_t block;
+    *cursor = registry_record_after(registry, RECORD_KIND_HOMES,
+                                    *cursor == NULL ? qvt_slice_make(NULL, 0) : image_key(*cursor));
+    return *cursor != NULL && image_kind(*cursor) == RECORD_KIND_HOMES &&
+           home_key_read(image_key(*cursor), actor_type, &block) && block == 0;
+}
+
+static qvt_status find_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
+                             const struct image **out)
+{
+    struct buf key = BUF_INIT;
+    qvt_status status = registry_has_homes(registry) ? home_key_write(&key, actor_type, block) : QVT_NOT_FOUND;
+    const struct record *record = status == QVT_OK ? records_find(registry, RECORD_KIND_HOMES, buf_slice(&key)) : NULL;
+    buf_deinit(&key);
+    if (record == NULL) {
+        return status == QVT_OK ? QVT_NOT_FOUND : status;
+    }
+    *out = record->image;
+    return QVT_OK;
+}
+
+static qvt_status read_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
+                             struct home_slot slots[HOME_BLOCK_SLOTS])
+{
+    const struct image *image = NULL;
+    QVT_TRY(find_block(registry, actor_type, block, &image));
+    image_homes(image, slots);
+    return QVT_OK;
+}
+
+bool registry_home_links(const struct registry *registry, const struct image *first_block, struct home_links *out)
+{
+    home_links_read(image_value(first_block), out);
+    const uint32_t stored = out->count;
+    home_links_prune(out, incarnation_lives, registry);
+    return out->count < stored;
+}
+
+qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, uint32_t slot, struct home_slot *out)
+{
+    struct home_slot slots[HOME_BLOCK_SLOTS];
+    QVT_TRY(read_block(registry, actor_type, slot / HOME_BLOCK_SLOTS, slots));
+    *out = slots[slot % HOME_BLOCK_SLOTS];
+    return QVT_OK;
+}
+
+bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_type)
+{
+    struct home_slot slot;
+    return registry_home(registry, actor_type, 0, &slot) != QVT_NOT_FOUND;
+}
+
+/* ---- the scene ---- */
+
+static int compare_silos(const void *a, const void *b)
+{
+    uint64_t left = ((const struct home_silo *)a)->incarnation, right = ((const struct home_silo *)b)->incarnation;
+    return (left > right) - (left < right);
+}
+
+/* The builds of services that have a share in a scene. */
+struct build_shares {
+    const struct placement_build *builds[HOME_SHARES]; /* the first share is that of the type's state */
+    uint32_t count;
+    uint64_t size; /* of all services that offer the type */
+};
+
+static bool has_homed_silos(const struct type_set *in)
+{
+    return in->version->homed != HOMED_NOT && in->set->silos.running > 0;
+}
+
+static uint32_t size_of(const struct placement_build *build)
+{
+    return build_service(build)->message->size > 0 ? build_service(build)->message->size : 1;
+}
+
+/* Adds up the sizes of the services that ask for homes of the type. Silos without a service count as one more
+ * service. */
+static uint64_t sum_sizes(const struct registry *registry, const struct actor_type *type)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; type != NULL && registry_has_services(registry) && i < type->set_count; i++) {
+        const struct placement_build *build = set_build(registry, type->sets[i].set);
+        bool is_first = has_homed_silos(&type->sets[i]);
+        for (uint32_t k = 0; is_first && build != NULL && k < i; k++) {
+            const struct placement_build *other = set_build(registry, type->sets[k].set);
+            is_first = !has_homed_silos(&type->sets[k]) || other == NULL || other->service != build->service;
+        }
+        sum += !is_first ? 0 : build != NULL ? size_of(build) : type->sets[i].set->silos.eligible;
+    }
+    return sum;
+}
+
+/* Returns the index of the build's share, which is added if it is missing. 0: the build has none. A slot has one holder, so services
+ * that share the type divide its slots by their sizes. */
+static uint32_t find_share(struct home_scene *scene, struct build_shares *shares, const struct placement_build *build)
+{
+    uint32_t index = 1;
+    if (build == NULL || build->trust == 0 || build->slots == 0) {
+        return 0;
+    }
+    while (index < shares->count && shares->builds[index] != build) {
+        index++;
+    }
+    if (index == shares->count && index < HOME_SHARES) {
+        shares->builds[shares->count++] = build;
+        scene->shares[index] = (uint32_t)(((uint64_t)build->slots * size_of(build) + shares->size - 1) / shares->size);
+        scene->rollout = scene->rollout != 0 ? scene->rollout : build->slot_order;
+    }
+    return index % HOME_SHARES;
+}
+
+static void add_members(struct home_scene *scene, const struct registry *registry, const struct type_set *in,
+                        const struct placement_state *state, struct build_shares *shares)
+{
+    const struct placement_build *build = set_build(registry, in->set);
+    const uint32_t share = has_homed_silos(in) ? find_share(scene, shares, build) : 0;
+    for (uint32_t i = 0; in->version->homed != HOMED_NOT && i < in->set->member_count; i++) {
+        const struct registry_silo *silo = &in->set->members[i]->view;
+        const struct placement_candidate candidate = silo_candidate(silo, in->version, build);
+        struct home_silo *added = &scene->silos[scene->silo_count++];
+        *added = home_silo_make(silo->incarnation, &candidate, state);
+        added->rank = share > 0 ? HOME_TARGET + share : added->rank;
+        added->awaits_proxies =
+            silo_view_has_label(silo, HOME_LABEL_HOLD_MOVES) || silo_view_has_label(silo, HOME_LABEL_HOLD_DRAIN);
+    }
+}
+
+/* Adds a slot's holder or target to the scene, if it is missing. It may have no record, or a record that asks for no
+ * homes. */
+static void add_named(struct home_scene *scene, const struct registry *registry, uint64_t incarnation)
+{
+    if (incarnation == 0 || home_scene_find(scene, incarnation) != NULL) {
+        return;
+    }
+    uint32_t at = scene->silo_count++;
+    for (; at > 0 && scene->silos[at - 1].incarnation > incarnation; at--) {
+        scene->silos[at] = scene->silos[at - 1];
+    }
+    scene->silos[at] = (struct home_silo){.incarnation = incarnation,
+                                          .role = incarnation_lives(registry, incarnation) ? HOME_LEAVES : HOME_ENDED,
+                                          .rank = HOME_OTHER};
+}
+
+/* Computes the type's shares from its silos. The record shows an overflow only a moment after a silo has left, and by
+ * then that silo's slots would be moving to the other old silos. The result may point into `room`. */
+static struct placement_state placement_now(const struct registry *registry, const struct registry_type_state *state,
+                                            struct semver room[2])
+{
+    struct placement_state placement = state->placement;
+    if (placement.current != NULL) {
+        const type_state_message *record = image_message(state->image);
+        const struct type_shares shares =
+            registry_type_shares(registry, state, record->current_since != NULL ? TYPE_REACH_ALL : TYPE_REACH_OVERFLOW);
+        placement.current = semver_read(&room[0], shares.current_version) ? &room[0] : NULL;
+        placement.target = semver_read(&room[1], shares.target_version) ? &room[1] : NULL;
+        placement.rollout = shares.rollout;
+        placement.overflows = shares.overflows;
+        placement.basis_points = shares.basis_points;
+    }
+    return placement;
+}
+
+static qvt_status read_homes(struct registry_homes *homes, const struct registry *registry, qvt_slice actor_type)
+{
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    struct home_scene *scene = &homes->scene;
+    struct semver room[2];
+    const struct placement_state placement =
+        state == NULL ? (struct placement_state){.rollout = 0} : placement_now(registry, state, room);
+    const struct image *first_block = NULL;
+    QVT_TRY(find_block(registry, actor_type, 0, &first_block));
+    homes->has_stale_links = registry_home_links(registry, first_block, &scene->links);
+    for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
+        QVT_TRY(read_block(registry, actor_type, first / HOME_BLOCK_SLOTS, &homes->slots[first]));
+    }
+    scene->silos = malloc((registry_candidate_count(registry, actor_type) + 2 * HOME_SLOTS) * sizeof *scene->silos);
+    if (scene->silos == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    struct build_shares shares = {.count = 1, .size = sum_sizes(registry, type)};
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        add_members(scene, registry, &type->sets[i], state == NULL ? NULL : &placement, &shares);
+    }
+    qsort(scene->silos, scene->silo_count, sizeof *scene->silos, compare_silos);
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        add_named(scene, registry, homes->slots[i].holder);
+        add_named(scene, registry, homes->slots[i].target);
+    }
+    if (placement.target != NULL) {
+        scene->rollout = placement.rollout;
+        scene->shares[0] = rollout_share(placement.basis_points);
+    }
+    scene->counts_only = registry_balance(registry, actor_type) == BALANCE_COUNT;
+    const struct record *setting = records_find(registry, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
+    scene->doubtful_term = setting == NULL ? 0 : setting_number(setting->image);
+    scene->is_paced = registry->limits.moves_from == 0;
+    scene->moves_from = scene->is_paced ? HOME_PACE_MOST : registry->limits.moves_from;
+    scene->moves_to = registry->limits.moves_to;
+    return QVT_OK;
+}
+
+qvt_status registry_homes_new(struct registry_homes **out, const struct registry *registry, qvt_slice actor_type)
+{
+    struct registry_homes *homes = calloc(1, sizeof *homes);
+    qvt_status status = homes == NULL ? QVT_NO_MEMORY : read_homes(homes, registry, actor_type);
+    if (status != QVT_OK) {
+        registry_homes_free(homes);
+        return status;
+    }
+    *out = homes;
+    return QVT_OK;
+}
+
+void registry_homes_free(struct registry_homes *homes)
+{
+    if (homes != NULL) {
+        free(homes->scene.silos);
+        free(homes);
+    }
+}
+
+qvt_status registry_homes_error(qvt_status status, const char *actor_type, qvt_error *error)
+{
+    if (status == QVT_NOT_FOUND) {
+        return qvt_error_set(error, status, "NO_HOMES", "actor type \"%s\" has no homes: no silo has asked for them",
+                             UTF8_SHORT_TEXT(actor_type));
+    }
+    return qvt_error_set(error, status, NULL, "the homes of \"%s\" cannot be read: %s", UTF8_SHORT_TEXT(actor_type),
+                         qvt_status_text(status));
+}
+
+/* ---- counts ---- */
+
+static void count_slots(const struct registry_homes *homes, struct registry_home_counts *counts)
+{
+    bool is_in_use = false;
+    for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
+        is_in_use |= homes->scene.silos[i].role < HOME_ENDED;
+    }
+    for (uint32_t i = 0; is_in_use && i < HOME_SLOTS; i++) {
+        const struct home_slot *slot = &homes->slots[i];
+        const struct home_silo *holder = home_scene_find(&homes->scene, slot->holder);
+        bool is_held = holder != NULL && holder->role < HOME_ENDED;
+        counts->held += is_held && slot->target == 0;
+        counts->moving += is_held && slot->target != 0;
+        counts->unheld += !is_held;
+        counts->overdue += slot->is_overdue;
+        counts->unsaved += is_held && slot->failure == MOVE_FAILURE_SAVE_FAILED;
+    }
+}
+
+struct registry_home_counts registry_count_homes(const struct registry *registry)
+{
+    struct registry_home_counts counts = {.held = 0};
+    const struct image *cursor = NULL;
+    qvt_slice actor_type;
+    while (registry_next_homed_type(registry, &cursor, &actor_type)) {
+        struct registry_homes *homes;
+        if (registry_homes_new(&homes, registry, actor_type) == QVT_OK) {
+            count_slots(homes, &counts);
+            registry_homes_free(homes);
+        }
+    }
+    return counts;
+}

@@ -1,0 +1,63 @@
+#include "server/mirror/rollouts/claim.h"
+
+#include "server/mirror/rollouts/lineup.h"
+
+int64_t service_decided_us(const service_message *service, const build_message *build)
+{
+    const int64_t left_us = timestamp_us(build->left_at);
+    return (int)build->standing == STANDING_PROVEN && left_us == timestamp_us(service->created_at) ? 0 : left_us;
+}
+
+static struct claimed_build claim_build(const struct registry *registry, const struct registry_service *service,
+                                        const build_message *build, const build_message *own)
+{
+    const service_message *record = service->message;
+    const enum proto_standing standing = service_lasting_standing(registry, record, build);
+    const rollout_message *open = record->target == build->key && standing != STANDING_PROVEN
+                                      ? registry_open_rollout(registry, service->image)
+                                      : NULL;
+    const bool is_due = open != NULL ? (int)open->state == ROLLOUT_STATE_RUNNING : build->left_at == NULL;
+    return (struct claimed_build){
+        .key = build->key,
+        .standing = standing == STANDING_PROVEN     ? (build == record->builds[0] ? CLAIMED_CURRENT : CLAIMED_EARLIER)
+                    : standing == STANDING_REJECTED ? (build->absolute ? CLAIMED_ABSOLUTE : CLAIMED_REJECTED)
+                                                    : (is_due ? CLAIMED_DUE : CLAIMED_UNTRIED),
+        .decided_us = open != NULL ? timestamp_us(open->changed_at) : service_decided_us(record, build),
+        .build_id = qvt_slice_text(build == own ? "" : build->build_id),
+        .version = qvt_slice_text(build == own ? "" : build->version),
+        .is_unnamed = build->unnamed,
+    };
+}
+
+/* A build may become current by a decision about another one. So its claim has the time of the service's last decision. */
+void registry_encode_claim(const struct registry *registry, const struct registry_silo *silo, struct encoder *encoder,
+                           uint32_t field)
+{
+    const struct placement_build *placed =
+        silo != NULL && silo->has_service ? registry_silo_build(registry, silo) : NULL;
+    if (placed == NULL || placed->trust == PLACEMENT_UNLISTED || build_service(placed)->message->settling) {
+        return;
+    }
+    const struct registry_service *service = build_service(placed);
+    const service_message *record = service->message;
+    const build_message *own = record->builds[placed->trust], *rejected = NULL;
+    struct silo_claim claim = {.service_created_us = timestamp_us(record->created_at), .was_ready = silo->was_ready};
+    claim.builds[claim.count++] = claim_build(registry, service, record->builds[0], own);
+    for (size_t i = 1; i < record->n_builds; i++) {
+        const int64_t decided_us = service_decided_us(record, record->builds[i]);
+        if (decided_us > claim.builds[0].decided_us) {
+            claim.builds[0].decided_us = decided_us;
+        }
+        if ((int)record->builds[i]->standing == STANDING_REJECTED &&
+            (rejected == NULL || decided_us > timestamp_us(rejected->left_at))) {
+            rejected = record->builds[i];
+        }
+    }
+    if (own != record->builds[0]) {
+        claim.builds[claim.count++] = claim_build(registry, service, own, own);
+    }
+    if (rejected != NULL && rejected != own) {
+        claim.builds[claim.count++] = claim_build(registry, service, rejected, own);
+    }
+    silo_claim_encode(encoder, field, &claim);
+}

@@ -1,0 +1,634 @@
+/* Makes lineups from records and silos. No function here can fail: a version that cannot be parsed is left out, as is a build for which
+ * the lineup has no room. */
+#include "server/mirror/rollouts/lineup.h"
+
+#include "rules/rollouts/build_key.h"
+#include "server/mirror/state.h"
+
+/* ---- policies and rollouts ---- */
+
+rollout_policy_message rollout_policy_in_force(const struct image *own, const struct image *general)
+{
+    struct rollout_settings settings;
+    rollout_settings_resolve(&settings, NULL, policy_of(own), policy_of(general), NULL);
+    settings.values.tolerate = NULL;
+    return settings.values;
+}
+
+rollout_policy_message registry_rollout_policy(const struct registry *registry, qvt_slice name)
+{
+    const struct registry_policy *own = registry_policy(registry, name);
+    const struct registry_policy *general = registry_policy(registry, qvt_slice_make(NULL, 0));
+    return rollout_policy_in_force(own == NULL ? NULL : own->image, general == NULL ? NULL : general->image);
+}
+
+static void begin_lineup(struct lineup *lineup, const struct registry *registry, qvt_slice name, uint32_t size)
+{
+    const rollout_policy_message policy = registry_rollout_policy(registry, name);
+    lineup_init(lineup, registry->limits.gone_after_us);
+    lineup->size = size;
+    lineup->keeps_current = policy.keep_current;
+    lineup->max_load = policy.max_load > 0 ? policy.max_load : lineup->max_load;
+}
+
+static void read_record(struct build *build, const build_message *record)
+{
+    if (build != NULL) {
+        build->record = record;
+        build->standing = (enum proto_standing)record->standing;
+        build->left_us = timestamp_us(record->left_at);
+        build->is_absolute = record->absolute;
+    }
+}
+
+/* Tells the lineup about its open rollout. */
+static void open_rollout(struct lineup *lineup, const rollout_message *rollout, uint64_t target)
+{
+    const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
+    const bool is_at_zero = rollout_bars_target(state, rollout->decision != NULL);
+    lineup_open(lineup, (struct lineup_rollout){.target = target,
+                                                .state = state,
+                                                .basis_points = is_at_zero ? 0 : rollout_basis_points(rollout),
+                                                .is_one_way = rollout->one_way,
+                                                .is_by_hand = !rollout->automatic,
+                                                .is_for_testers = !is_at_zero && rollout_basis_points(rollout) == 0});
+}
+
+/* Trusts the build that a completed rollout came from, because that rollout is rolled back. A later rollout can be open
+ * only if the store had lost the rollback, and it stays open. */
+static void return_to(struct lineup *lineup, uint64_t from, int64_t now_us)
+{
+    struct build *build = lineup_find(lineup, from);
+    if (build == NULL || build->standing == STANDING_REJECTED || build->lacks_states) {
+        return;
+    }
+    if (lineup_is_open(lineup)) {
+        build->standing = STANDING_PROVEN;
+    } else {
+        lineup_complete(lineup, from, now_us);
+    }
+}
+
+void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, const struct transition *transition,
+                           int64_t now_us)
+{
+    const uint64_t target = transition->target;
+    const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
+    if (rollout_is_open(state)) {
+        if (lineup_is_open(lineup) && lineup->rollout.target != target) {
+            lineup_give_up(lineup, now_us);
+        }
+        open_rollout(lineup, rollout, target);
+    } else if (state == ROLLOUT_STATE_COMPLETED) {
+        lineup_complete(lineup, target, now_us);
+    } else if (state == ROLLOUT_STATE_REPLACED || rollout->undone) {
+        lineup_give_up(lineup, now_us);
+    } else {
+        if (lineup_current(lineup) == lineup_find(lineup, target)) {
+            return_to(lineup, transition->from, now_us);
+        }
+        lineup_reject(lineup, target, rollout->absolute && lineup_has_proven_silos(lineup, target), now_us);
+    }
+}
+
+/* ---- services ---- */
+
+static void add_started(struct build *build, int64_t started_us)
+{
+    build->started_us = started_us > build->started_us ? started_us : build->started_us;
+}
+
+/* Counts the silos of a family of sets for their builds. */
+static void add_family(struct lineup *lineup, const struct version_set *first)
+{
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        struct build *build = lineup_find(lineup, set->build_key);
+        if (build == NULL && set->silos.running > 0) {
+            build = lineup_add(lineup, set->build_key, set->build.build_id);
+        }
+        if (build != NULL && set->member_count > 0) {
+            build->sample = build->silos.running > 0 ? build->sample : &set->members[0]->view;
+            build_silos_add(&build->silos, &set->silos);
+            add_started(build, set->started_us);
+        }
+    }
+}
+
+/* Counts the silos that arrive, or that leave, in changes that the mirror does not have yet. */
+static void add_moves(struct lineup *lineup, qvt_slice service, const struct silo_move *moves, bool arrives)
+{
+    for (const struct silo_move *move = moves; move != NULL; move = move->next) {
+        if (move->arrives != arrives || !qvt_slice_equal(move->service, service)) {
+            continue;
+        }
+        struct build *build = lineup_find(lineup, move->key);
+        if (build == NULL && arrives) {
+            build = lineup_add(lineup, move->key, silo_view_build(move->silo).build_id);
+        }
+        if (build != NULL) {
+            silo_count_in(&build->silos, move->silo, arrives);
+            build->sample = build->sample != NULL ? build->sample : move->silo;
+            add_started(build, move->silo->started_at_us);
+        }
+    }
+}
+
+/* Whether a silo of the build had started when the service got its record. */
+static bool is_older_than_record(const struct build *build, const struct registry *registry,
+                                 const service_message *service)
+{
+    const struct version_set *first = version_family_first(&registry->index, qvt_slice_text(service->name), 0);
+    const int64_t created_us = timestamp_us(service->created_at);
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        for (size_t i = 0; set->build_key == build->key && i < set->member_count; i++) {
+            if (set->members[i]->view.started_at_us <= created_us) {
+                return true;
+            }
+        }
+    }
+    return build->started_us <= created_us;
+}
+
+/* Outages may keep a service settling for so long that a whole new build is deployed meanwhile. */
+static void mark_newcomers(struct lineup *lineup, const struct registry *registry, const service_message *service)
+{
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        build->is_newcomer = build->record == NULL && !is_older_than_record(build, registry, service);
+    }
+}
+
+static bool offer_reads(const struct silo_view_version *offer, uint32_t writes)
+{
+    const struct version_schema schema = {offer->has_schema, offer->schema.reads_min, offer->schema.reads_max, 0};
+    return version_schema_reads(&schema, writes);
+}
+
+/* Notes whether the build can read the saved states, and whether the current build can read what it writes. The types
+ * of both silos are sorted by name. `current` may be NULL. */
+static void judge_schemas(struct build *build, const struct registry *registry, const struct registry_silo *current)
+{
+    qvt_slice own = ((const struct registry_silo *)build->sample)->versions;
+    qvt_slice others = current == NULL ? qvt_slice_make(NULL, 0) : current->versions;
+    struct silo_view_version offer, other = {.has_schema = false};
+    while (silo_view_next_version(&own, &offer)) {
+        const struct registry_type_state *state =
+            offer.has_schema ? registry_type_state(registry, offer.actor_type) : NULL;
+        while (offer.has_schema && qvt_slice_compare(other.actor_type, offer.actor_type) < 0 &&
+               silo_view_next_version(&others, &other)) {}
+        build->lacks_states |= state != NULL && !(offer_reads(&offer, state->placement.state_floor) &&
+                                                  offer_reads(&offer, state->trial_schema));
+        build->is_barred |= offer.has_schema && qvt_slice_equal(other.actor_type, offer.actor_type) &&
+                            !offer_reads(&other, offer.schema.writes);
+    }
+}
+
+/* Reads what the record remembers of the build's silos. A build whose silos are all gone may come back with other machines, so its size
+ * ends then. */
+static void recall_build(struct build *build, bool is_current)
+{
+    const build_message *record = build->record;
+    build->is_idle = record == NULL || record->slots == 0;
+    build->size = record != NULL && (is_current || build->silos.running > 0) ? record->size : 0;
+    build->standby_silos =
+        record != NULL && record->_standby_silos_case != 0 ? record->standby_silos : build->silos.running;
+    build->lacks_states = record != NULL && record->lacks_states && build->sample == NULL && !is_current;
+}
+
+void service_read_lineup(struct lineup *out, const struct registry *registry, const service_message *service,
+                         const rollout_message *open, const struct silo_move *moves)
+{
+    const qvt_slice name = qvt_slice_text(service->name);
+    begin_lineup(out, registry, name, service->size);
+    out->remembered_size = service->size;
+    out->is_settling = service->settling;
+    for (size_t i = 0; i < service->n_builds; i++) {
+        const build_message *record = service->builds[i];
+        read_record(lineup_add(out, record->key, qvt_slice_text(record->build_id)), record);
+        if (record->unnamed) {
+            add_family(out, version_family_first(&registry->index, qvt_slice_make(NULL, 0), record->key));
+        }
+    }
+    out->rollout.target = service->target;
+    out->rollout.state = open == NULL ? ROLLOUT_STATE_UNSPECIFIED : (enum proto_rollout_state)open->state;
+    add_family(out, version_family_first(&registry->index, name, 0));
+    add_moves(out, name, moves, true);
+    add_moves(out, name, moves, false);
+    if (out->is_settling) {
+        mark_newcomers(out, registry, service);
+    }
+    for (uint32_t i = 0; i < out->count; i++) {
+        recall_build(&out->builds[i], i == 0);
+        if (i > 0 && out->builds[i].sample != NULL) {
+            judge_schemas(&out->builds[i], registry, out->builds[0].sample);
+        }
+    }
+    if (open != NULL) {
+        open_rollout(out, open, service->target);
+    }
+    lineup_sort(out);
+    shares_follow_size(out);
+}
+
+/* Uses the majority vote of Boyer and Moore. */
+qvt_slice silo_main_version(const struct registry_silo *silo)
+{
+    qvt_slice versions = silo->versions, lead = {NULL, 0};
+    struct silo_view_version offer;
+    size_t votes = 0;
+    while (silo_view_next_version(&versions, &offer)) {
+        lead = votes == 0 ? offer.plain : lead;
+        votes = qvt_slice_equal(offer.plain, lead) ? votes + 1 : votes - 1;
+    }
+    return lead;
+}
+
+qvt_slice service_build_name(const struct build *build)
+{
+    return build->record != NULL ? qvt_slice_text(build_name(build->record))
+           : build->name.len > 0 ? build->name
+                                 : silo_main_version(build->sample);
+}
+
+const struct build *service_find_called(const struct lineup *lineup, qvt_slice name)
+{
+    const struct build *found = NULL;
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        const build_message *record = build->record;
+        const qvt_slice version = record != NULL ? qvt_slice_text(record->version) : silo_main_version(build->sample);
+        if (build_is_called(build->name, version, name) && (found == NULL || build->started_us > found->started_us)) {
+            found = build;
+        }
+    }
+    return found;
+}
+
+static uint64_t service_open_number(const struct image *record)
+{
+    return ((const service_message *)image_message(record))->rollout;
+}
+
+static bool service_rejects(const struct image *record, uint64_t key)
+{
+    const build_message *build = service_find_build(image_message(record), key);
+    return build != NULL && (int)build->standing == STANDING_REJECTED;
+}
+
+static void service_read_record(struct lineup *out, const struct registry *registry, const struct image *record)
+{
+    service_read_lineup(out, registry, image_message(record), registry_open_rollout(registry, record), NULL);
+}
+
+static bool service_is_guarded(const struct registry *registry, qvt_slice name, const struct lineup *lineup)
+{
+    (void)registry, (void)name, (void)lineup;
+    return true;
+}
+
+static bool service_has_silos(const struct registry *registry, qvt_slice name)
+{
+    return version_family_first(&registry->index, name, 0) != NULL;
+}
+
+static void service_visit_silos(const struct registry *registry, qvt_slice name, const struct build *build,
+                                silo_visitor visit, void *data)
+{
+    const struct version_set *first = build->record != NULL && build_record_of(build)->unnamed
+                                          ? version_family_first(&registry->index, qvt_slice_make(NULL, 0), build->key)
+                                          : version_family_first(&registry->index, name, 0);
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        if (set->build_key == build->key) {
+            version_set_visit_silos(set, visit, data);
+        }
+    }
+}
+
+const struct owner_kind OWNER_SERVICE = {
+    .record_kind = RECORD_KIND_SERVICE,
+    .noun = "service",
+    .build_noun = "build",
+    .label = "service",
+    .list_command = "services",
+    .open_number = service_open_number,
+    .rejects = service_rejects,
+    .read_lineup = service_read_record,
+    .build_name = service_build_name,
+    .is_guarded = service_is_guarded,
+    .has_silos = service_has_silos,
+    .visit_silos = service_visit_silos,
+};
+
+/* ---- actor types ---- */
+
+uint64_t version_key(qvt_slice actor_type, const struct semver *version)
+{
+    uint64_t hash = table_hash(actor_type, table_hash(version->prerelease, 0));
+    for (size_t i = 0; i < sizeof version->part / sizeof version->part[0]; i++) {
+        hash = table_hash_number(hash + version->part[i]);
+    }
+    return hash;
+}
+
+uint64_t version_text_key(qvt_slice actor_type, qvt_slice version)
+{
+    struct semver parsed;
+    return version.len > 0 && semver_read(&parsed, version) ? version_key(actor_type, &parsed) : 0;
+}
+
+/* Adds a version that the type's record names. NULL: the lineup has it already. */
+static struct build *add_listed(struct lineup *lineup, const type_state_message *state, const char *version)
+{
+    const uint64_t key = version_text_key(qvt_slice_text(state->actor_type), qvt_slice_text(version));
+    return key == 0 || lineup_find(lineup, key) != NULL ? NULL : lineup_add(lineup, key, qvt_slice_text(version));
+}
+
+static void add_proven(struct lineup *lineup, const type_state_message *state, const char *version)
+{
+    struct build *build = add_listed(lineup, state, version);
+    if (build != NULL) {
+        build->standing = STANDING_PROVEN;
+        build->left_us = timestamp_us(state->current_since);
+    }
+}
+
+/* Adds the version that was current before the last rollout. A record without current_since lists no versions, so the
+ * rollout is asked. */
+static void add_version_before(struct lineup *lineup, const struct registry *registry, const type_state_message *state)
+{
+    const struct image *last = registry_last_rollout(registry, owner_type(qvt_slice_text(state->actor_type)));
+    const rollout_type_message *type = last == NULL || rollout_state_of(last) != ROLLOUT_STATE_COMPLETED
+                                           ? NULL
+                                           : rollout_find_type(image_message(last), qvt_slice_text(state->actor_type));
+    if (type != NULL) {
+        add_proven(lineup, state, type->from_version);
+    }
+}
+
+struct build *type_add_version(struct lineup *lineup, const type_state_message *state, const rollout_message *open,
+                               qvt_slice version, int64_t started_us)
+{
+    const uint64_t key = version_text_key(qvt_slice_text(state->actor_type), version);
+    struct build *build = lineup_find(lineup, key);
+    if (build == NULL && (build = lineup_add(lineup, key, version)) != NULL) {
+        bool is_higher = version_order(version, type_state_current(state)) > 0 &&
+                         (open == NULL || version_order(version, state->target_version) > 0);
+        bool is_younger = started_us > timestamp_us(open != NULL ? open->started_at : state->current_since);
+        build->left_us = is_higher || is_younger ? 0 : started_us;
+    }
+    if (build != NULL) {
+        add_started(build, started_us);
+    }
+    return build;
+}
+
+/* Counts the running silos of the type for their versions. If the record has no current_since, a lower version counts
+ * as left behind, because its silos may have run before the current version. */
+static void add_sets(struct lineup *lineup, const struct registry *registry, const type_state_message *state,
+                     const rollout_message *open)
+{
+    const qvt_slice actor_type = qvt_slice_text(state->actor_type);
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        const struct version_set *set = type->sets[i].set;
+        const struct version_entry *version = type->sets[i].version;
+        if (!type->sets[i].runs || !set_follows_type(registry, set)) {
+            continue;
+        }
+        const qvt_slice text = qvt_slice_make(version->text, version->text_len);
+        const uint32_t count = lineup->count;
+        struct build *build = type_add_version(lineup, state, open, text, set->started_us);
+        if (build != NULL) {
+            bool is_unsure = lineup->count > count && state->current_since == NULL && open == NULL &&
+                             version_order(text, state->current_version) < 0;
+            build->left_us = is_unsure ? set->started_us : build->left_us;
+            build->sample = version;
+            build_silos_add(&build->silos, &set->silos);
+        }
+    }
+}
+
+/* Marks the versions in `rolled_back_versions` as rejected, and no others. Trackers of all releases keep that list. */
+static void mark_rejected(struct lineup *lineup, const type_state_message *state)
+{
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        build->standing = build->standing == STANDING_REJECTED ? STANDING_UNTRIED : build->standing;
+    }
+    for (size_t i = 0; lineup->count > 0 && i < state->n_rolled_back_versions; i++) {
+        struct build *build = lineup_find(lineup, version_text_key(qvt_slice_text(state->actor_type),
+                                                                   qvt_slice_text(state->rolled_back_versions[i])));
+        if (build != NULL && build != lineup_current(lineup)) {
+            const build_message *record = build->record;
+            build->standing = STANDING_REJECTED;
+            build->is_absolute = record == NULL || (int)record->standing != STANDING_REJECTED;
+        }
+    }
+}
+
+/* Does for the versions of a type what judge_schemas does for a build. */
+static void judge_versions(struct lineup *lineup, const struct registry *registry, const type_state_message *state)
+{
+    const qvt_slice actor_type = qvt_slice_text(state->actor_type);
+    struct semver current;
+    if (!semver_read(&current, qvt_slice_text(type_state_current(state)))) {
+        return;
+    }
+    for (struct build *build = lineup->builds + 1; build < lineup->builds + lineup->count; build++) {
+        const struct version_entry *version = build->sample;
+        if (version != NULL && version->has_schema) {
+            const struct version_schema own = registry_version_facts(registry, actor_type, &version->semver).schema;
+            const struct version_schema reader = registry_version_facts(registry, actor_type, &current).schema;
+            build->lacks_states = !version_schema_reads(&own, state->state_floor);
+            build->is_barred = !version_schema_reads(&reader, own.writes);
+        }
+    }
+}
+
+/* Does for the versions of a type what recall_build does. The state keeps no numbers of silos, so an earlier version is a standby until one
+ * of its silos starts. It never counts as idle, because only its silos keep the size of a type up. */
+static void recall_versions(struct lineup *lineup, const type_state_message *state)
+{
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        build->standby_silos = build->started_us < lineup->builds[0].left_us ? build->silos.running : 0;
+        build->is_idle = build->standing != STANDING_PROVEN && build->silos.eligible > 0 &&
+                         version_order(build->name, state->current_version) != 0 &&
+                         version_order(build->name, state->target_version) != 0;
+    }
+}
+
+/* If an older tracker started the open rollout, the record has no size, and the silos at the start count. */
+uint32_t type_kept_size(const type_state_message *state, const rollout_message *open)
+{
+    const rollout_type_message *type =
+        state->size == 0 && open != NULL ? rollout_find_type(open, qvt_slice_text(state->actor_type)) : NULL;
+    return type == NULL ? state->size : type->silos;
+}
+
+void type_read_lineup(struct lineup *out, const struct registry *registry, const type_state_message *state,
+                      const rollout_message *open)
+{
+    const qvt_slice actor_type = qvt_slice_text(state->actor_type);
+    begin_lineup(out, registry, actor_type, type_kept_size(state, open));
+    add_proven(out, state, type_state_current(state));
+    for (size_t i = 0; i < state->n_versions; i++) {
+        if (lineup_current(out) != NULL || (int)state->versions[i]->standing != STANDING_PROVEN) {
+            read_record(add_listed(out, state, state->versions[i]->build_id), state->versions[i]);
+        }
+    }
+    if (state->current_since == NULL && lineup_current(out) != NULL) {
+        add_version_before(out, registry, state);
+    }
+    if (open != NULL) {
+        (void)add_listed(out, state, state->target_version);
+    }
+    add_sets(out, registry, state, open);
+    mark_rejected(out, state);
+    judge_versions(out, registry, state);
+    recall_versions(out, state);
+    if (open != NULL) {
+        open_rollout(out, open, version_text_key(actor_type, qvt_slice_text(state->target_version)));
+    }
+    lineup_sort(out);
+    type_follow_size(out, type_is_guarded(registry, actor_type, out));
+}
+
+bool type_is_guarded(const struct registry *registry, qvt_slice actor_type, const struct lineup *lineup)
+{
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (build->standing == STANDING_REJECTED && !build->is_absolute && build->silos.offered > 0) {
+            return true;
+        }
+    }
+    return lineup_is_open(lineup) || registry_rollout_policy(registry, actor_type).n_steps > 0;
+}
+
+void type_follow_size(struct lineup *lineup, bool is_guarded)
+{
+    uint32_t all = 0;
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        all += lineup->builds[i].silos.offered;
+    }
+    if (lineup_current(lineup) == NULL) {
+        lineup->size = 0;
+    } else if (is_guarded) {
+        shares_follow_size(lineup);
+    } else {
+        lineup->size = shares_size(lineup->size, lineup->builds[0].silos.eligible, all);
+    }
+}
+
+static uint64_t type_open_number(const struct image *record)
+{
+    const type_state_message *state = image_message(record);
+    return type_state_is_open(state) ? state->rollout : 0;
+}
+
+static bool type_rejects(const struct image *record, uint64_t key)
+{
+    const type_state_message *state = image_message(record);
+    bool rejects = false;
+    for (size_t i = 0; !rejects && i < state->n_rolled_back_versions; i++) {
+        rejects = version_text_key(image_key(record), qvt_slice_text(state->rolled_back_versions[i])) == key;
+    }
+    return rejects;
+}
+
+static void type_read_record(struct lineup *out, const struct registry *registry, const struct image *record)
+{
+    type_read_lineup(out, registry, image_message(record), registry_open_rollout(registry, record));
+}
+
+static qvt_slice type_build_name(const struct build *build)
+{
+    return build->name;
+}
+
+static bool type_has_silos(const struct registry *registry, qvt_slice name)
+{
+    return version_index_type(&registry->index, name) != NULL;
+}
+
+static void type_visit_silos(const struct registry *registry, qvt_slice name, const struct build *build,
+                             silo_visitor visit, void *data)
+{
+    const struct actor_type *type = version_index_type(&registry->index, name);
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        if (version_key(name, &type->sets[i].version->semver) == build->key &&
+            set_follows_type(registry, type->sets[i].set)) {
+            version_set_visit_silos(type->sets[i].set, visit, data);
+        }
+    }
+}
+
+const struct owner_kind OWNER_TYPE = {
+    .record_kind = RECORD_KIND_ACTOR_TYPE,
+    .noun = "actor type",
+    .build_noun = "version",
+    .label = "actor_type",
+    .list_command = "versions",
+    .open_number = type_open_number,
+    .rejects = type_rejects,
+    .read_lineup = type_read_record,
+    .build_name = type_build_name,
+    .is_guarded = type_is_guarded,
+    .has_silos = type_has_silos,
+    .visit_silos = type_visit_silos,
+};
+
+/* ---- any owner ---- */
+
+const rollout_message *registry_open_rollout(const struct registry *registry, const struct image *record)
+{
+    const uint64_t number = owner_of_record(record).kind->open_number(record);
+    const struct image *image = number == 0 ? NULL : registry_rollout(registry, number);
+    return image != NULL && rollout_is_open(rollout_state_of(image)) ? image_message(image) : NULL;
+}
+
+void registry_read_lineup(struct lineup *out, const struct registry *registry, const struct image *record)
+{
+    owner_of_record(record).kind->read_lineup(out, registry, record);
+    shares_give(out);
+}
+
+bool registry_owner_lineup(struct lineup *out, const struct registry *registry, struct owner owner)
+{
+    const struct image *record = registry_owner_record(registry, owner);
+    if (record != NULL) {
+        registry_read_lineup(out, registry, record);
+    }
+    return record != NULL;
+}
+
+struct rollback_outlook registry_rollback_outlook(const struct registry *registry, const rollout_message *rollout)
+{
+    struct rollback_outlook outlook = {false, false};
+    struct lineup lineup;
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
+        const struct transition transition = rollout_transition(rollout, i);
+        if (registry_owner_lineup(&lineup, registry, transition.owner)) {
+            const struct build *build = lineup_find(&lineup, transition.target);
+            outlook.has_proven_silos |= lineup_has_proven_silos(&lineup, transition.target);
+            outlook.has_actors |= build != NULL && build->basis_points > 0;
+        }
+    }
+    return outlook;
+}
+
+static bool has_key(const void *item, const void *key)
+{
+    return ((const struct lineup_clock *)item)->key == *(const uint64_t *)key;
+}
+
+struct lineup_clock *lineup_clock_of(const struct table *clocks, uint64_t key)
+{
+    return clocks == NULL || clocks->count == 0 ? NULL : table_find(clocks, key, has_key, &key);
+}
+
+void lineup_set_clocks(struct lineup *lineup, const struct table *clocks)
+{
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        const struct lineup_clock *clock = lineup_clock_of(clocks, build->key);
+        if (clock != NULL) {
+            build->clock = clock->build;
+            lineup->rollout.lacked_us = lineup_is_target(lineup, build) ? clock->lacked_us : lineup->rollout.lacked_us;
+        }
+    }
+}

@@ -1,0 +1,141 @@
+#include "server/mirror/rollouts/owner.h"
+
+#include "base/utf8.h"
+#include "rules/rollouts/build_key.h"
+#include "rules/validate.h"
+#include "server/mirror/rollouts/lineup.h"
+#include "server/mirror/state.h"
+
+struct owner owner_of_record(const struct image *record)
+{
+    return (struct owner){image_kind(record) == RECORD_KIND_SERVICE ? &OWNER_SERVICE : &OWNER_TYPE, image_key(record)};
+}
+
+qvt_status registry_resolve_owner(const struct registry *registry, qvt_slice name, struct owner *out, qvt_error *error)
+{
+    const struct registry_type_state *state = registry_type_state(registry, name);
+    const struct actor_type *type = version_index_type(&registry->index, name);
+    const struct registry_service *first = NULL, *other = NULL;
+    *out = registry_service(registry, name) != NULL ? owner_service(name) : owner_type(name);
+    if (out->kind == &OWNER_SERVICE || (state != NULL && placement_has_rollout(&state->placement))) {
+        return QVT_OK;
+    }
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        const struct placement_build *build = set_build(registry, type->sets[i].set);
+        if (type->sets[i].set->silos.running == 0) {
+            continue;
+        }
+        if (build == NULL) {
+            return QVT_OK;
+        }
+        first = first != NULL ? first : build_service(build);
+        other = build_service(build) != first ? build_service(build) : other;
+    }
+    if (other != NULL) {
+        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "SEVERAL_SERVICES",
+                             "the services \"%s\" and \"%s\" both offer the actor type \"%s\": name the service",
+                             UTF8_SHORT(first->name), UTF8_SHORT(other->name), UTF8_SHORT(name));
+    }
+    *out = first != NULL ? owner_service(first->name) : *out;
+    return QVT_OK;
+}
+
+qvt_status owner_check_build_name(struct owner owner, const char *text, const char *field, qvt_error *error)
+{
+    return owner.kind == &OWNER_SERVICE || text[0] == '\0' ? QVT_OK : validate_version(text, field, error);
+}
+
+struct image *registry_owner_record(const struct registry *registry, struct owner owner)
+{
+    const struct record *record = records_find(registry, owner.kind->record_kind, owner.name);
+    return record == NULL ? NULL : record->image;
+}
+
+struct image *registry_last_rollout(const struct registry *registry, struct owner owner)
+{
+    const struct record *record = records_find(registry, owner.kind->record_kind, owner.name);
+    return record == NULL || record->last_rollout == 0 ? NULL : registry_rollout(registry, record->last_rollout);
+}
+
+qvt_status owner_refuse_no_rollout(struct owner owner, qvt_error *error)
+{
+    return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "%s \"%s\" has no rollout", owner.kind->noun,
+                         UTF8_SHORT(owner.name));
+}
+
+/* ---- the owners of one rollout ---- */
+
+size_t rollout_owner_count(const rollout_message *rollout)
+{
+    return rollout_has_service(rollout) ? 1 : rollout->n_actor_types;
+}
+
+struct owner rollout_owner(const rollout_message *rollout, size_t index)
+{
+    return rollout_has_service(rollout) ? owner_service(qvt_slice_text(rollout->service))
+                                        : owner_type(qvt_slice_text(rollout->actor_types[index]->actor_type));
+}
+
+bool rollout_has_owner(const rollout_message *rollout, struct owner owner)
+{
+    return rollout_has_service(rollout) ? owner.kind == &OWNER_SERVICE && !rollout->service_deleted &&
+                                              qvt_slice_equal(owner.name, qvt_slice_text(rollout->service))
+                                        : owner.kind == &OWNER_TYPE && rollout_find_type(rollout, owner.name) != NULL;
+}
+
+static struct transition transition_of_type(const rollout_message *rollout, const rollout_type_message *type)
+{
+    const qvt_slice name = qvt_slice_text(type->actor_type);
+    return (struct transition){owner_type(name), type, version_text_key(name, qvt_slice_text(type->from_version)),
+                               version_text_key(name, qvt_slice_text(rollout_target(rollout, type)))};
+}
+
+struct transition rollout_transition(const rollout_message *rollout, size_t index)
+{
+    if (rollout_has_service(rollout)) {
+        return (struct transition){rollout_owner(rollout, 0), NULL, rollout->from_build->key,
+                                   rollout->target_build->key};
+    }
+    return transition_of_type(rollout, rollout->actor_types[index]);
+}
+
+struct transition rollout_find_transition(const rollout_message *rollout, struct owner owner)
+{
+    if (!rollout_has_owner(rollout, owner)) {
+        return (struct transition){.owner = owner};
+    }
+    return rollout_has_service(rollout) ? rollout_transition(rollout, 0)
+                                        : transition_of_type(rollout, rollout_find_type(rollout, owner.name));
+}
+
+/* The version that all types had before. Empty if they had different ones. */
+static const char *find_common_from(const rollout_message *rollout)
+{
+    for (size_t i = 1; i < rollout->n_actor_types; i++) {
+        if (strcmp(rollout->actor_types[i]->from_version, rollout->actor_types[0]->from_version) != 0) {
+            return "";
+        }
+    }
+    return rollout->actor_types[0]->from_version;
+}
+
+struct rollout_words rollout_words(const rollout_message *rollout, const rollout_type_message *type)
+{
+    if (rollout_has_service(rollout)) {
+        return (struct rollout_words){rollout->service, OWNER_SERVICE.build_noun, build_name(rollout->target_build),
+                                      build_name(rollout->from_build)};
+    }
+    if (type == NULL) {
+        return (struct rollout_words){rollout->actor_types[0]->actor_type, OWNER_TYPE.build_noun,
+                                      rollout->target_version, find_common_from(rollout)};
+    }
+    return (struct rollout_words){type->actor_type, OWNER_TYPE.build_noun, rollout_target(rollout, type),
+                                  type->from_version};
+}
+
+bool rollout_target_is(const rollout_message *rollout, const rollout_type_message *type, qvt_slice name)
+{
+    const build_message *build = rollout->target_build;
+    return build != NULL ? build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version), name)
+                         : version_order(name, rollout_target(rollout, type)) == 0;
+}

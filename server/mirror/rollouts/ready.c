@@ -1,0 +1,249 @@
+/* A silo of a service is judged by the lineup of the service. Any other silo is judged by the lineup of each of its actor types, and is
+ * ready if all of them let it in. A refusal names the command that would let the silo in, if nothing else will. */
+#include "server/mirror/rollouts/ready.h"
+
+#include <inttypes.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "rules/rollouts/readiness.h"
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+#include "server/mirror/state.h"
+
+enum { WORDS_MAX = 640 };
+
+struct check {
+    const struct registry *registry;
+    const struct registry_silo *silo;
+    const struct rollout_witness *witness;
+    struct ready_admission *admission;
+    const rollout_message *asked; /* the rollout that was last asked for a place */
+    const char *hold;             /* why it has none; NULL: it has one */
+};
+
+/* ---- places ---- */
+
+/* Returns why the rollout lets no further silo become ready, or NULL. Kubernetes removes an old silo for each one that
+ * becomes ready. So between two steps, a silo may become ready only if the target's share may grow too. */
+static const char *find_hold(const rollout_message *rollout, const struct rollout_view *view)
+{
+    const enum rollout_wait wait = view->plan.waits_for;
+    if (view->question.state != ROLLOUT_STATE_RUNNING) {
+        return view->question.state == ROLLOUT_STATE_PAUSED ? "is paused; `qvtctl rollout resume` lets it go on"
+                                                            : "is frozen; `qvtctl rollout status` names the ways out";
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        if (rollout->actor_types[i]->suspicion != NULL || (view->evidence != NULL && view->evidence->votes.flag != 0)) {
+            return "waits for fresh calls to confirm or clear a suspicion";
+        }
+    }
+    if (view->evidence != NULL && view->evidence->may_lack_silos) {
+        return "waits for silos to register again, because the store lost them";
+    }
+    if (view->evidence != NULL && view->question.has_passed && view->evidence->holds_steps) {
+        return "waits a moment before its share may grow, because the store may have lost a decision";
+    }
+    bool is_share_held = wait == ROLLOUT_WAITS_FOR_REPORTS || wait == ROLLOUT_WAITS_FOR_ANSWERS ||
+                         wait == ROLLOUT_WAITS_FOR_RECOVERY || wait == ROLLOUT_WAITS_FOR_ADDRESS;
+    return view->evidence != NULL && view->question.has_passed && is_share_held
+               ? "waits for calls of the target before its share may grow"
+               : NULL;
+}
+
+/* Gives the silo a place among the ready ones, if the rollout needs one more silo for one of its types. Types that are
+ * new in the target do not count, because no old silo has them. */
+static bool take_place(struct check *check, const struct rollout_view *view, bool is_held)
+{
+    const rollout_message *rollout = check->asked;
+    if (view->evidence != NULL && view->evidence->may_lack_silos) {
+        return false; /* a silo that has not registered again may have the place */
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct rollout_plan_type *type = &view->types[i];
+        const qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
+        const uint32_t needed = rollout_silos_needed(type, rollout_share_ahead(&view->question));
+        if (type->target.ready < readiness_places(needed, rollout->admitted, is_held) &&
+            (rollout_has_service(rollout) || !rollout_type_is_new(rollout->actor_types[i])) &&
+            registry_rollout_place(check->registry, check->silo, actor_type).side == ROLLOUT_SIDE_TARGET) {
+            *check->admission = (struct ready_admission){rollout, type->target.ready + 1};
+            return true;
+        }
+    }
+    return false;
+}
+
+static qvt_status ask_for_place(struct check *check, const rollout_message *rollout)
+{
+    const struct rollout_witness *witness = check->witness;
+    struct rollout_view view;
+    if (check->asked == rollout) {
+        return QVT_OK;
+    }
+    check->asked = rollout;
+    qvt_status status = rollout_view_init(&view, check->registry, rollout,
+                                          witness == NULL ? NULL : witness->evidence(witness->data, rollout, false));
+    if (status == QVT_OK) {
+        const char *hold = find_hold(rollout, &view);
+        check->hold = take_place(check, &view, hold != NULL) ? NULL
+                      : hold != NULL                         ? hold
+                      : view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL
+                          ? "waits for an approval before it needs more silos"
+                          : "has enough silos for now: wait until it needs more";
+    }
+    rollout_view_deinit(&view);
+    return status;
+}
+
+/* ---- one lineup ---- */
+
+/* The silo's build in one lineup. */
+struct candidate {
+    struct lineup lineup;
+    const struct build *build; /* NULL: the lineup is full */
+    const rollout_message *open;
+    struct owner owner;
+    qvt_slice name;
+};
+
+static qvt_status judge_readiness(struct check *check, const struct candidate *candidate, enum readiness *out)
+{
+    *out = candidate->build == NULL ? READINESS_UNTRIED
+                                    : readiness_judge(&candidate->lineup, candidate->build, check->silo->was_ready, 0);
+    if (*out == READINESS_NO_PLACE) {
+        QVT_TRY(ask_for_place(check, candidate->open));
+        *out = check->hold == NULL ? READINESS_READY : *out;
+    }
+    return QVT_OK;
+}
+
+static void describe_start(char out[WORDS_MAX], const struct candidate *candidate, const char *fact)
+{
+    utf8_format(out, WORDS_MAX, "%s; `qvtctl rollout start %s %s%s` gives it a rollout", fact,
+                UTF8_WORD(candidate->owner.name), UTF8_WORD(candidate->name),
+                candidate->open != NULL ? " --replace" : "");
+}
+
+static void describe_refusal(char out[WORDS_MAX], const struct check *check, const struct candidate *candidate,
+                             enum readiness readiness)
+{
+    const uint64_t number = candidate->open == NULL ? 0 : candidate->open->number;
+    const bool was_replaced = candidate->build != NULL && build_was_given_up(candidate->build);
+    if (readiness == READINESS_LACKS_STATES) {
+        utf8_format(
+            out, WORDS_MAX,
+            "cannot read the saved states: its state schema is below the floor, or below what a target has written");
+    } else if (readiness == READINESS_REJECTED) {
+        describe_start(out, candidate, "was rolled back");
+    } else if (readiness != READINESS_UNTRIED) {
+        utf8_format(out, WORDS_MAX, "is the target of rollout %" PRIu64 ", which %s", number,
+                    readiness == READINESS_NO_PLACE ? check->hold : "keeps the current silos until it is complete");
+    } else if (number != 0 && !was_replaced) {
+        utf8_format(out, WORDS_MAX, "is neither the current %s nor the target of rollout %" PRIu64 ", which is open",
+                    candidate->owner.kind->build_noun, number);
+    } else {
+        describe_start(out, candidate, was_replaced ? "was replaced by a later release" : "has no rollout");
+    }
+}
+
+/* Sets the error NOT_READY. It has the fact `rolled_back` if waiting is of no use. */
+static qvt_status refuse_as_not_ready(const struct check *check, const struct candidate *candidate,
+                                      enum readiness readiness, qvt_error *error)
+{
+    char why[WORDS_MAX];
+    describe_refusal(why, check, candidate, readiness);
+    (void)qvt_error_set(error, QVT_FAILED_PRECONDITION, "NOT_READY", "%s \"%s\" at %s %s %s",
+                        candidate->owner.kind->noun, UTF8_SHORT(candidate->owner.name),
+                        candidate->owner.kind->build_noun, UTF8_SHORT(candidate->name), why);
+    if (readiness == READINESS_REJECTED ||
+        (readiness == READINESS_UNTRIED && candidate->build != NULL && build_was_given_up(candidate->build))) {
+        qvt_error_fact(error, "rolled_back", "%s", UTF8_SHORT(candidate->name));
+    }
+    return QVT_FAILED_PRECONDITION;
+}
+
+static void read_candidate(struct candidate *out, const struct check *check, const struct image *record, uint64_t key)
+{
+    registry_read_lineup(&out->lineup, check->registry, record);
+    lineup_set_clocks(&out->lineup, check->witness == NULL ? NULL : check->witness->clocks);
+    out->build = lineup_find(&out->lineup, key);
+    out->open = registry_open_rollout(check->registry, record);
+    out->owner = owner_of_record(record);
+}
+
+/* ---- services and types ---- */
+
+static qvt_status check_service(struct check *check, const struct registry_service *service, qvt_error *error)
+{
+    struct candidate candidate;
+    enum readiness readiness;
+    read_candidate(&candidate, check, service->image, silo_entry(check->silo)->set->build_key);
+    candidate.name =
+        candidate.build != NULL ? service_build_name(candidate.build) : silo_view_build(check->silo).build_id;
+    QVT_TRY(judge_readiness(check, &candidate, &readiness));
+    return readiness == READINESS_READY ? QVT_OK : refuse_as_not_ready(check, &candidate, readiness, error);
+}
+
+/* Whether this type does not decide if the silo is ready. That is so if no rollout of the type concerns the silo, and
+ * none will. It is also so for a ready silo whose version is neither a target nor given up. */
+static bool is_bystander(const struct check *check, const struct candidate *candidate,
+                         const struct registry_offer *offer)
+{
+    const struct build *build = candidate->build;
+    if (build != NULL && build->standing == STANDING_REJECTED) {
+        return false;
+    }
+    const bool is_target = build != NULL && lineup_is_target(&candidate->lineup, build);
+    if (check->silo->was_ready && !is_target && (build == NULL || !build_was_given_up(build))) {
+        return true;
+    }
+    if (candidate->open != NULL) {
+        return is_target ? !rollout_fits_silo(check->registry, candidate->open, check->silo)
+                         : rollout_is_foreign_to(check->registry, candidate->open, check->silo);
+    }
+    return lineup_current(&candidate->lineup) == NULL ||
+           registry_rollout_policy(check->registry, candidate->owner.name).n_steps == 0 ||
+           !silo_may_succeed(check->registry, check->silo, &offer->shown, offer->state->current_version);
+}
+
+/* Checks the silo for each of its types. If one type has no proven silo left and takes this one, the silo is ready
+ * whatever the others say. */
+static qvt_status check_types(struct check *check, qvt_error *error)
+{
+    qvt_slice versions = check->silo->versions;
+    struct registry_offer offer;
+    struct candidate candidate;
+    qvt_status status = QVT_OK;
+    while (registry_next_offer(check->registry, &versions, &offer)) {
+        const type_state_message *state = image_message(offer.state->image);
+        enum readiness readiness;
+        if (placement_is(offer.state->placement.current, &offer.version) && state->short_version[0] == '\0') {
+            continue;
+        }
+        read_candidate(&candidate, check, offer.state->image, version_key(offer.shown.actor_type, &offer.version));
+        candidate.name = offer.shown.text;
+        if (is_bystander(check, &candidate, &offer)) {
+            continue;
+        }
+        QVT_TRY(judge_readiness(check, &candidate, &readiness));
+        if (readiness != READINESS_READY) {
+            status = status != QVT_OK ? status : refuse_as_not_ready(check, &candidate, readiness, error);
+        } else if (lineup_current(&candidate.lineup) != NULL && !lineup_has_proven_silos(&candidate.lineup, 0)) {
+            qvt_error_clear(error);
+            return QVT_OK;
+        }
+    }
+    return status;
+}
+
+qvt_status registry_check_ready(const struct registry *registry, const struct registry_silo *silo,
+                                const struct rollout_witness *witness, struct ready_admission *out, qvt_error *error)
+{
+    struct check check = {.registry = registry, .silo = silo, .witness = witness, .admission = out};
+    const struct placement_build *build = registry_silo_build(registry, silo);
+    *out = (struct ready_admission){.rollout = NULL};
+    if (build != NULL) {
+        QVT_TRY(check_service(&check, build_service(build), error));
+    }
+    return build == NULL || build->is_unnamed ? check_types(&check, error) : QVT_OK;
+}

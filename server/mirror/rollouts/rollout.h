@@ -1,0 +1,223 @@
+/* Reads rollouts from their records, and makes the plan of an open one. */
+#ifndef QVT_SERVER_MIRROR_ROLLOUTS_ROLLOUT_H
+#define QVT_SERVER_MIRROR_ROLLOUTS_ROLLOUT_H
+
+#include "quark/version/v1/upgrade.pb-c.h"
+#include "qvt/error.h"
+#include "rules/guard/crashes.h"
+#include "rules/guard/endpoint.h"
+#include "rules/guard/verdict.h"
+#include "rules/rollouts/rollout_plan.h"
+#include "server/mirror/guard/silo_notes.h"
+#include "server/mirror/rollouts/owner.h"
+#include "server/record/message_time.h"
+
+#define ROLLOUT_KEY_MAX 21u
+#define ROLLOUT_ACCEPTED_MAX 128u /* entries of `accepted_findings` */
+
+typedef Quark__Version__V1__ActorTypeState type_state_message;
+typedef Quark__Version__V1__StepState step_state_message;
+typedef Quark__Version__V1__Comparison comparison_message;
+typedef Quark__Version__V1__CallSum call_sum_message;
+typedef Quark__Version__V1__ComparedEndpoint endpoint_message;
+typedef Quark__Version__V1__EndpointFinding finding_message;
+
+/* The key of the record: the number with 20 digits, and a NUL. */
+qvt_slice rollout_key(char out[ROLLOUT_KEY_MAX], uint64_t number);
+
+/* As semver_compare, for two texts. An empty text is lower than every version. */
+int version_compare_texts(qvt_slice a, qvt_slice b);
+
+static inline int version_order(qvt_slice version, const char *other)
+{
+    return version_compare_texts(version, qvt_slice_text(other));
+}
+
+/* Whether the type is in an open rollout. */
+static inline bool type_state_is_open(const type_state_message *state)
+{
+    return state->rollout != 0 && state->rollout != PLACEMENT_OVERFLOW && !state->overflows;
+}
+
+/* A new type has no version before. All its actors belong to the target from the first step on. */
+static inline bool rollout_type_is_new(const rollout_type_message *type)
+{
+    return type->from_version[0] == '\0';
+}
+
+/* NULL: the rollout does not have the actor type. */
+const rollout_type_message *rollout_find_type(const rollout_message *rollout, qvt_slice actor_type);
+
+/* The version that the rollout takes this one of its types to. */
+static inline char *rollout_target(const rollout_message *rollout, const rollout_type_message *type)
+{
+    return type->target_version[0] != '\0' ? type->target_version : rollout->target_version;
+}
+
+enum proto_rollout_state rollout_state_of(const struct image *image);
+
+/* The highest number that the rollout took: its own, or that of its rollback. */
+uint64_t rollout_last_number(const struct image *image);
+
+/* The rollout with this number, borrowed until the next apply; NULL: there is none. */
+struct image *registry_rollout(const struct registry *registry, uint64_t number);
+
+/* ---- the step that runs ---- */
+
+/* The state of the running step; NULL: the record has none for this step. */
+const step_state_message *rollout_step_state(const rollout_message *rollout);
+
+/* The time that the step takes, and how much of it had run when the record was written. */
+int64_t rollout_step_us(const rollout_message *rollout);
+int64_t rollout_noted_us(const rollout_message *rollout);
+
+/* The share that the target gets now: that of the step, or more if it has grown since the step passed, or less while the
+ * current version is a control. */
+uint32_t rollout_basis_points(const rollout_message *rollout);
+
+/* The share that the current version has got back as a control in the step of 100 %; 0: none. */
+uint32_t rollout_control_basis_points(const rollout_message *rollout);
+
+/* Whether the step needs an approval that nobody has given. */
+bool rollout_lacks_approval(const rollout_message *rollout);
+
+/* Whether the rollout still needs its tester token: it is new, or an older tracker has started it. */
+bool rollout_lacks_token(const rollout_message *rollout);
+
+/* How many steps with an approval the rollout has behind it. The step that runs counts once it is approved. */
+uint32_t rollout_count_approvals(const rollout_message *rollout);
+
+/* The share of the step that follows; 0: the last one runs. */
+uint32_t rollout_next_basis_points(const rollout_message *rollout);
+
+/* Returns 1 << verdict for each finding that has stopped the rollout in this step already. actor_type NULL: of any type. */
+unsigned rollout_findings(const rollout_message *rollout, const char *actor_type);
+
+/* Whether crashes have stopped the rollout in this step already. */
+bool rollout_has_accepted_crashes(const rollout_message *rollout);
+
+/* Whether this step waits for the votes of busy endpoints. */
+bool rollout_requires_votes(const rollout_message *rollout);
+
+/* ---- calls and crashes ---- */
+
+/* The calls of a version in the last 10 minutes. */
+struct rollout_baseline {
+    struct comparison_calls calls;
+    int64_t time_us; /* in which they were counted */
+    uint32_t actors; /* that were called */
+};
+
+/* What the record says of a type's calls, as seen from one step. */
+struct rollout_past {
+    struct comparison_past past;
+    struct comparison_sides carried; /* as verdict_add_step leaves them */
+    struct comparison_sides step;    /* of that step itself */
+};
+
+struct rollout_past rollout_read_past(const rollout_type_message *type, uint32_t step);
+struct comparison_sides rollout_read_step(const Quark__Version__V1__StepCalls *step);
+
+/* Whether the rollout has a single step, and the type has too small a baseline for a comparison. False for a new type. */
+bool rollout_lacks_control(const rollout_message *rollout, const rollout_type_message *type);
+
+/* All zero if the rollout tolerates nothing. */
+struct comparison_tolerance rollout_read_tolerance(const rollout_message *rollout);
+struct endpoint_list rollout_tolerated_endpoints(const rollout_message *rollout);
+
+/* INVALID_ARGUMENT unless endpoint_is_valid. */
+QVT_MUST_CHECK qvt_status rollout_check_endpoint(const char *name, const char *field, qvt_error *error);
+
+/* INVALID_ARGUMENT, with a field below `root`. tolerance: NULL is fine. */
+QVT_MUST_CHECK qvt_status rollout_check_tolerance(const Quark__Version__V1__Tolerance *tolerance, const char *root,
+                                                  qvt_error *error);
+
+/* NULL: all zero. The run time is not set. */
+struct crashes rollout_read_crashes(const Quark__Version__V1__Crashes *crashes);
+struct comparison rollout_read_comparison(const comparison_message *comparison);
+
+/* Room for a Comparison. */
+struct rollout_comparison {
+    comparison_message message;
+    Quark__Version__V1__ComparedCalls target;
+    Quark__Version__V1__ComparedCalls current;
+};
+
+/* The message borrows from the room and from the type. */
+comparison_message *rollout_comparison_make(struct rollout_comparison *room, const rollout_type_message *type,
+                                            const struct comparison *comparison);
+
+/* ---- how an open rollout stands ---- */
+
+struct rollout_type_evidence {
+    struct comparison_sides calls; /* of the step that runs */
+    struct verdict verdict;
+};
+
+struct rollout_votes {
+    struct tally *tally; /* NULL: the tracker knows no votes */
+    unsigned flag;       /* what the tally's finding means now: ROLLOUT_OUTVOTED, QUESTIONED, SUSPECTED, or 0 */
+    endpoint_message **endpoints; /* the worst first */
+    size_t count;
+};
+
+/* What a tracker has measured in the step that runs. */
+struct rollout_evidence {
+    int64_t time_us;        /* how much of the step's time has run */
+    int64_t target_run_us;  /* as the contract's Rollout.target_run_time */
+    int64_t current_run_us; /* the same for the current version */
+    bool is_note_due;       /* the step lacks an approval, and the record has not changed for some seconds */
+    qvt_slice lacked_type;  /* the target of a service lacks it, and callers still use it; empty: there is none */
+    bool lacks_reports;
+    bool is_fallback_worse; /* rules/guard/fallback.h */
+    bool holds_steps;       /* the tracker takes no steps, because the store may have lost a decision */
+    bool may_lack_silos;    /* the store has lost data, and may lack silos that are ready */
+    bool is_proxied;
+    struct rollout_votes votes;
+    struct rollout_type_evidence *types; /* one for each of the rollout's types */
+};
+
+/* Gives a command what the tracker has measured. The command asks when it is proposed, so that it gets the newest
+ * numbers. */
+struct rollout_witness {
+    /* Borrowed until the next call. NULL: the tracker has not measured this step of the rollout.
+     * Without needs_newest, the evidence may lack the votes of the last moments. */
+    const struct rollout_evidence *(*evidence)(void *data, const rollout_message *rollout, bool needs_newest);
+    /* The calls of the type in the last 10 minutes, at the build or version that the rollout comes from. */
+    struct rollout_baseline (*baseline)(void *data, const rollout_message *rollout, const rollout_type_message *type);
+    /* FAILED_PRECONDITION, reason CALLERS_CUT_OFF, if the target could not serve callers of the type. May be NULL. */
+    qvt_status (*check_callers)(void *data, qvt_slice actor_type, qvt_slice target, qvt_error *error);
+    void *data;
+    const struct table *clocks; /* of builds (lineup.h); may be NULL */
+};
+
+/* Two silos that share an address. Both members are NULL if the target shares no address with another build. */
+struct rollout_neighbours {
+    const struct registry_silo *target;
+    const struct registry_silo *other;
+};
+
+struct rollout_view {
+    struct rollout_plan_question question;
+    struct rollout_plan plan;
+    struct rollout_plan_type *types; /* those of the question */
+    const struct rollout_evidence *evidence;
+    struct silo_note hold;
+    struct rollout_neighbours at_shared_address;
+    uint32_t control_basis_points; /* what the record should have as the share of the control */
+    bool needs_update;             /* the evidence has something that the record should keep */
+};
+
+/* Makes the plan of an open rollout. If `evidence` is NULL, nothing was measured, and the rollout does not go on. Call
+ * rollout_view_deinit also after a failure. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_view_init(struct rollout_view *view, const struct registry *registry,
+                                            const rollout_message *rollout, const struct rollout_evidence *evidence);
+void rollout_view_deinit(struct rollout_view *view);
+
+#define ROLLOUT_NOTE_EVERY_MIN_US INT64_C(5000000)
+
+/* A tracker writes the step's time and calls down whenever so much of the time has run. A restart repeats at most
+ * that much. */
+int64_t rollout_note_every_us(const rollout_message *rollout);
+
+#endif

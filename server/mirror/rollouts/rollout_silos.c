@@ -1,0 +1,310 @@
+/* A rollout of a service compares builds. A rollout of actor types compares versions, on the silos that offer its required types. */
+#include "server/mirror/rollouts/rollout_silos.h"
+
+#include "server/mirror/rollouts/type_state.h"
+#include "server/mirror/state.h"
+
+/* ---- who belongs to a rollout of types ---- */
+
+static bool offers_required(const rollout_message *rollout, const struct registry_silo *silo)
+{
+    size_t missing = 0;
+    qvt_slice versions = silo->versions, actor_type;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        missing += rollout->actor_types[i]->required ? 1 : 0;
+    }
+    while (missing > 0 && silo_view_next_type(&versions, &actor_type)) {
+        const rollout_type_message *type = rollout_find_type(rollout, actor_type);
+        missing -= type != NULL && type->required ? 1 : 0;
+    }
+    return missing == 0;
+}
+
+/* Whether the set's silos offer all required types of the rollout. The set keeps the answer, because it is asked again
+ * for each type. */
+static bool set_fits(const rollout_message *rollout, struct version_set *set)
+{
+    const uint64_t which = table_hash_number(rollout->number) ^ (uint64_t)timestamp_us(rollout->started_at);
+    if (set->judged_for != which && set->member_count > 0) {
+        set->judged_for = which;
+        set->has_required_types = offers_required(rollout, &set->members[0]->view);
+    }
+    return set->has_required_types;
+}
+
+bool rollout_fits_silo(const struct registry *registry, const rollout_message *rollout,
+                       const struct registry_silo *silo)
+{
+    struct version_set *set = silo_find_set(registry, silo);
+    return set != NULL ? set_fits(rollout, set) : offers_required(rollout, silo);
+}
+
+bool rollout_is_foreign_to(const struct registry *registry, const rollout_message *rollout,
+                           const struct registry_silo *silo)
+{
+    if (rollout_fits_silo(registry, rollout, silo)) {
+        return false;
+    }
+    const struct version_set *first =
+        version_family_first(&registry->index, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo));
+    return first != NULL && (first != silo_find_set(registry, silo) || version_family_next(first, first) != NULL);
+}
+
+/* ---- sides ---- */
+
+static bool has_proven_slots(const service_message *service)
+{
+    for (size_t i = 0; i < service->n_builds; i++) {
+        if ((int)service->builds[i]->standing == STANDING_PROVEN && service->builds[i]->slots > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Proven builds are the current side. If no proven build has actors, an untried build that has them takes that
+ * place. */
+static enum rollout_side side_of_build(const struct registry *registry, const rollout_message *rollout,
+                                       const struct version_set *set)
+{
+    const struct placement_build *build = set_build(registry, set);
+    if (set->build_key == rollout->target_build->key) {
+        return ROLLOUT_SIDE_TARGET;
+    }
+    if (build == NULL || (build->lacks_states && set->build_key != rollout->from_build->key) ||
+        !qvt_slice_equal(build_service(build)->name, qvt_slice_text(rollout->service))) {
+        return ROLLOUT_SIDE_NONE;
+    }
+    bool carries =
+        build->standing == STANDING_UNTRIED && build->slots > 0 && !has_proven_slots(build_service(build)->message);
+    return build->standing == STANDING_PROVEN || carries ? ROLLOUT_SIDE_CURRENT : ROLLOUT_SIDE_NONE;
+}
+
+/* The versions that a rollout of types compares for one of them. */
+struct compared {
+    const struct registry_type_state *state; /* NULL: the type is not in this rollout yet, or not any more */
+    struct semver target;
+    struct semver from;
+    bool has_target;
+    bool has_from;
+};
+
+static struct compared read_compared(const struct registry_type_state *state, qvt_slice target, const char *from)
+{
+    struct compared compared = {.state = state};
+    compared.has_target = semver_read(&compared.target, target);
+    compared.has_from = semver_read(&compared.from, qvt_slice_text(from));
+    return compared;
+}
+
+static enum rollout_side side_of_version(const struct registry *registry, const rollout_message *rollout,
+                                         const struct compared *compared, struct version_set *set,
+                                         const struct semver *version)
+{
+    const struct registry_type_state *state = compared->state;
+    const bool is_target = compared->has_target && placement_is(&compared->target, version);
+    const bool is_from = compared->has_from && placement_is(&compared->from, version);
+    bool carries = state != NULL && placement_is(state->placement.current, version) &&
+                   !registry_type_was_rolled_back(state, version);
+    if (!(is_target || is_from || carries) || !set_follows_type(registry, set) || !set_fits(rollout, set)) {
+        return ROLLOUT_SIDE_NONE;
+    }
+    return is_target ? ROLLOUT_SIDE_TARGET : ROLLOUT_SIDE_CURRENT;
+}
+
+struct rollout_place registry_rollout_place(const struct registry *registry, const struct registry_silo *silo,
+                                            qvt_slice actor_type)
+{
+    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    if (!registry_has_services(registry) && (state == NULL || registry_open_rollout(registry, state->image) == NULL)) {
+        return (struct rollout_place){.side = ROLLOUT_SIDE_NONE};
+    }
+    struct version_set *set = silo_find_set(registry, silo);
+    const struct version_entry *version = set == NULL ? NULL : set_version(registry, set, actor_type);
+    const struct placement_build *build = set_build(registry, set);
+    struct rollout_place place = {.side = ROLLOUT_SIDE_NONE};
+    if (version != NULL && build != NULL &&
+        (place.rollout = registry_open_rollout(registry, build_service(build)->image)) != NULL) {
+        place.side = side_of_build(registry, place.rollout, set);
+    } else if (version != NULL && state != NULL &&
+               (place.rollout = registry_open_rollout(registry, state->image)) != NULL) {
+        const struct compared compared =
+            read_compared(state, state->target_version, type_state_current(image_message(state->image)));
+        place.side = side_of_version(registry, place.rollout, &compared, set, &version->semver);
+    }
+    return place.side == ROLLOUT_SIDE_NONE ? (struct rollout_place){.side = ROLLOUT_SIDE_NONE} : place;
+}
+
+/* Whether the set has an earlier build that no actor needs. Its state schema must not stop a service's rollout. */
+static bool stands_by(const struct registry *registry, const rollout_message *rollout, const struct version_set *set)
+{
+    const struct placement_build *build = rollout_has_service(rollout) ? set_build(registry, set) : NULL;
+    return build != NULL && build->trust > 0 && build->slots == 0 && set->build_key != rollout->target_build->key &&
+           set->build_key != rollout->from_build->key;
+}
+
+struct version_facts rollout_side_facts(const struct registry *registry, const rollout_message *rollout,
+                                        const rollout_type_message *type, enum rollout_side side)
+{
+    const qvt_slice actor_type = qvt_slice_text(type->actor_type);
+    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    const struct compared compared =
+        rollout_has_service(rollout)
+            ? (struct compared){.state = NULL}
+            : read_compared(state != NULL && state->placement.rollout == rollout->number ? state : NULL,
+                            qvt_slice_text(rollout_target(rollout, type)), type->from_version);
+    const struct actor_type *hosted = version_index_type(&registry->index, actor_type);
+    struct facts_sum sum = {.facts.silos.living = 0};
+    for (uint32_t i = 0; hosted != NULL && i < hosted->set_count; i++) {
+        const struct type_set *set = &hosted->sets[i];
+        if (!set->runs && !set->has_schema) {
+            continue; /* dead silos tell only their schema, and there may be a thousand of them */
+        }
+        if (side == (rollout_has_service(rollout)
+                         ? side_of_build(registry, rollout, set->set)
+                         : side_of_version(registry, rollout, &compared, set->set, &set->version->semver))) {
+            if (stands_by(registry, rollout, set->set)) {
+                build_silos_add(&sum.facts.silos, &set->set->silos);
+            } else {
+                facts_sum_add(&sum, set);
+            }
+        }
+    }
+    return facts_sum_end(&sum);
+}
+
+/* ---- what the sides say ---- */
+
+bool rollout_is_unreadable(const struct registry *registry, const rollout_message *rollout,
+                           const rollout_type_message *type)
+{
+    const struct version_schema reader = rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_CURRENT).schema;
+    return reader.is_known &&
+           !version_schema_reads(&reader,
+                                 rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_TARGET).schema.writes);
+}
+
+bool rollout_lacks_states(const struct registry *registry, const rollout_message *rollout,
+                          const rollout_type_message *type)
+{
+    const struct registry_type_state *state = registry_type_state(registry, qvt_slice_text(type->actor_type));
+    const uint32_t trial_schema = state != NULL && rollout_has_service(rollout) ? state->trial_schema : 0;
+    if (state == NULL || (state->placement.state_floor == 0 && trial_schema == 0)) {
+        return false;
+    }
+    const struct version_facts target = rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_TARGET);
+    return target.silos.living > 0 && !(version_schema_reads(&target.schema, state->placement.state_floor) &&
+                                        version_schema_reads(&target.schema, trial_schema));
+}
+
+/* Sets for each type how many silos the deployment has. Other deployments may offer one of the required types too, so
+ * the smallest size of these types counts for all of them. */
+static void read_sizes(const struct registry *registry, const rollout_message *rollout, struct rollout_plan_type *out)
+{
+    const struct registry_service *service = registry_service(registry, qvt_slice_text(rollout->service));
+    uint32_t least = UINT32_MAX;
+    if (service != NULL) {
+        struct lineup lineup;
+        registry_read_lineup(&lineup, registry, service->image);
+        least = lineup.size;
+    }
+    for (size_t i = 0; service == NULL && i < rollout->n_actor_types; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        out[i].size = registry_type_size(registry, registry_type_state(registry, qvt_slice_text(type->actor_type)));
+        least = type->required && out[i].size < least ? out[i].size : least;
+    }
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        out[i].size = service != NULL || rollout->actor_types[i]->required ? least : out[i].size;
+    }
+}
+
+void rollout_read_types(const struct registry *registry, const rollout_message *rollout, struct rollout_plan_type *out)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        const struct version_facts target = rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_TARGET);
+        const bool is_unheard =
+            registry_counts(registry)->expiry_paused && target.silos.eligible < target.silos.offered;
+        struct placement_rules rules;
+        (void)registry_policy_for(registry, rollout_owner(rollout, i).name, &rules);
+        out[i] = (struct rollout_plan_type){
+            .min_ready = rules.min_ready,
+            .target = target.silos,
+            .current = rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_CURRENT).silos,
+            .flags = is_unheard ? ROLLOUT_UNHEARD : 0u,
+        };
+        if (target.schema.is_known) {
+            out[i].flags |= (rollout_is_unreadable(registry, rollout, type) ? ROLLOUT_UNREADABLE : 0u) |
+                            (rollout_lacks_states(registry, rollout, type) ? ROLLOUT_LACKS_STATES : 0u);
+        }
+    }
+    read_sizes(registry, rollout, out);
+}
+
+struct rollout_neighbours rollout_find_shared_address(const struct registry *registry, const rollout_message *rollout)
+{
+    const struct version_set *first = rollout_has_service(rollout)
+                                          ? version_family_first(&registry->index, qvt_slice_text(rollout->service), 0)
+                                          : NULL;
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        for (uint32_t i = 0; set->build_key == rollout->target_build->key && i < set->member_count; i++) {
+            const struct registry_silo *other = registry_other_build_at_address(registry, &set->members[i]->view);
+            if (other != NULL) {
+                return (struct rollout_neighbours){&set->members[i]->view, other};
+            }
+        }
+    }
+    return (struct rollout_neighbours){NULL, NULL};
+}
+
+/* Whether the target, or a silo outside the rollout's service, offers the type. */
+static bool stays_offered(const struct registry *registry, const rollout_message *rollout, qvt_slice actor_type)
+{
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    for (uint32_t i = 0; i < type->set_count; i++) {
+        const struct version_set *set = type->sets[i].set;
+        const struct placement_build *build = set_build(registry, set);
+        if (set->build_key == rollout->target_build->key ||
+            (set->silos.offered > 0 &&
+             (build == NULL || strcmp(build_service(build)->message->name, rollout->service) != 0))) {
+            return true;
+        }
+    }
+    return rollout_find_type(rollout, actor_type) != NULL;
+}
+
+bool rollout_next_lacked_type(const struct registry *registry, const rollout_message *rollout, qvt_slice *rest,
+                              struct silo_view_version *out)
+{
+    struct lineup lineup;
+    if (rest->data == NULL && rollout_has_service(rollout) &&
+        registry_owner_lineup(&lineup, registry, rollout_owner(rollout, 0)) && lineup.count > 0 &&
+        lineup.builds[0].sample != NULL) {
+        *rest = ((const struct registry_silo *)lineup.builds[0].sample)->versions;
+    }
+    while (silo_view_next_version(rest, out)) {
+        if (!stays_offered(registry, rollout, out->actor_type)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool registry_target_is_to_blame(const struct registry *registry, const struct registry_silo *silo)
+{
+    qvt_slice versions = silo->versions, actor_type;
+    while (silo_view_next_type(&versions, &actor_type)) {
+        const struct rollout_place place = registry_rollout_place(registry, silo, actor_type);
+        const rollout_type_message *type =
+            place.side == ROLLOUT_SIDE_TARGET ? rollout_find_type(place.rollout, actor_type) : NULL;
+        if (type == NULL) {
+            continue;
+        }
+        struct build_silos current = rollout_side_facts(registry, place.rollout, type, ROLLOUT_SIDE_CURRENT).silos;
+        uint64_t suspect = current.offered - current.eligible;
+        if (current.eligible > 0 && suspect * 100 <= (uint64_t)current.offered * registry->limits.preserve_percent) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,207 @@
+/* The records of services, and which silos belong to them.
+ *
+ * Each record gets a view with what a find needs to know of its builds. A set of silos finds its build by the name of its service and
+ * by its key. Silos without a service have only a key, and belong to the service that has adopted that key. */
+#include "server/mirror/rollouts/service.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "server/mirror/rollouts/rollout.h"
+#include "server/mirror/state.h"
+
+/* ---- views ---- */
+
+qvt_status service_view_new(struct registry_service **out, struct registry *registry, struct image *image, size_t puts)
+{
+    const service_message *message = image_message(image);
+    QVT_TRY(table_reserve(&registry->adopters, puts));
+    struct registry_service *service = malloc(sizeof *service + message->n_builds * sizeof service->builds[0]);
+    if (service == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    *service = (struct registry_service){
+        .image = image,
+        .message = message,
+        .name = image_key(image),
+        .unlisted = {.service = service, .trust = PLACEMENT_UNLISTED, .standing = STANDING_UNTRIED},
+    };
+    for (uint32_t i = 0; i < message->n_builds; i++) {
+        const build_message *build = message->builds[i];
+        service->unnamed = build->unnamed ? build : service->unnamed;
+        service->builds[i] = (struct placement_build){
+            .service = service,
+            .slot_order = message->slot_order,
+            .first_rank = build->first_rank,
+            .slots = build->slots,
+            .trust = i,
+            .standing = (enum proto_standing)build->standing,
+            .is_target = message->rollout != 0 && message->target == build->key,
+            .lacks_states = build->lacks_states,
+            .is_unnamed = build->unnamed,
+        };
+    }
+    *out = service;
+    return QVT_OK;
+}
+
+void service_view_commit(struct registry *registry, struct record *record, struct registry_service *service)
+{
+    struct registry_service *old = record->service;
+    if (old != NULL && old->unnamed != NULL) {
+        table_remove(&registry->adopters, old->unnamed->key, old);
+    }
+    if (service != NULL && service->unnamed != NULL) {
+        table_add(&registry->adopters, service->unnamed->key, service);
+    }
+    registry->services += (service != NULL ? 1u : 0u) - (old != NULL ? 1u : 0u);
+    record->service = service;
+    free(old);
+}
+
+/* ---- reading ---- */
+
+bool registry_has_services(const struct registry *registry)
+{
+    return registry->services > 0;
+}
+
+const struct registry_service *registry_service(const struct registry *registry, qvt_slice name)
+{
+    const struct record *record = registry->services == 0 ? NULL : records_find(registry, RECORD_KIND_SERVICE, name);
+    return record == NULL ? NULL : record->service;
+}
+
+const struct registry_service *registry_service_after(const struct registry *registry, qvt_slice after)
+{
+    const struct record *record = records_after(registry, RECORD_KIND_SERVICE, after);
+    return record == NULL ? NULL : record->service;
+}
+
+bool registry_type_has_service(const struct registry *registry, qvt_slice actor_type)
+{
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        if (type->sets[i].runs && set_build(registry, type->sets[i].set) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_unnamed_key(const void *item, const void *key)
+{
+    return ((const struct registry_service *)item)->unnamed->key == *(const uint64_t *)key;
+}
+
+const struct registry_service *registry_adopter(const struct registry *registry, uint64_t key)
+{
+    return registry->adopters.count == 0 ? NULL : table_find(&registry->adopters, key, has_unnamed_key, &key);
+}
+
+const build_message *service_find_build(const service_message *service, uint64_t key)
+{
+    for (size_t i = 0; i < service->n_builds; i++) {
+        if (service->builds[i]->key == key) {
+            return service->builds[i];
+        }
+    }
+    return NULL;
+}
+
+enum proto_standing service_lasting_standing(const struct registry *registry, const service_message *service,
+                                             const build_message *build)
+{
+    const struct image *open =
+        service->rollout != 0 && service->target == build->key ? registry_rollout(registry, service->rollout) : NULL;
+    const bool is_frozen = open != NULL && rollout_state_of(open) == ROLLOUT_STATE_FROZEN;
+    return is_frozen && build != service->builds[0] ? STANDING_REJECTED : (enum proto_standing)build->standing;
+}
+
+const char *build_name(const build_message *build)
+{
+    return build->unnamed ? "(without a service)" : build->build_id[0] != '\0' ? build->build_id : build->version;
+}
+
+skip_message *service_skip(const service_message *service, int64_t now_us)
+{
+    return service->skip != NULL && now_us < timestamp_us(service->skip->ends_at) ? service->skip : NULL;
+}
+
+int64_t service_damped_until_us(const struct registry *registry, const service_message *service)
+{
+    const size_t count = service->n_replaced_at;
+    const int64_t last_us = count < SERVICE_REPLACEMENTS_KEPT ? 0 : timestamp_us(service->replaced_at[count - 1]);
+    bool is_damped = last_us != 0 && last_us - timestamp_us(service->replaced_at[0]) <= INT64_C(60000000);
+    return is_damped ? last_us + 5 * registry->limits.gone_after_us : 0;
+}
+
+/* ---- silos ---- */
+
+const struct placement_build *set_build(const struct registry *registry, const struct version_set *set)
+{
+    if (registry->services == 0 || set == NULL) {
+        return NULL;
+    }
+    const struct registry_service *service = set->build.service.len > 0 ? registry_service(registry, set->build.service)
+                                                                        : registry_adopter(registry, set->build_key);
+    for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
+        if (service->message->builds[i]->key == set->build_key) {
+            return &service->builds[i];
+        }
+    }
+    return service == NULL ? NULL : &service->unlisted;
+}
+
+bool set_follows_type(const struct registry *registry, const struct version_set *set)
+{
+    return set->build.service.len == 0 || registry_service(registry, set->build.service) == NULL;
+}
+
+const struct placement_build *registry_silo_build(const struct registry *registry, const struct registry_silo *silo)
+{
+    return set_build(registry, silo_entry(silo)->set);
+}
+
+static const struct registry_silo *find_running(const struct version_set *first,
+                                                bool (*accepts)(const struct registry_silo *))
+{
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        for (uint32_t i = 0; set->silos.running > 0 && i < set->member_count; i++) {
+            if (silo_lives(&set->members[i]->view) && (accepts == NULL || accepts(&set->members[i]->view))) {
+                return &set->members[i]->view;
+            }
+        }
+    }
+    return NULL;
+}
+
+const struct registry_silo *registry_family_silo(const struct registry *registry, qvt_slice service, uint64_t key,
+                                                 bool (*accepts)(const struct registry_silo *))
+{
+    return find_running(version_family_first(&registry->index, service, key), accepts);
+}
+
+/* Whether the silo runs an Orleans package that does not know services. That package places actors by the states of
+ * types. */
+static bool has_older_orleans(const struct registry_silo *silo)
+{
+    return silo_view_has_label(silo, "orleans.silo") && !silo_view_has_label(silo, "orleans.services");
+}
+
+bool registry_holds_service_back(const struct registry *registry, const struct registry_silo *silo)
+{
+    return registry_family_silo(registry, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo), has_older_orleans) !=
+           NULL;
+}
+
+const struct registry_silo *registry_next_unrecorded(const struct registry *registry, size_t *cursor)
+{
+    const struct registry_silo *silo = NULL;
+    const struct version_set *set;
+    while (silo == NULL && registry->index.named_sets > 0 &&
+           (set = table_next(&registry->index.families, cursor)) != NULL) {
+        silo = set->build.service.len > 0 && set_follows_type(registry, set) ? find_running(set, NULL) : NULL;
+    }
+    return silo;
+}

@@ -1,0 +1,75 @@
+/* Reads services from their records. Everything that these functions return is borrowed until the next apply. */
+#ifndef QVT_SERVER_MIRROR_ROLLOUTS_SERVICE_H
+#define QVT_SERVER_MIRROR_ROLLOUTS_SERVICE_H
+
+#include "quark/version/v1/upgrade.pb-c.h"
+#include "server/mirror/registry.h"
+
+typedef Quark__Version__V1__Service service_message;
+typedef Quark__Version__V1__Build build_message;
+typedef Quark__Version__V1__Skip skip_message;
+
+struct registry_service {
+    struct image *image;
+    const service_message *message;
+    qvt_slice name;
+    const build_message *unnamed;    /* the build of the silos without a service; NULL: it has none */
+    struct placement_build unlisted; /* stands for all builds that the record lacks */
+    struct placement_build builds[]; /* one for each of the record's */
+};
+
+/* NULL: the service has no record, so its name has no effect. */
+const struct registry_service *registry_service(const struct registry *registry, qvt_slice name);
+
+/* The first service whose name is greater than `after` ("": the first of all), or NULL. */
+const struct registry_service *registry_service_after(const struct registry *registry, qvt_slice after);
+
+bool registry_has_services(const struct registry *registry);
+
+/* Whether a silo that is not DEAD offers the actor type for a service. */
+bool registry_type_has_service(const struct registry *registry, qvt_slice actor_type);
+
+/* The service that has adopted the unnamed build with this key; NULL: none has. */
+const struct registry_service *registry_adopter(const struct registry *registry, uint64_t key);
+
+/* The service of a build of this registry. */
+static inline const struct registry_service *build_service(const struct placement_build *build)
+{
+    return build->service;
+}
+
+/* NULL: the service does not list the key. */
+const build_message *service_find_build(const service_message *service, uint64_t key);
+
+/* The standing that a build of the service would keep if the open rollout were lost. A frozen target is rejected then. */
+enum proto_standing service_lasting_standing(const struct registry *registry, const service_message *service,
+                                             const build_message *build);
+
+/* What people call the build: its id, or else its version. */
+const char *build_name(const build_message *build);
+
+/* What the silo's service says of its build. NULL: it belongs to no service. The silo must be one of the registry. */
+const struct placement_build *registry_silo_build(const struct registry *registry, const struct registry_silo *silo);
+
+/* A silo that is not DEAD and that the filter accepts (NULL: any), of the service. If the name is empty, it is one of the silos without a
+ * service that have this key. NULL: there is none. */
+const struct registry_silo *registry_family_silo(const struct registry *registry, qvt_slice service, uint64_t key,
+                                                 bool (*accepts)(const struct registry_silo *));
+
+/* Whether the silo's service must not take effect yet, because silos with the same types place actors by older rules. */
+bool registry_holds_service_back(const struct registry *registry, const struct registry_silo *silo);
+
+/* Returns the service's pending skip, or NULL if it has none or the skip has expired. now_us is wall time. */
+skip_message *service_skip(const service_message *service, int64_t now_us);
+
+/* A service remembers so many replacements of its rollout. */
+#define SERVICE_REPLACEMENTS_KEPT 3u
+
+/* If the last replacements were all within a minute, no rollout starts by itself before the returned wall time.
+ * Otherwise it returns 0. */
+int64_t service_damped_until_us(const struct registry *registry, const service_message *service);
+
+/* Returns one living silo for each service that has no record, and then NULL. Start with *cursor 0. */
+const struct registry_silo *registry_next_unrecorded(const struct registry *registry, size_t *cursor);
+
+#endif

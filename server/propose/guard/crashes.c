@@ -1,0 +1,236 @@
+/* Counts crashes. The change that ends a crashed silo also counts the crash in the open rollouts of its types. So each
+ * crash counts once, and a restart of the trackers forgets none.
+ *
+ * A process that ends in order is no crash. But if it ended by itself and comes back under its id, the change that
+ * registers it counts one in the open rollouts. */
+#include "base/check.h"
+#include "base/message.h"
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+#include "server/propose/rollouts/rollout_draft.h"
+
+typedef Quark__Version__V1__Crashes crashes_message;
+
+/* A rollout in which the change counts crashes. It lives in the memory of the batch. */
+struct crashed_rollout {
+    struct crashed_rollout *next;
+    rollout_message *rollout;
+    const struct registry_silo *last; /* a silo counts once, however many of the rollout's types it has */
+};
+
+/* The drain of this process of the silo; phase DRAIN_PHASE_UNSPECIFIED: it had none. */
+static struct registry_drain find_drain(const struct draft *draft, const struct registry_silo *silo)
+{
+    const struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
+    return drain.incarnation == silo->incarnation ? drain : drain_view(NULL);
+}
+
+static bool has_emptied_itself(const struct draft *draft, const struct registry_silo *silo)
+{
+    return registry_silo_drains(silo) && find_drain(draft, silo).phase == DRAIN_PHASE_EMPTY;
+}
+
+/* Whether the change ends the silo's process without an orderly stop. If a process with other versions takes the id,
+ * that is a deployment and no crash. */
+static bool has_crashed(const struct draft *draft, const struct registry_silo *before, const struct registry_silo *now)
+{
+    if (before == NULL || before->status == SILO_STATUS_DEAD) {
+        return false;
+    }
+    bool is_taken = now->incarnation != before->incarnation && !qvt_slice_equal(now->instance_id, before->instance_id);
+    return (now->status == SILO_STATUS_DEAD || (is_taken && silo_view_same_versions(before, now))) &&
+           !has_emptied_itself(draft, before);
+}
+
+/* Whether another process has taken the id, after the one before ended by itself and in order. */
+static bool has_restarted(const struct draft *draft, const struct registry_silo *before,
+                          const struct registry_silo *now)
+{
+    if (before == NULL || !silo_lives(now) || now->incarnation == before->incarnation) {
+        return false;
+    }
+    const struct registry_drain drain = find_drain(draft, before);
+    bool was_drained =
+        drain.phase != DRAIN_PHASE_UNSPECIFIED && drain.phase != DRAIN_PHASE_CANCELLED && !drain.is_by_silo;
+    bool has_ended_in_order =
+        silo_lives(before) ? has_emptied_itself(draft, before) : before->crashed_at_us < before->dead_since_us;
+    bool is_same_process = now->instance_id.len > 0 && qvt_slice_equal(now->instance_id, before->instance_id);
+    return has_ended_in_order && !was_drained && !is_same_process && silo_view_same_versions(before, now);
+}
+
+static int64_t ended_at_us(const struct draft *draft, const struct registry_silo *silo)
+{
+    return silo_lives(silo) ? draft->now_us : silo->dead_since_us;
+}
+
+/* Finds the rollout in the list, or adds a copy of it. *out is NULL if the batch has ended the rollout. */
+static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **list, uint64_t number,
+                               struct crashed_rollout **out)
+{
+    for (*out = *list; *out != NULL; *out = (*out)->next) {
+        if ((*out)->rollout->number == number) {
+            return QVT_OK;
+        }
+    }
+    const struct image *image = batch_rollout(draft->batch, number);
+    if (image == NULL || !rollout_is_open(rollout_state_of(image))) {
+        return QVT_OK;
+    }
+    rollout_message *rollout = message_clone(&draft->batch->memory, image_message(image));
+    struct crashed_rollout *crashed = arena_alloc(&draft->batch->memory, sizeof *crashed);
+    if (rollout == NULL || crashed == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    *crashed = (struct crashed_rollout){.next = *list, .rollout = rollout};
+    *out = *list = crashed;
+    return QVT_OK;
+}
+
+enum { LAST_CRASHES_MAX = 10 };
+
+/* Lists the newest of the earlier crashes, and then the new one. before NULL: there were none. Returns their number. */
+static size_t list_crashes(Quark__Version__V1__Crash *out[LAST_CRASHES_MAX], const crashes_message *before,
+                           Quark__Version__V1__Crash *crash)
+{
+    size_t count = 0, earlier = before == NULL ? 0 : before->n_last;
+    for (size_t i = earlier < LAST_CRASHES_MAX ? 0 : earlier - LAST_CRASHES_MAX + 1; i < earlier; i++) {
+        out[count++] = before->last[i];
+    }
+    out[count] = crash;
+    return count + 1;
+}
+
+static qvt_status add_crash(struct draft *draft, crashes_message **kept, const struct registry_silo *silo,
+                            uint32_t silos, bool has_expired)
+{
+    struct crashes crashes = rollout_read_crashes(*kept);
+    crashes_add(&crashes, (struct crash){.silos = silos,
+                                         .lease_us = has_expired ? (int64_t)silo->lease_ttl_ms * 1000 : 0,
+                                         .lived_us = ended_at_us(draft, silo) - silo->started_at_us,
+                                         .now_us = draft->now_us});
+    Google__Protobuf__Timestamp same_until = timestamp_of(crashes.same_until_us);
+    crashes_message message;
+    quark__version__v1__crashes__init(&message);
+    message.count = crashes.count;
+    message.processes = crashes.processes;
+    message.silos = crashes.silos;
+    message.accepted = crashes.accepted;
+    message.late = crashes.late;
+    message.same_until = crashes.same_until_us == 0 ? NULL : &same_until;
+    message.silo_id = draft_text(draft, silo->id);
+    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
+    Quark__Version__V1__Crash crash, *last[LAST_CRASHES_MAX];
+    quark__version__v1__crash__init(&crash);
+    crash.silo_id = message.silo_id;
+    crash.time = &now;
+    message.n_last = list_crashes(last, *kept, &crash);
+    message.last = last;
+    *kept = message.silo_id == NULL ? NULL : message_clone(&draft->batch->memory, &message.base);
+    return *kept == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+static void restart_step(rollout_message *rollout)
+{
+    rollout->step_spent = NULL;
+    if (rollout->step_state != NULL) {
+        rollout->step_state->time = NULL;
+        rollout->step_state->passed = false;
+    }
+}
+
+/* Whether the list has a crash of this process already. A fail-over may lose the change that ended the process, and the
+ * rollout then comes back with that crash. */
+static bool is_counted(const crashes_message *crashes, const struct registry_silo *silo)
+{
+    for (size_t i = 0; crashes != NULL && i < crashes->n_last; i++) {
+        if (qvt_slice_equal(qvt_slice_text(crashes->last[i]->silo_id), silo->id) &&
+            timestamp_us(crashes->last[i]->time) > silo->registered_at_us) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Counts the crash in the open rollout of this type. A leaving silo of the current version does not count, because
+ * deployments kill such silos, and that must not excuse crashes of the target. */
+static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **list, const struct registry_silo *silo,
+                                 qvt_slice actor_type, bool has_expired)
+{
+    const struct registry *registry = draft->batch->registry;
+    const struct rollout_place place = registry_rollout_place(registry, silo, actor_type);
+    const bool is_target = place.side == ROLLOUT_SIDE_TARGET;
+    const bool is_leaving = silo->status == SILO_STATUS_SHUTTING_DOWN || registry_silo_drains(silo);
+    struct crashed_rollout *crashed = NULL;
+    if (is_target || (place.side == ROLLOUT_SIDE_CURRENT && !is_leaving)) {
+        QVT_TRY(find_rollout(draft, list, place.rollout->number, &crashed));
+    }
+    if (crashed == NULL || crashed->last == silo ||
+        is_counted(is_target ? crashed->rollout->crashes : crashed->rollout->current_crashes, silo) ||
+        ended_at_us(draft, silo) < timestamp_us(crashed->rollout->started_at)) {
+        return QVT_OK;
+    }
+    crashed->last = silo;
+    /* A build that was rolled back or replaced may share the version of a library type with the target. */
+    if (is_target && place.rollout->whole_build && !rollout_has_service(place.rollout) &&
+        registry_silo_was_given_up(registry, silo)) {
+        return QVT_OK;
+    }
+    if (is_target) {
+        restart_step(crashed->rollout);
+    }
+    const rollout_type_message *type = rollout_find_type(place.rollout, actor_type);
+    uint32_t silos =
+        rollout_side_facts(registry, place.rollout, type != NULL ? type : place.rollout->actor_types[0], place.side)
+            .silos.living;
+    return add_crash(draft, is_target ? &crashed->rollout->crashes : &crashed->rollout->current_crashes, silo,
+                     silos > 0 ? silos : 1, has_expired);
+}
+
+/* Sets crashed_at in the silo's record that the draft puts at `index`. The record keeps its place in the change. */
+static qvt_status note_crash(struct draft *draft, size_t index)
+{
+    struct change *change = &draft->change;
+    struct image *old = change->puts[index];
+    const struct silo_patch patch = {.crashed_at_us = draft->now_us};
+    QVT_TRY(silo_patch_encode(old, &patch, change->position.revision, draft->etag, draft_value(draft)));
+    QVT_TRY(draft_put_silo(draft, image_key(old)));
+    size_t last = change->put_count - 1;
+    change->puts[index] = change->puts[last];
+    change->puts[last] = old;
+    draft_take_back(draft, last);
+    return QVT_OK;
+}
+
+qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
+{
+    struct crashed_rollout *list = NULL;
+    if (event != CHANGE_EVENT_SILO_EXPIRED && event != CHANGE_EVENT_SILO_REGISTERED && !draft->is_crash) {
+        return QVT_OK;
+    }
+    const struct registry *registry = draft->batch->registry;
+    const bool may_have_rollouts = registry_has_services(registry) || registry_has_type_states(registry);
+    for (size_t i = 0; i < draft->change.put_count; i++) {
+        const struct registry_silo *now = image_silo(draft->change.puts[i]);
+        const struct registry_silo *before = now == NULL ? NULL : batch_silo(draft->batch, now->id);
+        bool is_crash = now != NULL && has_crashed(draft, before, now);
+        if (!is_crash && (now == NULL || !has_restarted(draft, before, now))) {
+            continue;
+        }
+        if (is_crash) {
+            QVT_TRY(note_crash(draft, i));
+        }
+        qvt_slice versions = before->versions, actor_type;
+        /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
+        bool has_expired = event == CHANGE_EVENT_SILO_EXPIRED ||
+                           (is_crash && before->suspect && registry_counts(registry)->expiry_paused);
+        while (may_have_rollouts && silo_view_next_type(&versions, &actor_type)) {
+            QVT_TRY(count_for_type(draft, &list, before, actor_type, has_expired));
+        }
+    }
+    for (; list != NULL; list = list->next) {
+        char key[ROLLOUT_KEY_MAX];
+        QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT,
+                                  rollout_key(key, list->rollout->number), &list->rollout->base));
+    }
+    return QVT_OK;
+}

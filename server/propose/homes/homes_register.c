@@ -1,0 +1,329 @@
+/* Changes homes when a silo registers or changes its versions.
+ *
+ * The records of each of its types are created or deleted as the silo needs them. During the hold, the silo's claims are
+ * merged into the slots.
+ *
+ * A silo is refused with HOMES_MIXED or HOMES_HELD if an actor could get two owners. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/propose/homes/homes.h"
+
+typedef Quark__Version__V1__RegisterSiloRequest register_request;
+typedef Quark__Version__V1__HomeClaim claim_message;
+typedef Quark__Version__V1__SlotGroup group_message;
+
+/* ---- claims ---- */
+
+/* A silo that registers again says how it last saw its slots. A store that lost changes learns from this. */
+
+/* The clock may have been set back by so much since the lost store gave a term. */
+#define TERM_AHEAD_MAX_US INT64_C(3600000000)
+
+static const claim_message *find_claim(const register_request *request, qvt_slice actor_type)
+{
+    for (size_t i = 0; i < request->n_homes; i++) {
+        if (qvt_slice_equal(qvt_slice_text(request->homes[i]->actor_type), actor_type)) {
+            return request->homes[i];
+        }
+    }
+    return NULL;
+}
+
+static bool merge_group(struct home_slot slots[HOME_BLOCK_SLOTS], const group_message *group)
+{
+    const struct home_slot claimed = {
+        .holder = group->holder,
+        .term = group->term,
+        .target = group->target,
+        .target_term = group->target_term,
+        .counts_for = group->counts_for,
+        .is_cancelled = group->cancelled && group->target != 0,
+        .is_pinned = group->pinned,
+    };
+    bool has_newer_claims = false;
+    for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
+        if ((group->slots >> i & 1u) != 0 && home_slot_is_newer(&claimed, &slots[i])) {
+            slots[i] = claimed;
+            has_newer_claims = true;
+        }
+    }
+    return has_newer_claims;
+}
+
+/* Takes the later states from the request's claim for the edit's type. Returns whether there were any. */
+static bool home_claims_merge(struct home_edit *edit, const register_request *request)
+{
+    const claim_message *claim = find_claim(request, edit->actor_type);
+    bool has_newer_claims = false;
+    for (size_t block = 0; claim != NULL && block < HOME_BLOCKS; block++) {
+        for (size_t i = 0; i < claim->blocks[block]->n_groups; i++) {
+            has_newer_claims |= merge_group(&edit->slots[block * HOME_BLOCK_SLOTS], claim->blocks[block]->groups[i]);
+        }
+    }
+    return has_newer_claims;
+}
+
+/* What is wrong with the group, or NULL. taken: the slots of the groups before it. */
+static const char *find_fault(const struct home_edit *edit, const group_message *group, uint32_t taken)
+{
+    uint64_t term = group->target == 0 ? group->term : group->target_term;
+    if (group->slots == 0 || (group->slots & taken) != 0) {
+        return "a group needs slots that are in no other group";
+    }
+    if (group->term == 0) {
+        return "a group needs a term";
+    }
+    if (group->target == 0
+            ? group->target_term != 0
+            : group->holder == 0 || group->holder == group->target || group->target_term <= group->term) {
+        return "a move needs a holder, another silo as its target, and a target_term above the term";
+    }
+    if (term > edit->last_term && term > (uint64_t)(edit->draft->now_us + TERM_AHEAD_MAX_US)) {
+        return "a term is more than an hour ahead of the tracker's clock";
+    }
+    return NULL;
+}
+
+static qvt_status check_blocks(const struct home_edit *edit, const claim_message *claim, const char *field)
+{
+    if (claim->n_blocks != HOME_BLOCKS) {
+        return qvt_error_field(edit->draft->error, field, "%zu blocks: a claim has %u", claim->n_blocks, HOME_BLOCKS);
+    }
+    for (size_t block = 0; block < HOME_BLOCKS; block++) {
+        uint32_t taken = 0;
+        for (size_t i = 0; i < claim->blocks[block]->n_groups; i++) {
+            const group_message *group = claim->blocks[block]->groups[i];
+            const char *fault = find_fault(edit, group, taken);
+            if (fault != NULL) {
+                return qvt_error_field(edit->draft->error, field, "block %zu, group %zu: %s", block, i, fault);
+            }
+            taken |= group->slots;
+        }
+    }
+    return QVT_OK;
+}
+
+static bool asks_for_homes(const struct map *versions, qvt_slice actor_type)
+{
+    for (size_t i = 0; i < versions->count; i++) {
+        if (qvt_slice_equal(versions->entries[i].key, actor_type)) {
+            return versions->entries[i].version->homed != 0;
+        }
+    }
+    return false;
+}
+
+qvt_status home_claims_check(struct draft *draft, const register_request *request, const struct map *versions,
+                             bool *has_newer_claims)
+{
+    *has_newer_claims = false;
+    for (size_t i = 0; i < request->n_homes; i++) {
+        const claim_message *claim = request->homes[i];
+        qvt_slice actor_type = qvt_slice_text(claim->actor_type);
+        char field[QVT_ERROR_FIELD_MAX];
+        struct home_edit *edit;
+        (void)snprintf(field, sizeof field, "homes[%zu]", i);
+        if (!asks_for_homes(versions, actor_type) || find_claim(request, actor_type) != claim) {
+            return qvt_error_field(draft->error, field, "\"%s\": a silo may send one claim for each of its homed types",
+                                   UTF8_SHORT_TEXT(claim->actor_type));
+        }
+        QVT_TRY(home_edit_begin(&edit, draft, actor_type));
+        QVT_TRY(check_blocks(edit, claim, field));
+        *has_newer_claims |= home_claims_merge(edit, request);
+    }
+    return QVT_OK;
+}
+
+/* ---- the first silo of a type ---- */
+
+/* A type gets its records of homes with its first silo that asks for homes, and loses them with the first one that
+ * does not. The two kinds of silos never run side by side, because an actor would have two owners. */
+
+/* For a silo that only has to wait for the end of a lease. */
+#define RETRY_DELAY_MS 1000u
+
+/* False: the silo does not have the type. */
+static bool read_homed(const struct registry_silo *silo, qvt_slice actor_type, bool *is_homed)
+{
+    qvt_slice versions = silo->versions;
+    struct silo_view_version version;
+    while (silo_view_next_version(&versions, &version)) {
+        if (qvt_slice_equal(version.actor_type, actor_type)) {
+            *is_homed = version.homed != HOMED_NOT;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* How long the lease of a DEAD silo may still hold. */
+static int64_t lease_left_us(const struct draft *draft, const struct registry_silo *silo)
+{
+    int64_t dead_us = draft->now_us - silo->dead_since_us;
+    return dead_us < 0 || silo->is_lease_over ? 0 : (int64_t)silo->lease_ttl_ms * 1000 - dead_us;
+}
+
+/* Refuses if the other silo runs the type in the other way, with or without homes. A DEAD silo with homes passes,
+ * because end_homes checks its slots. `other` may be NULL. */
+static qvt_status check_other(const struct draft *draft, const struct registry_silo *other, qvt_slice actor_type,
+                              bool wants_homes)
+{
+    bool is_homed;
+    if (other == NULL || !read_homed(other, actor_type, &is_homed) || is_homed == wants_homes) {
+        return QVT_OK;
+    }
+    if (other->status != SILO_STATUS_DEAD) {
+        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                             "silo \"%s\" runs \"%s\" %s homes, so an actor could have two owners: stop all such silos "
+                             "first, or give the type another name",
+                             UTF8_SHORT(other->id), UTF8_SHORT(actor_type), is_homed ? "with" : "without");
+    }
+    int64_t left_us = is_homed ? 0 : lease_left_us(draft, other);
+    if (left_us <= 0) {
+        return QVT_OK;
+    }
+    (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                        "silo \"%s\" ran \"%s\" without homes, and its lease may still hold: try again in %" PRId64
+                        " s",
+                        UTF8_SHORT(other->id), UTF8_SHORT(actor_type), left_us / 1000000 + 1);
+    draft->error->retry_delay_ms = RETRY_DELAY_MS;
+    return QVT_FAILED_PRECONDITION;
+}
+
+static qvt_status check_others(const struct draft *draft, qvt_slice actor_type, bool wants_homes)
+{
+    const struct batch *batch = draft->batch;
+    const struct actor_type *type = version_index_type(&batch->registry->index, actor_type);
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        const struct type_set *in = &type->sets[i];
+        for (uint32_t k = 0; (in->version->homed != HOMED_NOT) != wants_homes && k < in->set->member_count; k++) {
+            QVT_TRY(check_other(draft, batch_silo(batch, in->set->members[k]->view.id), actor_type, wants_homes));
+        }
+    }
+    for (const struct overlay *overlay = batch->all; overlay != NULL; overlay = overlay->next) {
+        if (overlay->name.kind == RECORD_KIND_SILO) {
+            QVT_TRY(check_other(draft, batch_silo(batch, overlay->name.key), actor_type, wants_homes));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status end_homes(struct home_edit *edit)
+{
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        if (edit->slots[i].holder != 0) {
+            (void)qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                                "a silo ran \"%s\" with homes, and its lease may still hold: try again when `qvtctl "
+                                "homes` shows no holder",
+                                UTF8_SHORT(edit->actor_type));
+            edit->draft->error->retry_delay_ms = RETRY_DELAY_MS;
+            return QVT_FAILED_PRECONDITION;
+        }
+    }
+    return home_edit_delete(edit);
+}
+
+/* Creates or deletes the type's records of homes for this silo, and merges its claims. `claims` is NULL if none
+ * count. */
+static qvt_status follow_type(struct draft *draft, const struct silo_view_version *version,
+                              const register_request *claims)
+{
+    bool wants_homes = version->homed != HOMED_NOT;
+    struct home_edit *edit;
+    qvt_slice key;
+    QVT_TRY(batch_home_key(draft->batch, version->actor_type, 0, &key));
+    bool switches = wants_homes != (batch_image(draft->batch, RECORD_KIND_HOMES, key) != NULL);
+    if (switches) {
+        QVT_TRY(check_others(draft, version->actor_type, wants_homes));
+    } else if (!wants_homes || claims == NULL) {
+        return QVT_OK;
+    }
+    QVT_TRY(home_edit_begin(&edit, draft, version->actor_type));
+    if (!wants_homes) {
+        return end_homes(edit);
+    }
+    if (claims != NULL) {
+        (void)home_claims_merge(edit, claims);
+    }
+    return home_edit_put(edit);
+}
+
+/* ---- types that a living silo drops ---- */
+
+static qvt_status check_no_slots(struct draft *draft, const struct registry_silo *silo, qvt_slice actor_type)
+{
+    struct home_edit *edit;
+    QVT_TRY(home_edit_begin(&edit, draft, actor_type));
+    for (uint32_t i = 0; i < HOME_SLOTS; i++) {
+        if (edit->slots[i].holder == silo->incarnation || edit->slots[i].target == silo->incarnation) {
+            return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "HOMES_HELD",
+                                 "silo \"%s\" holds slots of \"%s\", so it cannot drop the type: drain the silo first",
+                                 UTF8_SHORT(silo->id), UTF8_SHORT(actor_type));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status check_dropped(struct draft *draft, const struct registry_silo *before,
+                                const struct registry_silo *now)
+{
+    qvt_slice versions = before->versions;
+    struct silo_view_version version;
+    bool is_homed;
+    while (silo_view_next_version(&versions, &version)) {
+        if (version.homed != HOMED_NOT && !read_homed(now, version.actor_type, &is_homed)) {
+            QVT_TRY(check_no_slots(draft, before, version.actor_type));
+        }
+    }
+    return QVT_OK;
+}
+
+/* claims: as in follow_type. */
+static qvt_status follow_types(struct draft *draft, const struct registry_silo *before, const register_request *claims)
+{
+    const struct registry_silo *now = image_silo(draft->change.puts[0]);
+    if (before != NULL && before->incarnation == now->incarnation &&
+        !qvt_slice_equal(before->versions, now->versions)) {
+        QVT_TRY(check_dropped(draft, before, now));
+    }
+    qvt_slice versions = now->versions;
+    struct silo_view_version version;
+    while (silo_view_next_version(&versions, &version)) {
+        QVT_TRY(follow_type(draft, &version, claims));
+    }
+    return QVT_OK;
+}
+
+qvt_status draft_follow_homes(struct draft *draft, const struct registry_silo *before,
+                              const register_request *registration)
+{
+    if (!draft->batch->has_homes && image_silo(draft->change.puts[0])->peer_port == 0) {
+        return QVT_OK;
+    }
+    bool has_claims = registration != NULL && registration->n_homes > 0 && batch_homes_are_on_hold(draft->batch);
+    QVT_TRY(follow_types(draft, before, has_claims ? registration : NULL));
+    return draft_keep_terms(draft);
+}
+
+bool draft_finds_hold_wrong(const struct draft *draft, const register_request *registration)
+{
+    const struct batch *batch = draft->batch;
+    if (registration->n_homes == 0 || registration->held == NULL || batch_homes_are_on_hold(batch)) {
+        return false;
+    }
+    const char *store_id = registration->held->store_id;
+    int64_t ended_for_us = draft->now_us - image_origin(batch_homes_setting(batch)).time_us;
+    return store_id[0] != '\0' && strcmp(store_id, batch->head.store_id) != 0 &&
+           ended_for_us < (int64_t)batch->registry->limits.home_lease_ms * 1000;
+}
+
+qvt_status draft_hold_again(struct draft *draft, const struct registry_silo *before,
+                            const register_request *registration)
+{
+    QVT_TRY(follow_types(draft, before, registration));
+    return draft_put_setting(draft, SETTING_HOMES, higher_term(batch_recorded_term(draft->batch), draft->deleted_term),
+                             "");
+}

@@ -1,0 +1,58 @@
+/* A lineup while a command changes it, and how it becomes the record of a service or the state of an actor type. Private to this
+ * folder. */
+#ifndef QVT_SERVER_PROPOSE_ROLLOUTS_LINEUP_EDIT_H
+#define QVT_SERVER_PROPOSE_ROLLOUTS_LINEUP_EDIT_H
+
+#include "server/mirror/rollouts/type_state.h"
+#include "server/propose/batch_state.h"
+
+/* So many versions of an actor type that were rolled back are remembered. */
+#define ROLLED_BACK_MAX 100u
+
+/* A lineup that is being changed. It borrows from the records that it was read from, so do not use it after it is
+ * put. */
+struct lineup_edit {
+    struct draft *draft;
+    struct lineup lineup;
+    const rollout_message *open;     /* NULL: no rollout is open */
+    const rollout_message *given_up; /* the rollout that this edit undoes or replaces; NULL: none */
+    uint64_t given_up_target;
+    struct owner owner;
+    service_message service; /* the other members of the record, which the caller may change */
+    type_state_message state;
+};
+
+/* The record of the service, also after the draft's own puts. NULL: it has none. */
+const service_message *draft_service(const struct draft *draft, qvt_slice name);
+
+/* The state of the type, also after the draft's own puts. A type without a state gets one whose fields are empty. */
+const type_state_message *draft_type_state(const struct draft *draft, qvt_slice actor_type);
+
+/* The number of the owner's open rollout, also after the draft's own puts. 0: none is open. */
+uint64_t draft_open_number(const struct draft *draft, struct owner owner);
+
+/* The lineup of a service counts the silos as the draft leaves them. That of a type counts those of the mirror. */
+void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const service_message *service);
+void lineup_edit_type(struct lineup_edit *edit, struct draft *draft, const type_state_message *state);
+
+/* Applies to the lineup what has happened to the rollout: it has begun or gone on, or it has ended. */
+void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout, const struct transition *transition);
+
+/* Notes the schemas that this silo of a service's target writes. They raise the state floors of its types if the rollout is complete, and
+ * else their trial_schema. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *silo, bool is_complete);
+
+/* When a record is put. Every caller of the service or the type hears of it. */
+enum lineup_put {
+    LINEUP_PUT_ALWAYS,
+    LINEUP_PUT_CHANGES, /* if it would say something else */
+    LINEUP_PUT_MOVES    /* the same, but a service's size and its numbers of silos can wait */
+};
+
+/* Gives out the shares and puts the record, in place of one that the draft has put before. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status lineup_edit_put(struct lineup_edit *edit, enum lineup_put when);
+
+/* The same for a type, with fewer kinds of shares than the store's format allows. */
+QVT_MUST_CHECK qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, enum type_reach reach);
+
+#endif

@@ -1,0 +1,67 @@
+#include "server/propose/rollouts/owner.h"
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/propose/audit.h"
+
+qvt_status owner_check_builds(build_message *const *builds, size_t count, const char *field, qvt_error *error)
+{
+    QVT_TRY(validate_count(count, LINEUP_BUILDS_MAX, "builds", field, error));
+    for (size_t i = 0; i < count; i++) {
+        QVT_TRY(validate_build_id(qvt_slice_text(builds[i]->build_id), field, error));
+        QVT_TRY(validate_build_id(qvt_slice_text(builds[i]->version), field, error));
+        if ((int)builds[i]->standing < STANDING_UNTRIED || (int)builds[i]->standing > STANDING_REJECTED) {
+            return qvt_error_field(error, field, "standing %d: UNTRIED, PROVEN or REJECTED", (int)builds[i]->standing);
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status owners_follow_rollout(struct draft *draft, const rollout_message *rollout, enum lineup_put when)
+{
+    for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
+        const struct transition transition = rollout_transition(rollout, i);
+        if (rollout->replaced_by == 0 || draft_open_number(draft, transition.owner) == rollout->number) {
+            QVT_TRY(owner_writer(transition.owner)->follow_rollout(draft, rollout, &transition, when));
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status owner_follow_gone_builds(struct lineup_edit *edit, uint32_t *event)
+{
+    struct draft *draft = edit->draft;
+    if (draft->change.put_count == 0 && lineup_is_undone(&edit->lineup)) {
+        static char why[] = "the deployment was undone: the silos of the target are gone";
+        *event = CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
+        return rollout_undo(draft, edit->open->number, why);
+    }
+    if (draft->batch->format >= RECORD_FORMAT_SERVICES &&
+        edit->owner.kind->is_guarded(draft->batch->registry, edit->owner.name, &edit->lineup) &&
+        lineup_follow_current(&edit->lineup, draft->now_us)) {
+        *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
+        return lineup_edit_put(edit, LINEUP_PUT_ALWAYS);
+    }
+    return QVT_OK;
+}
+
+/* Makes one change for one build. The tracker repeats the command until nothing changes. */
+qvt_status propose_follow_builds(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    uint32_t event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
+    char why[128];
+    (void)command;
+    draft->change.who = qvt_slice_text("qvtd");
+    draft->change.why = qvt_slice_text("this was due for silos that had registered before");
+    QVT_TRY(services_catch_up(draft, &event));
+    if (draft->change.put_count == 0) {
+        QVT_TRY(types_catch_up(draft, &event));
+    }
+    if (event == CHANGE_EVENT_CURRENT_VERSION_CHANGED) {
+        struct image *first = draft->change.puts[0];
+        (void)utf8_format(why, sizeof why, "the current %s is gone, and this one was current before",
+                          owner_of_record(first).kind->build_noun);
+        QVT_TRY(audit_put_by_tracker(draft, event, first, why));
+    }
+    return draft_commit(draft, event, out);
+}

@@ -1,0 +1,432 @@
+/* The commands of open rollouts: an operator controls one, and a tracker moves it on. rollout_start.c starts them.
+ *
+ * An operator can pause, resume, advance, approve, freeze or roll back. A tracker's command names the record that the
+ * tracker saw. It makes the plan again and follows it: the share grows, the next step begins, or the rollout stops. rollout_draft.c
+ * writes the records.
+ *
+ * A request is refused if it is invalid, if the rollout is closed, or if a rollback would strand actors. A preview is
+ * refused as its action would be, and otherwise changes nothing. A tracker's command is skipped without an error if the record has changed, so only one tracker takes each step. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "rules/guard/finding.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+#include "server/propose/rollouts/owner.h"
+#include "server/propose/rollouts/rollout_action.h"
+
+typedef Quark__Version__V1__ControlRolloutRequest control_request;
+
+#define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
+
+/* After the last step the rollout is complete. */
+static qvt_status take_next_step(struct rollout_draft *edit, struct proposal *out)
+{
+    uint32_t next = edit->rollout->step + 1;
+    QVT_TRY(rollout_note_unseen(edit));
+    rollout_draft_begin_step(edit, next);
+    return rollout_draft_commit(
+        edit, next == edit->rollout->n_steps ? CHANGE_EVENT_ROLLOUT_COMPLETED : CHANGE_EVENT_ROLLOUT_STEPPED, out);
+}
+
+/* ---- operators ---- */
+
+static qvt_status refuse_closed(const rollout_message *rollout, qvt_error *error)
+{
+    bool was_completed = rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED;
+    if (rollout->replaced_by != 0) {
+        return qvt_error_set(error, QVT_FAILED_PRECONDITION, "ROLLOUT_CLOSED",
+                             "rollout %" PRIu64 " was replaced by rollout %" PRIu64, rollout->number,
+                             rollout->replaced_by);
+    }
+    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "ROLLOUT_CLOSED", "rollout %" PRIu64 " %s already",
+                         rollout->number, was_completed ? "is complete" : "was rolled back");
+}
+
+/* Clears what `rollout freeze` wrote. The tracker's own finding stays, so that it does not stop the rollout again. */
+static void forget_freeze(struct rollout_draft *edit)
+{
+    edit->rollout->reason = edit->nothing;
+    if (edit->rollout->decision != NULL && (int)edit->rollout->decision->verdict == COMPARISON_STOPPED) {
+        edit->rollout->decision = NULL;
+    }
+}
+
+/* Refuses to resume or advance the rollout if its end, or a rollback, would then strand actors. */
+static qvt_status check_readable(const struct rollout_draft *edit)
+{
+    const rollout_message *rollout = edit->rollout;
+    const struct registry *registry = edit->draft->batch->registry;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        if (rollout_lacks_states(registry, rollout, type)) {
+            return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
+                                 "the target cannot read the saved states of actor type \"%s\"; to go on anyway, lower "
+                                 "the type's state floor first",
+                                 UTF8_SHORT_TEXT(type->actor_type));
+        }
+        if (!rollout->one_way && rollout_is_unreadable(registry, rollout, type)) {
+            return rollout_refuse_unreadable(rollout, i, edit->draft->error);
+        }
+    }
+    return QVT_OK;
+}
+
+/* Resumes or advances the rollout. */
+static qvt_status resume_or_advance(struct rollout_draft *edit, int action, struct proposal *out)
+{
+    forget_freeze(edit);
+    QVT_TRY(rollout_accept_votes(edit));
+    if (action == ACTION(ADVANCE)) {
+        return take_next_step(edit, out);
+    }
+    rollout_draft_set_state(edit, ROLLOUT_STATE_RUNNING);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_RESUMED, out);
+}
+
+/* Refuses the rollback of a service's current build if no build could take its place. */
+static qvt_status check_way_back(const struct rollout_draft *edit)
+{
+    const rollout_message *rollout = edit->rollout;
+    const service_message *record = draft_service(edit->draft, qvt_slice_text(rollout->service));
+    struct lineup_edit service;
+    if (record == NULL) {
+        return QVT_OK;
+    }
+    lineup_edit_service(&service, edit->draft, record);
+    const struct build *from = lineup_find(&service.lineup, rollout->from_build->key);
+    const bool may_return = from != NULL && from->standing != STANDING_REJECTED && !from->lacks_states;
+    return may_return || service.lineup.builds[0].key != rollout->target_build->key ? QVT_OK
+                                                                                    : service_check_fallback(&service);
+}
+
+/* Refuses the rollback of a completed rollout if one of its types has had a later one, or if the version before cannot
+ * read the saved states. */
+static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *error)
+{
+    const rollout_message *rollout = edit->rollout;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const Quark__Version__V1__RolloutType *type = rollout->actor_types[i];
+        qvt_slice actor_type = qvt_slice_text(type->actor_type);
+        const type_state_message *state = draft_type_state(edit->draft, actor_type);
+        if (!rollout_has_service(rollout) &&
+            batch_last_rollout(edit->draft->batch, rollout_owner(rollout, i)) != edit->before) {
+            return qvt_error_set(error, QVT_FAILED_PRECONDITION, "ROLLOUT_CLOSED",
+                                 "actor type \"%s\" has had another rollout since rollout %" PRIu64
+                                 "; to go back, start a rollout to the version before",
+                                 UTF8_SHORT_TEXT(type->actor_type), rollout->number);
+        }
+        if (rollout_type_is_new(type)) {
+            continue;
+        }
+        const struct version_facts facts =
+            rollout_side_facts(edit->draft->batch->registry, rollout, type, ROLLOUT_SIDE_CURRENT);
+        if (!rollout_has_service(rollout) && state->rollout == PLACEMENT_OVERFLOW && facts.silos.living == 0 &&
+            version_order(qvt_slice_text(state->target_version), type_state_current(state)) > 0) {
+            return qvt_error_set(
+                error, QVT_FAILED_PRECONDITION, "ROLLOUT_CLOSED",
+                "no silo has version %s of \"%s\", so the overflow to version %s would get all actors; to "
+                "stop that version, start a rollout to it and roll that one back",
+                type->from_version, UTF8_SHORT_TEXT(type->actor_type), state->target_version);
+        }
+        if (!version_schema_reads(&facts.schema, state->state_floor)) {
+            return qvt_error_set(
+                error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
+                "%s %s of actor type \"%s\" cannot read states of schema %" PRIu32
+                ", which the type has now; to roll back all the same, lower the type's state floor first",
+                rollout_words(rollout, type).noun, rollout_words(rollout, type).from, UTF8_SHORT_TEXT(type->actor_type),
+                state->state_floor);
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status roll_back(struct rollout_draft *edit, struct proposal *out)
+{
+    rollout_draft_roll_back(edit);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_ROLLED_BACK, out);
+}
+
+/* Rolls back for an operator. A second rollback changes something only if the first one rejected nothing, or if it
+ * differs in `gradually`. */
+static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_request *request, struct proposal *out)
+{
+    rollout_message *rollout = edit->rollout;
+    const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
+    const struct rollback_outlook outlook = registry_rollback_outlook(edit->draft->batch->registry, rollout);
+    const bool is_absolute = !request->gradually && outlook.has_proven_silos;
+    const bool is_done = state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone &&
+                         (request->gradually ? !rollout->absolute : !is_absolute || !outlook.has_actors);
+    if (!is_done && !rollout_is_open(state)) {
+        QVT_TRY(check_completed(edit, edit->draft->error));
+    }
+    if (!is_done) {
+        QVT_TRY(check_way_back(edit));
+    }
+    if (is_done || (int)request->action == ACTION(PREVIEW_ROLLBACK)) {
+        draft_keep(edit->draft, edit->before, out);
+        return QVT_OK;
+    }
+    QVT_TRY(rollout_note_step(edit, rollout_draft_evidence(edit)));
+    rollout->reason = request->why[0] != '\0' || rollout->undone ? request->why : rollout->reason;
+    rollout->undone = false;
+    rollout->absolute = is_absolute;
+    return roll_back(edit, out);
+}
+
+/* Stops the rollout as a finding against the type would. */
+static qvt_status freeze_by_hand(struct rollout_draft *edit, size_t type, char *why, struct proposal *out)
+{
+    QVT_TRY(rollout_note_finding(edit, type, &(const struct comparison){.verdict = COMPARISON_STOPPED}));
+    edit->rollout->reason = why;
+    if (edit->rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK) {
+        return roll_back(edit, out);
+    }
+    rollout_draft_set_state(edit, ROLLOUT_STATE_FROZEN);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
+}
+
+/* Only notes the approval. The trackers end the step when it has its evidence too. */
+static qvt_status approve_step(struct rollout_draft *edit, struct proposal *out)
+{
+    const rollout_message *rollout = edit->rollout;
+    if ((enum proto_rollout_state)rollout->state == ROLLOUT_STATE_FROZEN) {
+        return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_APPROVE",
+                             "rollout %" PRIu64
+                             " is frozen, and an approval does not override that: resume it first, or roll it back",
+                             rollout->number);
+    }
+    if (!rollout_lacks_approval(rollout)) {
+        return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_APPROVE",
+                             "rollout %" PRIu64 " is in step %" PRIu32 " of %zu, which needs no approval",
+                             rollout->number, rollout->step + 1, rollout->n_steps);
+    }
+    edit->step_state.approved = true;
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_APPROVED, out);
+}
+
+/* Whether the action would change nothing. A pause does not change a frozen rollout. A second approval counts as a
+ * repeat, also if the approved step has ended. */
+static bool is_done(const rollout_message *rollout, int action)
+{
+    enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
+    switch (action) {
+    case ACTION(PAUSE): return state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN;
+    case ACTION(RESUME): return state == ROLLOUT_STATE_RUNNING;
+    case ACTION(FREEZE): return state == ROLLOUT_STATE_FROZEN || state == ROLLOUT_STATE_ROLLED_BACK;
+    case ACTION(APPROVE):
+        return (state == ROLLOUT_STATE_RUNNING || state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_COMPLETED) &&
+               !rollout_lacks_approval(rollout) && rollout_count_approvals(rollout) > 0;
+    default: return false;
+    }
+}
+
+static qvt_status apply_action(struct rollout_draft *edit, const control_request *request, struct proposal *out)
+{
+    rollout_message *rollout = edit->rollout;
+    const int action = rollout_real_action((int)request->action);
+    size_t type = rollout->n_actor_types - 1;
+    while (type > 0 && strcmp(rollout->actor_types[type]->actor_type, request->actor_type) != 0) {
+        type--;
+    }
+    if (request->version[0] != '\0' &&
+        !rollout_target_is(rollout, rollout->actor_types[type], qvt_slice_text(request->version))) {
+        const struct rollout_words words = rollout_words(rollout, rollout->actor_types[type]);
+        return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "OTHER_TARGET",
+                             "the last rollout of %s \"%s\" is number %" PRIu64 ", and its target is %s, not %s%s",
+                             rollout_owner(rollout, type).kind->noun, UTF8_SHORT_TEXT(words.owner), rollout->number,
+                             words.target, UTF8_SHORT_TEXT(request->version),
+                             action == ACTION(ROLL_BACK) && rollout_has_service(rollout)
+                                 ? "; `qvtctl rollout reject` rejects any build"
+                                 : "");
+    }
+    if (action == ACTION(ROLL_BACK) && rollout->replaced_by == 0) {
+        return roll_back_by_hand(edit, request, out);
+    }
+    if (is_done(rollout, action)) {
+        draft_keep(edit->draft, edit->before, out);
+        return QVT_OK;
+    }
+    QVT_TRY(rollout_note_step(edit, rollout_draft_evidence(edit)));
+    if (!rollout_is_open((enum proto_rollout_state)rollout->state)) {
+        return refuse_closed(rollout, edit->draft->error);
+    }
+    if (action == ACTION(ADVANCE) || action == ACTION(RESUME)) {
+        QVT_TRY(check_readable(edit));
+    }
+    if (action != (int)request->action) {
+        draft_keep(edit->draft, edit->before, out);
+        return QVT_OK;
+    }
+    switch (action) {
+    case ACTION(PAUSE):
+        rollout_draft_set_state(edit, ROLLOUT_STATE_PAUSED);
+        return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_PAUSED, out);
+    case ACTION(APPROVE): return approve_step(edit, out);
+    case ACTION(FREEZE): return freeze_by_hand(edit, type, request->why, out);
+    default: return resume_or_advance(edit, action, out);
+    }
+}
+
+/* A service and an actor type with the same name may both have an open rollout. The request's version then tells which one it
+ * means. */
+static bool names_target_of_type(const struct registry *registry, const control_request *request, struct owner owner)
+{
+    const qvt_slice version = qvt_slice_text(request->version);
+    const struct registry_type_state *state = registry_type_state(registry, owner.name);
+    const rollout_message *own = registry_open_rollout(registry, registry_owner_record(registry, owner));
+    return state != NULL && placement_has_rollout(&state->placement) &&
+           qvt_slice_equal(state->target_version, version) &&
+           (own == NULL || !rollout_target_is(own, own->actor_types[0], version));
+}
+
+/* Validates the request. *owner is the service or the actor type that it means. */
+static qvt_status check_control(const struct registry *registry, const control_request *request, struct owner *owner,
+                                qvt_error *error)
+{
+    int action = (int)request->action;
+    QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
+    if (action < ACTION(PAUSE) || action > ACTION(PREVIEW_FREEZE)) {
+        return qvt_error_field(
+            error, "action",
+            "%d: PAUSE, RESUME, ADVANCE, ROLL_BACK, APPROVE, FREEZE, or a preview such as PREVIEW_ROLLBACK", action);
+    }
+    if (action == ACTION(FREEZE) && request->why[0] == '\0') {
+        return qvt_error_field(error, "why", "missing: a freeze needs a reason");
+    }
+    QVT_TRY(registry_resolve_owner(registry, qvt_slice_text(request->actor_type), owner, error));
+    if (owner->kind == &OWNER_SERVICE && names_target_of_type(registry, request, *owner)) {
+        *owner = owner_type(qvt_slice_text(request->actor_type));
+    }
+    return owner_check_build_name(*owner, request->version, "version", error);
+}
+
+qvt_status propose_control_rollout(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const control_request *request = command->control_rollout;
+    const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
+    const int action = rollout_real_action((int)request->action);
+    struct rollout_draft edit;
+    struct owner owner = {.kind = &OWNER_TYPE};
+    QVT_TRY(check_control(draft->batch->registry, request, &owner, draft->error));
+    QVT_TRY(rollout_begin_write(draft, &meta, out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    struct image *image = batch_last_rollout(draft->batch, owner);
+    if (image == NULL) {
+        return owner_refuse_no_rollout(owner, draft->error);
+    }
+    QVT_TRY(rollout_check_caller(draft, image_message(image)));
+    rollout_draft_init(&edit, draft);
+    qvt_status status = rollout_draft_open(&edit, image);
+    status = status == QVT_OK ? draft_match(draft, qvt_slice_text(edit.rollout->etag)) : status;
+    status = status == QVT_OK ? apply_action(&edit, request, out) : status;
+    rollout_draft_deinit(&edit);
+    if (command->control_notes != NULL) {
+        *command->control_notes =
+            (struct control_notes){.ends_freeze = (action == ACTION(ADVANCE) || action == ACTION(RESUME)) &&
+                                                  rollout_state_of(image) == ROLLOUT_STATE_FROZEN,
+                                   .changes_nothing = out->change == NULL};
+    }
+    return status;
+}
+
+/* ---- trackers ---- */
+
+static qvt_status stop_by_finding(struct rollout_draft *edit, const struct rollout_view *view, struct proposal *out)
+{
+    const struct rollout_plan *plan = &view->plan;
+    const char *why = plan->objection == ROLLOUT_UNREADABLE
+                          ? "the current version cannot read the states that the target saves"
+                          : "the target cannot read the saved states";
+    if (plan->objection == ROLLOUT_UNREADABLE || plan->objection == ROLLOUT_LACKS_STATES) {
+        QVT_TRY(rollout_note_finding(edit, plan->type, NULL));
+    } else {
+        QVT_TRY(rollout_note_objection(edit, view));
+        const comparison_message *decision = edit->rollout->decision;
+        why = decision->votes != NULL ? decision->votes->text : finding_kind_of((int)decision->verdict)->why;
+    }
+    edit->draft->change.why = qvt_slice_text(why);
+    if (plan->next == ROLLOUT_ROLLS_BACK) {
+        return roll_back(edit, out);
+    }
+    rollout_draft_set_state(edit, ROLLOUT_STATE_FROZEN);
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
+}
+
+/* If the rollout was frozen, its finding stays its decision, and its target is rejected. */
+qvt_status rollout_undo(struct draft *draft, uint64_t number, char *why)
+{
+    struct rollout_draft edit;
+    rollout_draft_init(&edit, draft);
+    qvt_status status = rollout_draft_open(&edit, batch_rollout(draft->batch, number));
+    if (status == QVT_OK) {
+        edit.rollout->reason = why;
+        edit.rollout->undone = rollout_state_of(edit.before) != ROLLOUT_STATE_FROZEN;
+        rollout_draft_roll_back(&edit);
+        draft->change.why = qvt_slice_text(why);
+        status = rollout_draft_put_by_tracker(&edit, CHANGE_EVENT_ROLLOUT_ROLLED_BACK, why);
+    }
+    rollout_draft_deinit(&edit);
+    return status;
+}
+
+static qvt_status follow_plan(struct rollout_draft *edit, const struct rollout_view *view, struct proposal *out)
+{
+    const struct rollout_plan *plan = &view->plan;
+    struct rollout_evidence evidence = *view->evidence;
+    /* Notes are frequent, so they renew the table only if a restarted tracker needs it to go on waiting. */
+    if (plan->next == ROLLOUT_STAYS && !rollout_requires_votes(edit->rollout)) {
+        evidence.votes.count = 0;
+    }
+    edit->draft->change.who = qvt_slice_text("qvtd");
+    QVT_TRY(rollout_note_step(edit, &evidence));
+    QVT_TRY(rollout_take_late_baselines(edit));
+    if (plan->next == ROLLOUT_FREEZES || plan->next == ROLLOUT_ROLLS_BACK) {
+        return stop_by_finding(edit, view, out);
+    }
+    if (plan->next == ROLLOUT_STEPS) {
+        edit->draft->change.why = qvt_slice_text("the step is over");
+        return take_next_step(edit, out);
+    }
+    if (plan->next == ROLLOUT_GROWS) {
+        edit->step_state.passed = true;
+        edit->step_state.basis_points = plan->basis_points;
+    }
+    QVT_TRY(rollout_note_suspicions(edit, view));
+    return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_NOTED, out);
+}
+
+/* Makes the plan again on the newest silos and calls, and follows it if something is still due. */
+static qvt_status move_rollout_on(struct rollout_draft *edit, struct proposal *out)
+{
+    const struct rollout_evidence *evidence = rollout_draft_evidence(edit);
+    struct rollout_view view;
+    qvt_status status = rollout_view_init(&view, edit->draft->batch->registry, edit->rollout, evidence);
+    rollout_view_deinit(&view);
+    QVT_TRY(status);
+    if (evidence == NULL || (view.plan.next == ROLLOUT_STAYS && !view.needs_update)) {
+        draft_keep(edit->draft, edit->before, out);
+        return QVT_OK;
+    }
+    return follow_plan(edit, &view, out);
+}
+
+qvt_status propose_move_rollout(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const struct rollout_move *move_asked = &command->move_rollout;
+    char key[ROLLOUT_KEY_MAX];
+    struct image *image = batch_image(draft->batch, RECORD_KIND_ROLLOUT, rollout_key(key, move_asked->number));
+    struct rollout_draft edit;
+    if (image == NULL || image_origin(image).revision != move_asked->mod_revision) {
+        draft_keep(draft, image, out);
+        return QVT_OK;
+    }
+    rollout_draft_init(&edit, draft);
+    qvt_status status = rollout_draft_open(&edit, image);
+    status = status == QVT_OK ? move_rollout_on(&edit, out) : status;
+    rollout_draft_deinit(&edit);
+    return status;
+}

@@ -1,0 +1,179 @@
+/* A rollout while a command changes it: one change puts its record, and that of its service or the states of its actor types.
+ * Private to this folder. */
+#ifndef QVT_SERVER_PROPOSE_ROLLOUTS_ROLLOUT_DRAFT_H
+#define QVT_SERVER_PROPOSE_ROLLOUTS_ROLLOUT_DRAFT_H
+
+#include "base/arena.h"
+#include "server/propose/rollouts/lineup_edit.h"
+
+typedef Quark__Version__V1__StartRolloutRequest start_request;
+
+struct rollout_draft {
+    struct draft *draft;
+    struct arena arena;               /* what the messages consist of, so their texts may be replaced */
+    struct image *before;             /* the rollout's record; NULL: it starts. Borrowed */
+    rollout_message *rollout;         /* from rollout_draft_open or rollout_start_empty */
+    size_t room;                      /* for so many types */
+    const rollout_message **replaced; /* the open rollouts that this one ends */
+    size_t replaced_count;
+    bool freezes_if_refused; /* the rollout changes by itself; see rollout_start_type */
+    Google__Protobuf__Timestamp changed_at;
+    step_state_message step_state;        /* of the rollout */
+    Google__Protobuf__Duration step_time; /* of step_state */
+    char tester_token[2 * TESTER_TOKEN_BYTES + 1];
+    char nothing[1]; /* the empty text */
+};
+
+/* ---- the records as the batch leaves them; borrowed ---- */
+
+/* NULL: there is no such rollout. */
+struct image *batch_rollout(const struct batch *batch, uint64_t number);
+
+/* The newest rollout of the owner; NULL: it never had one. */
+struct image *batch_last_rollout(const struct batch *batch, struct owner owner);
+
+/* As rollout_policy_in_force, for the service or actor type with this name. */
+rollout_policy_message batch_rollout_policy(const struct batch *batch, qvt_slice name);
+
+bool draft_has_rollout(const struct draft *draft);
+
+/* ---- edits ---- */
+
+void rollout_draft_init(struct rollout_draft *edit, struct draft *draft);
+void rollout_draft_deinit(struct rollout_draft *edit);
+
+/* Memory that lives as long as the edit, all zero; NULL: out of memory. */
+void *rollout_draft_alloc(struct rollout_draft *edit, size_t size);
+
+/* A copy of an array of `count` pointers, with room for one more; NULL: out of memory. */
+void *rollout_draft_grow(struct rollout_draft *edit, const void *pointers, size_t count);
+
+/* Reads the record of a rollout. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image);
+
+/* What this tracker has measured of the rollout's step; NULL: nothing. */
+const struct rollout_evidence *rollout_draft_evidence(const struct rollout_draft *edit);
+
+/* Appends a type. from empty: the type is new. If the type is in an open rollout, call
+ * rollout_draft_will_replace first. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_draft_add_type(struct rollout_draft *edit, qvt_slice actor_type, qvt_slice target,
+                                                 qvt_slice from);
+
+/* The open rollout with this number ends as REPLACED when the edit is put. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_draft_will_replace(struct rollout_draft *edit, uint64_t number);
+bool rollout_draft_replaces(const struct rollout_draft *edit, uint64_t number);
+
+/* The number of a new rollout or rollback: higher than any before. */
+uint64_t rollout_draft_next_number(const struct rollout_draft *edit);
+
+/* A rollout that does not run or pause has no suspicions. */
+void rollout_draft_set_state(struct rollout_draft *edit, enum proto_rollout_state state);
+
+/* Begins the step with this index. If there is no such step, the rollout is complete and its target version becomes
+ * current. */
+void rollout_draft_begin_step(struct rollout_draft *edit, uint32_t step);
+
+/* Ends the rollout as ROLLED_BACK, under a new number. */
+void rollout_draft_roll_back(struct rollout_draft *edit);
+
+/* Puts the rollout first, then its service or the states of its types, then the rollouts that it replaces. Deletes the oldest closed rollouts if there
+ * are too many. */
+QVT_MUST_CHECK qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event);
+
+/* The same with an audit entry, for a rollout that changes by itself. If it is frozen beside that, the freeze gets an entry of its own. */
+QVT_MUST_CHECK qvt_status rollout_draft_put_by_tracker(struct rollout_draft *edit, enum proto_change_event event,
+                                                       const char *why);
+
+/* Puts the rollout as rollout_draft_put does, and makes the change. */
+QVT_MUST_CHECK qvt_status rollout_draft_commit(struct rollout_draft *edit, enum proto_change_event event,
+                                               struct proposal *out);
+
+/* draft_begin for a write that changes a rollout: a repeated write is answered with the rollout as it was then. */
+QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta, struct proposal *out);
+
+/* ---- rollout.c ---- */
+
+/* Ends the open rollout with this number. Its target stays untried, unless it was frozen. `why` is static. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_undo(struct draft *draft, uint64_t number, char *why);
+
+/* ---- rollout_start.c ---- */
+
+/* The path of a field in an entry of one of the rollout's lists. */
+struct rollout_path {
+    char text[QVT_ERROR_FIELD_MAX];
+};
+
+struct rollout_path rollout_path(const char *root, const char *list, size_t index, const char *field);
+
+/* The crashes of the build's last rollout count in the one that starts. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_carry_crashes(struct rollout_draft *edit, const struct build *build);
+
+/* FAILED_PRECONDITION ROLLOUT_OPEN or PERMISSION_DENIED, unless the request may replace the open rollout. owner: the one
+ * that both have. is_current: the request's target is current. */
+QVT_MUST_CHECK qvt_status rollout_check_replacement(const struct draft *draft, const start_request *request,
+                                                    const rollout_message *open, struct owner owner, bool is_current);
+
+/* Makes a rollout in its first step, without types. What `asked` leaves out comes from the owner's policy. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked,
+                                              struct owner owner);
+
+/* Lets a type join, with the offered version as its target. from: as for rollout_draft_add_type. If a start would be refused,
+ * this fails with that error. With edit->freezes_if_refused, the rollout is frozen at 0 % instead. */
+QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_draft *edit, const struct silo_view_version *offer,
+                                             qvt_slice from);
+
+/* Call it when all types have joined a new rollout. If it requires a comparison that it can never make, it fails or is frozen, as with
+ * rollout_start_type. */
+QVT_MUST_CHECK qvt_status rollout_check_baselines(struct rollout_draft *edit);
+
+/* Refuses or freezes a rollout without a service, if it begins with a step of 0 %. */
+QVT_MUST_CHECK qvt_status rollout_check_first_step(struct rollout_draft *edit);
+
+/* A start may come before any silo has told the target's schemas. If this silo is the first to tell them, and cannot read the
+ * states of a target that the rollout replaced, the rollout is frozen at 0 %. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct registry_silo *silo);
+
+/* FAILED_PRECONDITION STATE_UNREADABLE: a rollback of the type with this index would strand actors. */
+QVT_MUST_CHECK qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t index, qvt_error *error);
+
+/* ---- type_rollout.c ---- */
+
+/* Lets the types join that the silo offers in a new version. The errors are those of rollout_start_type. */
+QVT_MUST_CHECK qvt_status type_rollout_join(struct rollout_draft *edit, const struct registry_silo *silo);
+
+/* Whether the silo's build may get a rollout that the mirror does not show yet. */
+bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo);
+
+/* ---- rollout_notes.c: what a tracker has measured; each may fail with NO_MEMORY ---- */
+
+/* Gives the type the baseline that the tracker has now, if that is better than its own. */
+QVT_MUST_CHECK qvt_status rollout_take_baseline(struct rollout_draft *edit, rollout_type_message *type);
+
+/* Tries again to get a baseline for each type that has nothing to be compared with. The tracker that started the rollout
+ * may not have heard yet what the others had counted. */
+QVT_MUST_CHECK qvt_status rollout_take_late_baselines(struct rollout_draft *edit);
+
+/* The time and the calls of the step, and the table of endpoints. evidence NULL: they stay as they are. */
+QVT_MUST_CHECK qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence);
+
+/* Raises and clears suspicions as the verdicts of the view say, and sets the share of the control. */
+QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct rollout_view *view);
+
+/* Makes the finding about the type with this index the rollout's decision. The decision before stays accepted.
+ * finding NULL: the rollout stops for another reason. */
+QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type,
+                                               const struct comparison *finding);
+
+/* Makes the finding that the plan objects to the decision, with its votes. It is one of votes, of calls or of crashes. */
+QVT_MUST_CHECK qvt_status rollout_note_objection(struct rollout_draft *edit, const struct rollout_view *view);
+
+/* If a finding of votes has frozen the rollout, adds it to the accepted ones. */
+QVT_MUST_CHECK qvt_status rollout_accept_votes(struct rollout_draft *edit);
+
+/* Lists the endpoints and the types that the guard could not judge. Call it when a step ends, after rollout_note_step. */
+QVT_MUST_CHECK qvt_status rollout_note_unseen(struct rollout_draft *edit);
+
+/* PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED, unless the caller may start and control a rollout of all these types. */
+QVT_MUST_CHECK qvt_status rollout_check_caller(const struct draft *draft, const rollout_message *rollout);
+
+#endif

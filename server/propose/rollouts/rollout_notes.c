@@ -1,0 +1,387 @@
+/* Writes what a tracker has measured into the draft of a rollout: baselines, the calls of steps, votes, suspicions and findings.
+ *
+ * A baseline has the recent calls of the current build. If that build has no silos and too few calls, another build of the
+ * service gives the baseline. The functions fail only if memory runs out. */
+#include "base/check.h"
+#include "base/message.h"
+#include "rules/guard/finding.h"
+#include "rules/guard/tally.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+#include "server/propose/rollouts/rollout_draft.h"
+
+typedef Quark__Version__V1__StepCalls step_calls_message;
+
+/* ---- baselines and the calls of steps ---- */
+
+/* The types of a rollout share so many entries for the calls of their steps, beside two of their own. */
+#define STEP_ENTRIES_SHARED 4096u
+
+/* A copy that lives as long as the edit; NULL: out of memory. */
+static void *copy_message(struct rollout_draft *edit, const ProtobufCMessage *message)
+{
+    return message_clone(&edit->arena, message);
+}
+
+/* Makes the message for these calls. It borrows their buckets. */
+static call_sum_message sum_of(struct comparison_calls *calls)
+{
+    call_sum_message sum;
+    quark__version__v1__call_sum__init(&sum);
+    sum.ok = calls->ok;
+    sum.failed = calls->failed;
+    sum.pinned = calls->pinned;
+    sum.pinned_timed = calls->pinned_timed;
+    sum.left_out = calls->left_out;
+    sum.latency_buckets = calls->buckets;
+    sum.n_latency_buckets = COMPARISON_BUCKETS;
+    while (sum.n_latency_buckets > 0 && calls->buckets[sum.n_latency_buckets - 1] == 0) {
+        sum.n_latency_buckets--;
+    }
+    return sum;
+}
+
+static qvt_status note_baseline(struct rollout_draft *edit, rollout_type_message *type,
+                                struct rollout_baseline baseline)
+{
+    call_sum_message calls = sum_of(&baseline.calls);
+    Google__Protobuf__Duration time = duration_of(baseline.time_us);
+    Quark__Version__V1__Baseline message;
+    if (comparison_count(&baseline.calls) == 0) {
+        return QVT_OK;
+    }
+    quark__version__v1__baseline__init(&message);
+    message.calls = &calls;
+    message.time = &time;
+    message.actors = baseline.actors;
+    type->baseline = copy_message(edit, &message.base);
+    return type->baseline == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+/* The build that has the most actors of the rollout's service, the target aside. NULL: there is none. */
+static build_message *find_busiest_build(const struct rollout_draft *edit)
+{
+    const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
+    build_message *busiest = NULL;
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        build_message *build = service->builds[i];
+        if (build->key != edit->rollout->target_build->key && build->slots > (busiest == NULL ? 0 : busiest->slots)) {
+            busiest = build;
+        }
+    }
+    return busiest;
+}
+
+/* The baseline of another build than the current one. It says nothing about speed, because that build may be quick only
+ * by failing. */
+static struct rollout_baseline baseline_of_build(const struct rollout_draft *edit, const rollout_type_message *type,
+                                                 build_message *build)
+{
+    const struct rollout_witness *witness = edit->draft->witness;
+    rollout_message rollout = *edit->rollout;
+    rollout.from_build = build;
+    struct rollout_baseline baseline = witness->baseline(witness->data, &rollout, type);
+    baseline.calls = (struct comparison_calls){
+        .ok = baseline.calls.ok, .failed = baseline.calls.failed, .pinned = baseline.calls.pinned};
+    return baseline;
+}
+
+/* The baseline of the build that failed least, the target aside. A build that failed half of its calls gives none,
+ * because it would excuse a hopeless target. */
+static struct rollout_baseline find_best_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
+    struct rollout_baseline best = {.time_us = 0};
+    double best_rate = 0.5;
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        const struct rollout_baseline other = baseline_of_build(edit, type, service->builds[i]);
+        const double calls = (double)comparison_count(&other.calls), failed = (double)other.calls.failed;
+        if (service->builds[i]->key != edit->rollout->target_build->key && calls >= COMPARISON_CALLS_MIN &&
+            failed / calls < best_rate) {
+            best = other;
+            best_rate = failed / calls;
+        }
+    }
+    return best;
+}
+
+/* The baseline of the build that serves in the place of the current one, or else of one that has served lately. */
+static struct rollout_baseline borrow_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    build_message *busiest = find_busiest_build(edit);
+    return busiest != NULL ? baseline_of_build(edit, type, busiest) : find_best_baseline(edit, type);
+}
+
+static bool lacks_current_silos(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    return rollout_side_facts(edit->draft->batch->registry, edit->rollout, type, ROLLOUT_SIDE_CURRENT).silos.eligible ==
+           0;
+}
+
+/* Any baseline is better than none, and one that is enough for a comparison is better than one that is not. */
+static bool is_better_baseline(const struct comparison_calls *found, const struct comparison_calls *known)
+{
+    return comparison_count(known) == 0 ||
+           (comparison_count(known) < COMPARISON_CALLS_MIN && comparison_count(found) >= COMPARISON_CALLS_MIN);
+}
+
+qvt_status rollout_take_baseline(struct rollout_draft *edit, rollout_type_message *type)
+{
+    const struct rollout_witness *witness = edit->draft->witness;
+    if (witness == NULL || witness->baseline == NULL || rollout_type_is_new(type)) {
+        return QVT_OK;
+    }
+    const struct comparison_calls noted = rollout_read_past(type, 0).past.baseline;
+    struct rollout_baseline found = witness->baseline(witness->data, edit->rollout, type);
+    if (comparison_count(&found.calls) < COMPARISON_CALLS_MIN && lacks_current_silos(edit, type)) {
+        const struct rollout_baseline borrowed = borrow_baseline(edit, type);
+        found = is_better_baseline(&borrowed.calls, &found.calls) ? borrowed : found;
+    }
+    return is_better_baseline(&found.calls, &noted) ? note_baseline(edit, type, found) : QVT_OK;
+}
+
+static bool lacks_current_calls(const rollout_type_message *type)
+{
+    const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
+    return comparison_count(&past.baseline) < COMPARISON_CALLS_MIN &&
+           comparison_count(&past.steps.current) < COMPARISON_CALLS_MIN;
+}
+
+qvt_status rollout_take_late_baselines(struct rollout_draft *edit)
+{
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        rollout_type_message *type = edit->rollout->actor_types[i];
+        if (lacks_current_calls(type) && lacks_current_silos(edit, type)) {
+            QVT_TRY(rollout_take_baseline(edit, type));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status set_entry(struct rollout_draft *edit, step_calls_message **entry, uint32_t step,
+                            struct comparison_sides calls)
+{
+    call_sum_message target = sum_of(&calls.target), current = sum_of(&calls.current);
+    step_calls_message message;
+    quark__version__v1__step_calls__init(&message);
+    message.step = step;
+    message.target = &target;
+    message.current = &current;
+    *entry = copy_message(edit, &message.base);
+    return *entry == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+/* Makes room for the calls of one more step. If the type has too many entries, its two oldest ones become one. */
+static qvt_status add_entry(struct rollout_draft *edit, rollout_type_message *type)
+{
+    if (type->n_steps >= 2 + STEP_ENTRIES_SHARED / edit->rollout->n_actor_types) {
+        struct comparison_sides calls = rollout_read_step(type->steps[0]);
+        const struct comparison_sides second = rollout_read_step(type->steps[1]);
+        comparison_join_sides(&calls, &second);
+        QVT_TRY(set_entry(edit, &type->steps[1], type->steps[1]->step, calls));
+        type->steps++;
+        type->n_steps--;
+    }
+    type->steps = rollout_draft_grow(edit, type->steps, type->n_steps++);
+    return type->steps == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+static qvt_status note_calls(struct rollout_draft *edit, rollout_type_message *type,
+                             const struct comparison_sides *calls)
+{
+    if (comparison_count(&calls->target) + comparison_count(&calls->current) == 0) {
+        return QVT_OK;
+    }
+    if (type->n_steps == 0 || type->steps[type->n_steps - 1]->step != edit->rollout->step) {
+        QVT_TRY(add_entry(edit, type));
+    }
+    return set_entry(edit, &type->steps[type->n_steps - 1], edit->rollout->step, *calls);
+}
+
+static qvt_status note_endpoints(struct rollout_draft *edit, const struct rollout_votes *votes)
+{
+    rollout_message table;
+    quark__version__v1__rollout__init(&table);
+    table.endpoints = votes->endpoints;
+    table.n_endpoints = votes->count;
+    const rollout_message *copy = copy_message(edit, &table.base);
+    if (copy == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    edit->rollout->endpoints = copy->endpoints;
+    edit->rollout->n_endpoints = copy->n_endpoints;
+    return QVT_OK;
+}
+
+qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence)
+{
+    if (evidence == NULL) {
+        return QVT_OK;
+    }
+    int64_t step_us = rollout_step_us(edit->rollout);
+    const Google__Protobuf__Duration target_run = duration_of(evidence->target_run_us);
+    const Google__Protobuf__Duration current_run = duration_of(evidence->current_run_us);
+    edit->step_time = duration_of(evidence->time_us < step_us ? evidence->time_us : step_us);
+    edit->rollout->target_run_time = copy_message(edit, &target_run.base);
+    edit->rollout->current_run_time = copy_message(edit, &current_run.base);
+    if (edit->rollout->target_run_time == NULL || edit->rollout->current_run_time == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        QVT_TRY(note_calls(edit, edit->rollout->actor_types[i], &evidence->types[i].calls));
+    }
+    edit->rollout->proxied |= evidence->is_proxied;
+    return evidence->votes.count == 0 ? QVT_OK : note_endpoints(edit, &evidence->votes);
+}
+
+/* ---- what was not seen ---- */
+
+#define BUSY_CALLS_MIN 10u
+
+static bool is_unseen(const rollout_type_message *type)
+{
+    const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
+    return comparison_count(&past.steps.target) == 0 &&
+           comparison_count(&past.baseline) + comparison_count(&past.steps.current) + past.steps.current.left_out >=
+               BUSY_CALLS_MIN;
+}
+
+qvt_status rollout_note_unseen(struct rollout_draft *edit)
+{
+    rollout_message *rollout = edit->rollout;
+    const uint32_t next = rollout_next_basis_points(rollout);
+    const bool is_first_share = rollout->step == 0 || rollout->steps[rollout->step - 1]->basis_points == 0;
+    char **names = rollout_draft_alloc(edit, (rollout->n_endpoints + rollout->n_actor_types) * sizeof *names);
+    if (names == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    if (next == ROLLOUT_BASIS_POINTS_ALL || (next == 0 && is_first_share)) {
+        rollout->unseen_endpoints = names;
+        rollout->n_unseen_endpoints = 0;
+        for (size_t i = 0; i < rollout->n_endpoints; i++) {
+            if (rollout->endpoints[i]->unseen) {
+                names[rollout->n_unseen_endpoints++] = rollout->endpoints[i]->endpoint;
+            }
+        }
+    }
+    rollout->unseen_types = names + rollout->n_endpoints;
+    rollout->n_unseen_types = 0;
+    for (size_t i = 0; next == 0 && rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        if (is_unseen(rollout->actor_types[i])) {
+            rollout->unseen_types[rollout->n_unseen_types++] = rollout->actor_types[i]->actor_type;
+        }
+    }
+    return QVT_OK;
+}
+
+/* ---- suspicions and findings ---- */
+
+static qvt_status set_comparison(struct rollout_draft *edit, comparison_message **out, size_t type,
+                                 const struct comparison *comparison)
+{
+    struct rollout_comparison room;
+    *out = copy_message(edit, &rollout_comparison_make(&room, edit->rollout->actor_types[type], comparison)->base);
+    return *out == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+static qvt_status set_votes(struct rollout_draft *edit, comparison_message *comparison, struct tally_finding *found)
+{
+    const finding_message message = {PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__endpoint_finding__descriptor),
+                                     .endpoint = found->endpoint.text,
+                                     .kind = (Quark__Version__V1__VoteKind)found->kind,
+                                     .target_bad = found->sides[true].bad,
+                                     .target_votes = found->sides[true].all,
+                                     .current_bad = found->sides[false].bad,
+                                     .current_votes = found->sides[false].all,
+                                     .text = found->text,
+                                     .question = found->is_question};
+    comparison->votes = copy_message(edit, &message.base);
+    return comparison->votes == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+/* Names the endpoint that explains a comparison of the type's sums, if one does. tally: NULL is fine. */
+static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *sums, size_t type, struct tally *tally)
+{
+    if (tally == NULL) {
+        return QVT_OK;
+    }
+    struct tally_finding *found = (int)sums->verdict == COMPARISON_SLOWER ? &tally->most_slowed : &tally->most_failed;
+    return (int)found->verdict == (int)sums->verdict && found->type == type ? set_votes(edit, sums, found) : QVT_OK;
+}
+
+qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct rollout_view *view)
+{
+    const struct rollout_evidence *evidence = view->evidence;
+    edit->step_state.control_basis_points = view->control_basis_points;
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        rollout_type_message *type = edit->rollout->actor_types[i];
+        const struct verdict *verdict = &evidence->types[i].verdict;
+        if (verdict->move == VERDICT_SUSPECTS) {
+            QVT_TRY(set_comparison(edit, &type->suspicion, i, &verdict->reason));
+            QVT_TRY(explain_sums(edit, type->suspicion, i, evidence->votes.tally));
+            type->suspicion->revision = edit->draft->change.position.revision;
+        } else if (verdict->move == VERDICT_CLEARS) {
+            type->suspicion = NULL;
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type, const struct comparison *finding)
+{
+    step_state_message *step = &edit->step_state;
+    if (edit->rollout->decision != NULL) {
+        step->accepted = rollout_draft_grow(edit, step->accepted, step->n_accepted);
+        if (step->accepted == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        step->accepted[step->n_accepted++] = edit->rollout->decision;
+    }
+    edit->rollout->decision = NULL;
+    return finding == NULL ? QVT_OK : set_comparison(edit, &edit->rollout->decision, type, finding);
+}
+
+static struct comparison votes_as_calls(const struct tally_finding *found)
+{
+    struct comparison calls = {.verdict = found->verdict,
+                               .target_calls = found->sides[true].all,
+                               .current_calls = found->sides[false].all,
+                               .slow_above_ms = found->slow_above_ms};
+    *(found->kind == VOTE_KIND_SLOW ? &calls.target_slow : &calls.target_failed) = found->sides[true].bad;
+    *(found->kind == VOTE_KIND_SLOW ? &calls.current_slow : &calls.current_failed) = found->sides[false].bad;
+    return calls;
+}
+
+qvt_status rollout_note_objection(struct rollout_draft *edit, const struct rollout_view *view)
+{
+    const struct rollout_plan *plan = &view->plan;
+    const struct verdict *verdict = &view->evidence->types[plan->type].verdict;
+    struct tally *tally = view->evidence->votes.tally;
+    if (plan->objection == ROLLOUT_OUTVOTED || plan->objection == ROLLOUT_QUESTIONED) {
+        const struct comparison votes = votes_as_calls(&tally->finding);
+        QVT_TRY(rollout_note_finding(edit, plan->type, &votes));
+        return set_votes(edit, edit->rollout->decision, &tally->finding);
+    }
+    struct comparison finding = plan->objection == ROLLOUT_WORSE ? verdict->reason : verdict->step;
+    finding.verdict = plan->objection == ROLLOUT_CRASHES ? COMPARISON_CRASHES : finding.verdict;
+    QVT_TRY(rollout_note_finding(edit, plan->type, &finding));
+    return explain_sums(edit, edit->rollout->decision, plan->type, tally);
+}
+
+/* If the list is full, its oldest finding goes. */
+qvt_status rollout_accept_votes(struct rollout_draft *edit)
+{
+    rollout_message *rollout = edit->rollout;
+    if ((int)rollout->state != ROLLOUT_STATE_FROZEN || !finding_counts_votes(rollout->decision)) {
+        return QVT_OK;
+    }
+    if (rollout->n_accepted_findings >= ROLLOUT_ACCEPTED_MAX) {
+        rollout->accepted_findings++;
+        rollout->n_accepted_findings--;
+    }
+    rollout->accepted_findings = rollout_draft_grow(edit, rollout->accepted_findings, rollout->n_accepted_findings);
+    if (rollout->accepted_findings == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    rollout->accepted_findings[rollout->n_accepted_findings++] = rollout->decision->votes;
+    return QVT_OK;
+}

@@ -1,0 +1,296 @@
+/* Lets services follow their silos. docs/how/builds.md has the rules.
+ *
+ * The change that puts a silo of a service also does what follows from it: the service gets its record, a new build gets its rollout,
+ * and the slots are given out anew. So no actor gets a build before its rollout has begun, and no silo is overloaded for a moment.
+ * COMMAND_FOLLOW_BUILDS does the same for all services, and what depends on time: it undoes rollouts, and follows reverts.
+ *
+ * Nothing here refuses a silo. While the store may have lost decisions or silos, nothing happens at all. A build that the record does
+ * not list gets no actors meanwhile. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/propose/rollouts/owner.h"
+#include "server/propose/rollouts/settling.h"
+
+enum { WHY_MAX = 1024 };
+
+static bool may_follow(const struct batch *batch)
+{
+    return batch->format >= RECORD_FORMAT_SERVICES && !batch->is_recovering && !batch->awaits_silos;
+}
+
+/* ---- rollouts start ---- */
+
+static qvt_slice find_version(const struct registry_silo *silo, qvt_slice *rest, struct silo_view_version *last,
+                              const struct silo_view_version *offer)
+{
+    while (qvt_slice_compare(last->actor_type, offer->actor_type) < 0 && silo_view_next_version(rest, last)) {}
+    return silo == NULL                                           ? offer->text
+           : qvt_slice_equal(last->actor_type, offer->actor_type) ? last->text
+                                                                  : qvt_slice_make(NULL, 0);
+}
+
+/* Adds the target's types to the rollout. A type is new if the current build lacks it. If no silo of that build is on
+ * record, no type counts as new. */
+static qvt_status add_types(struct rollout_draft *edit, const struct registry_silo *target,
+                            const struct registry_silo *current)
+{
+    qvt_slice versions = target->versions, others = current == NULL ? qvt_slice_make(NULL, 0) : current->versions;
+    struct silo_view_version offer, other = {.has_schema = false};
+    while (silo_view_next_version(&versions, &offer)) {
+        QVT_TRY(rollout_start_type(edit, &offer, find_version(current, &others, &other, &offer)));
+    }
+    return QVT_OK;
+}
+
+/* Takes the target's types from the service's last rollout, because no silo of the target is on record. */
+static qvt_status add_types_again(struct rollout_draft *edit, const rollout_message *last)
+{
+    for (size_t i = 0; i < last->n_actor_types; i++) {
+        const rollout_type_message *type = last->actor_types[i];
+        const struct silo_view_version offer = {.actor_type = qvt_slice_text(type->actor_type),
+                                                .text = qvt_slice_text(rollout_target(last, type))};
+        QVT_TRY(rollout_start_type(edit, &offer, qvt_slice_text(type->from_version)));
+    }
+    return QVT_OK;
+}
+
+build_message *rollout_name_build(struct rollout_draft *edit, const struct build *build)
+{
+    const build_message *record = build->record;
+    build_message *message = rollout_draft_alloc(edit, sizeof *message);
+    if (message == NULL) {
+        return NULL;
+    }
+    quark__version__v1__build__init(message);
+    message->key = build->key;
+    message->unnamed = record != NULL && record->unnamed;
+    message->build_id = draft_text(edit->draft, build->name);
+    message->version =
+        draft_text(edit->draft, record != NULL ? qvt_slice_text(record->version) : silo_main_version(build->sample));
+    return message->build_id == NULL || message->version == NULL ? NULL : message;
+}
+
+/* Makes the rollout of the build, but does not put it. asked: the steps and options that do not come from the policy. */
+static qvt_status begin_rollout(struct rollout_draft *edit, const struct lineup_edit *service,
+                                const struct build *target, rollout_message asked)
+{
+    const qvt_slice name = qvt_slice_text(service->service.name);
+    asked.whole_build = true;
+    QVT_TRY(rollout_start_empty(edit, &asked, owner_service(name)));
+    rollout_message *rollout = edit->rollout;
+    rollout->service = draft_text(edit->draft, name);
+    rollout->target_build = rollout_name_build(edit, target);
+    rollout->from_build = rollout_name_build(edit, &service->lineup.builds[0]);
+    if (rollout->service == NULL || rollout->target_build == NULL || rollout->from_build == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    rollout->target_version = rollout->target_build->version[0] != '\0' ? rollout->target_build->version
+                                                                        : draft_text(edit->draft, qvt_slice_text("0"));
+    if (rollout->target_version == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    QVT_TRY(rollout_carry_crashes(edit, target));
+    if (service->open != NULL) {
+        QVT_TRY(rollout_draft_will_replace(edit, service->open->number));
+    }
+    return target->sample != NULL
+               ? add_types(edit, target->sample, service->lineup.builds[0].sample)
+               : add_types_again(edit, image_message(batch_last_rollout(edit->draft->batch, owner_service(name))));
+}
+
+/* The build that the service's skip is for, if its rollout can start now. A skip ends the damping. If it names the build, it also replaces a
+ * paused rollout. */
+static const struct build *find_skipping(const struct lineup_edit *service)
+{
+    const struct lineup *lineup = &service->lineup;
+    const skip_message *skip = service_skip(&service->service, service->draft->now_us);
+    if (skip == NULL || lineup->is_settling || lineup->rollout.is_one_way) {
+        return NULL;
+    }
+    const struct build *build =
+        skip->build[0] == '\0' ? lineup_next_start(lineup) : service_find_called(lineup, qvt_slice_text(skip->build));
+    const bool starts = build != NULL && build != lineup->builds && !lineup_is_target(lineup, build) &&
+                        build->standing != STANDING_REJECTED && build->silos.living > 0 && !build->lacks_states;
+    return starts ? build : NULL;
+}
+
+static qvt_status start_by_itself(struct lineup_edit *service, const struct build *target, bool is_skipped)
+{
+    struct rollout_draft edit;
+    char why[WHY_MAX];
+    (void)utf8_format(why, sizeof why, "silos of service \"%s\" have the build %s, which %s", service->service.name,
+                      UTF8_SHORT(service_build_name(target)),
+                      is_skipped ? "an operator lets skip its steps" : "is not proven");
+    rollout_draft_init(&edit, service->draft);
+    edit.freezes_if_refused = true;
+    qvt_status status = begin_rollout(&edit, service, target, (rollout_message){.n_steps = 0});
+    if (status == QVT_OK) {
+        edit.rollout->skipped = is_skipped;
+        status = rollout_draft_put_by_tracker(&edit, CHANGE_EVENT_ROLLOUT_STARTED, why);
+    }
+    rollout_draft_deinit(&edit);
+    return status;
+}
+
+qvt_status service_start_skipping(struct draft *draft, qvt_slice name)
+{
+    struct lineup_edit edit;
+    lineup_edit_service(&edit, draft, draft_service(draft, name));
+    const struct build *build = may_follow(draft->batch) ? find_skipping(&edit) : NULL;
+    return build == NULL ? QVT_OK : start_by_itself(&edit, build, true);
+}
+
+/* ---- StartRollout ---- */
+
+static bool has_target(const struct image *rollout, const struct build *build)
+{
+    return rollout != NULL && ((const rollout_message *)image_message(rollout))->target_build->key == build->key;
+}
+
+qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const start_request *request,
+                               struct image **found)
+{
+    struct draft *draft = edit->draft;
+    struct image *last = batch_last_rollout(draft->batch, owner_service(name));
+    const char *asked = request->rollout->target_version;
+    struct lineup_edit service;
+    lineup_edit_service(&service, draft, draft_service(draft, name));
+    const struct build *build = service_find_called(&service.lineup, qvt_slice_text(asked));
+    const bool is_current = build == service.lineup.builds;
+    *found = build != NULL && has_target(last, build) ? last : NULL;
+    if (build != NULL && (service.open == NULL ? is_current : lineup_is_target(&service.lineup, build))) {
+        return QVT_OK;
+    }
+    if (build == NULL || (build->sample == NULL && *found == NULL)) {
+        return qvt_error_field(
+            draft->error, "rollout.target_version",
+            "no silo of service \"%s\" has the build \"%s\"; `qvtctl services` lists the builds. A new build "
+            "gets its rollout when its first silo registers",
+            UTF8_SHORT(name), UTF8_SHORT_TEXT(asked));
+    }
+    if (build->lacks_states || service.lineup.is_settling) {
+        return qvt_error_set(
+            draft->error, QVT_FAILED_PRECONDITION, build->lacks_states ? "STATE_UNREADABLE" : "ROLLOUT_OPEN",
+            build->lacks_states
+                ? "build %s cannot read the saved states; to go back all the same, lower the state floor of its types "
+                  "first"
+                : "build %s must wait: after a loss of data, the tracker does not know yet which build is current",
+            UTF8_SHORT_TEXT(asked));
+    }
+    if (service.open != NULL) {
+        QVT_TRY(rollout_check_replacement(draft, request, service.open, owner_service(name), is_current));
+    }
+    return begin_rollout(edit, &service, build, *request->rollout);
+}
+
+/* ---- changes ---- */
+
+/* Does what is due for one service. `silo` is the one that the draft puts, or NULL. A change has at most one rollout,
+ * so that each gets its own number. */
+static qvt_status follow_service(struct draft *draft, qvt_slice name, const struct registry_silo *silo, uint32_t *event)
+{
+    struct lineup_edit edit;
+    bool is_done;
+    lineup_edit_service(&edit, draft, draft_service(draft, name));
+    QVT_TRY(service_settle(&edit, silo, &is_done));
+    if (is_done) {
+        return QVT_OK;
+    }
+    const bool may_decide = silo != NULL ? !draft_has_rollout(draft) : draft->change.put_count == 0;
+    if (may_decide && silo == NULL) {
+        QVT_TRY(owner_follow_gone_builds(&edit, event));
+        if (draft->change.put_count > 0) {
+            return QVT_OK;
+        }
+    }
+    const struct build *skipping = may_decide ? find_skipping(&edit) : NULL;
+    const struct build *next = may_decide ? lineup_next_start(&edit.lineup) : NULL;
+    if (skipping != NULL ||
+        (next != NULL && draft->now_us >= service_damped_until_us(draft->batch->registry, &edit.service))) {
+        *event = CHANGE_EVENT_ROLLOUT_STARTED;
+        return start_by_itself(&edit, skipping != NULL ? skipping : next, skipping != NULL);
+    }
+    return lineup_edit_put(&edit, silo != NULL ? LINEUP_PUT_MOVES : LINEUP_PUT_CHANGES);
+}
+
+/* Notes the record of a silo in draft->moves, if the silo counts for a service. silo: NULL is fine. */
+static qvt_status note_move(struct draft *draft, const struct registry_silo *silo, bool arrives)
+{
+    const struct registry *registry = draft->batch->registry;
+    if (!silo_lives(silo) || silo->type_count == 0 || (!silo->has_service && registry->adopters.count == 0)) {
+        return QVT_OK;
+    }
+    const struct silo_build build = silo_view_build(silo);
+    const uint64_t key = silo_view_key(silo, build);
+    const struct registry_service *adopter = silo->has_service ? NULL : registry_adopter(registry, key);
+    if (!silo->has_service && adopter == NULL) {
+        return QVT_OK;
+    }
+    struct silo_move *move = arena_alloc(&draft->batch->memory, sizeof *move);
+    if (move == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    *move = (struct silo_move){draft->moves, silo, adopter != NULL ? adopter->name : build.service, key, arrives};
+    draft->moves = move;
+    return QVT_OK;
+}
+
+static bool is_first_of_service(const struct silo_move *newest, const struct silo_move *move)
+{
+    while (!qvt_slice_equal(newest->service, move->service)) {
+        newest = newest->next;
+    }
+    return newest == move;
+}
+
+qvt_status draft_follow_services(struct draft *draft)
+{
+    uint32_t event;
+    for (size_t i = 0; i < draft->change.put_count; i++) {
+        const struct registry_silo *silo = image_silo(draft->change.puts[i]);
+        if (silo != NULL) {
+            QVT_TRY(note_move(draft, batch_silo(draft->batch, silo->id), false));
+        }
+        QVT_TRY(note_move(draft, silo, true));
+    }
+    const struct silo_move *move = may_follow(draft->batch) ? draft->moves : draft->batch->moves;
+    for (; move != draft->batch->moves; move = move->next) {
+        if (!is_first_of_service(draft->moves, move)) {
+            continue;
+        }
+        if (move->arrives && draft_service(draft, move->service) == NULL) {
+            QVT_TRY(service_create(draft, move->silo));
+        }
+        if (draft_service(draft, move->service) != NULL) {
+            QVT_TRY(follow_service(draft, move->service, move->silo, &event));
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status services_catch_up(struct draft *draft, uint32_t *event)
+{
+    const struct registry *registry = draft->batch->registry;
+    const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
+    const struct registry_silo *silo;
+    size_t cursor = 0;
+    if (!may_follow(draft->batch)) {
+        return QVT_OK;
+    }
+    *event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
+    while ((silo = registry_next_unrecorded(registry, &cursor)) != NULL) {
+        QVT_TRY(service_create(draft, silo));
+        if (draft->change.put_count > 0) {
+            return follow_service(draft, silo_view_build(silo).service, NULL, event);
+        }
+    }
+    *event = CHANGE_EVENT_SHARES_CHANGED;
+    for (; service != NULL && *event == CHANGE_EVENT_SHARES_CHANGED && draft->bytes < registry->limits.bulk_bytes;
+         service = registry_service_after(registry, service->name)) {
+        QVT_TRY(follow_service(draft, service->name, NULL, event));
+    }
+    return QVT_OK;
+}

@@ -1,0 +1,305 @@
+/* Makes the first record of a service, and rebuilds a record that the store has lost. docs/how/builds.md has the rules.
+ *
+ * The first build of a new service is current at once. If silos come back from a lost record, the service settles for one lease time
+ * instead. A registration keeps the silo's claim in the silo's record, so every tracker can read it, also after a restart. Claims
+ * take effect as they come. Builds without a claim count as proven until the time is over.
+ *
+ * Nothing here refuses a silo. The only failure is NO_MEMORY. */
+#include "server/propose/rollouts/settling.h"
+
+#include "base/check.h"
+#include "server/mirror/rollouts/claim.h"
+#include "server/mirror/rollouts/version_facts.h"
+#include "server/mirror/state.h"
+#include "server/propose/audit.h"
+#include "server/propose/rollouts/owner.h"
+
+/* Records stay when their silos are gone, so silos must not be able to make ever more of them. */
+#define SERVICES_MAX 10000u
+
+static qvt_status put_with_entry(struct lineup_edit *edit, uint32_t event, const char *why)
+{
+    struct draft *draft = edit->draft;
+    QVT_TRY(lineup_edit_put(edit, LINEUP_PUT_ALWAYS));
+    return audit_put_by_tracker(draft, event, draft->change.puts[draft->change.put_count - 1], why);
+}
+
+/* ---- the first record ---- */
+
+/* Sets *has_room if there may be one more service. At the limit, it deletes a service that has no silos and no open
+ * rollout. */
+static qvt_status make_room(struct draft *draft, bool *has_room)
+{
+    const struct registry *registry = draft->batch->registry;
+    const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
+    *has_room = registry->services < SERVICES_MAX;
+    for (; !*has_room && service != NULL; service = registry_service_after(registry, service->name)) {
+        if (service->message->rollout == 0 && draft->change.delete_count == 0 &&
+            !batch_has_overlay(draft->batch, RECORD_KIND_SERVICE, service->name) &&
+            registry_family_silo(registry, service->name, 0, NULL) == NULL) {
+            *has_room = true;
+            return draft_delete(draft, RECORD_KIND_SERVICE, service->name);
+        }
+    }
+    return QVT_OK;
+}
+
+/* Whether no other service or team has silos without a service that have the silo's types. */
+static bool may_adopt(const struct registry *registry, const struct registry_silo *silo)
+{
+    const uint64_t key = silo_view_unnamed_key(silo);
+    const struct registry_silo *other = registry_family_silo(registry, qvt_slice_make(NULL, 0), key, NULL);
+    return registry_adopter(registry, key) == NULL &&
+           (other == NULL || qvt_slice_equal(silo_view_team_name(other), silo_view_team_name(silo)));
+}
+
+/* Whether silos without a service become the current build of the new service. They do if they have the same types and
+ * the same team. Fills in that build. */
+static bool adopts_unnamed(const struct registry *registry, const struct registry_silo *silo, build_message *unnamed)
+{
+    quark__version__v1__build__init(unnamed);
+    unnamed->key = silo_view_unnamed_key(silo);
+    unnamed->unnamed = true;
+    unnamed->standing = QUARK__VERSION__V1__STANDING__STANDING_PROVEN;
+    return registry_family_silo(registry, qvt_slice_make(NULL, 0), unnamed->key, NULL) != NULL &&
+           may_adopt(registry, silo);
+}
+
+/* Whether the silo's process has just registered again. If its service has no record, the store has lost that record. */
+static bool has_just_returned(const struct draft *draft, const struct registry_silo *silo)
+{
+    return silo->started_at_us < silo->registered_at_us &&
+           draft->now_us - silo->registered_at_us < (int64_t)silo->lease_ttl_ms * 1000;
+}
+
+/* Whether the silo has brought back a claim that names its build. */
+static bool read_claim(struct silo_claim *out, const struct registry_silo *silo)
+{
+    const uint64_t key = silo_claim_read(out, silo) == 0 ? 0 : silo_view_key(silo, silo_view_build(silo));
+    for (uint32_t i = 0; i < out->count; i++) {
+        if (out->builds[i].key == key) {
+            return true;
+        }
+    }
+    return false;
+}
+
+qvt_status service_create(struct draft *draft, const struct registry_silo *silo)
+{
+    const struct registry *registry = draft->batch->registry;
+    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
+    build_message unnamed, *builds[] = {&unnamed};
+    service_message service;
+    struct lineup_edit edit;
+    struct silo_claim claim;
+    bool has_room = false;
+    if (!registry_holds_service_back(registry, silo)) {
+        QVT_TRY(make_room(draft, &has_room));
+    }
+    if (!has_room) {
+        return QVT_OK;
+    }
+    quark__version__v1__service__init(&service);
+    service.name = draft_text(draft, silo_view_build(silo).service);
+    service.team = draft_text(draft, silo_view_team_name(silo));
+    service.created_at = &now;
+    service.builds = builds;
+    service.n_builds = adopts_unnamed(registry, silo, &unnamed) ? 1 : 0;
+    service.settling = read_claim(&claim, silo) || (service.n_builds == 0 && has_just_returned(draft, silo));
+    if (service.name == NULL || service.team == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    lineup_edit_service(&edit, draft, &service);
+    const char *why = "silos without a service have the same types, so they are its current build";
+    if (service.settling) {
+        why = "the store has lost the service, so it settles for one lease time";
+    } else if (service.n_builds == 0) {
+        why = "the first build of a service is current at once";
+        lineup_settle(&edit.lineup, draft->now_us);
+        edit.lineup.builds[0].left_us = draft->now_us; /* as created_at, which service_decided_us relies on */
+    }
+    return put_with_entry(&edit, CHANGE_EVENT_CURRENT_VERSIONS_NOTED, why);
+}
+
+/* ---- silos from another history ---- */
+
+/* The longest lease among the silos of the service. */
+static int64_t find_lease_us(const struct lineup *lineup)
+{
+    int64_t lease_us = 0;
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        const struct registry_silo *silo = lineup->builds[i].sample;
+        int64_t own_us = silo == NULL ? 0 : (int64_t)silo->lease_ttl_ms * 1000;
+        lease_us = own_us > lease_us ? own_us : lease_us;
+    }
+    return lease_us;
+}
+
+/* Whether the record is younger than a lease, and its current build is only the one that registered first. */
+static bool is_provisional(const struct draft *draft, const service_message *service, int64_t lease_us)
+{
+    return draft->now_us - timestamp_us(service->created_at) < lease_us && service->n_builds > 0 &&
+           service_decided_us(service, service->builds[0]) == 0;
+}
+
+bool service_takes_claim(const struct draft *draft, const struct new_silo *silo)
+{
+    const service_message *service = draft_service(draft, qvt_slice_text(silo->asked->service));
+    return service == NULL ||
+           (silo->claim.service_created_us != timestamp_us(service->created_at) &&
+            (service->settling || is_provisional(draft, service, (int64_t)silo->lease_ttl_ms * 1000)));
+}
+
+/* The claims of silos while they are applied to a service. */
+struct hearing {
+    struct lineup_edit *edit;
+    bool has_claims;
+    qvt_status status;
+};
+
+/* Adds a build that has no silo yet. NULL: the service cannot have it, or there is no memory. */
+static struct build *add_claimed(struct hearing *hearing, const struct claimed_build *claimed,
+                                 const struct registry_silo *silo)
+{
+    struct draft *draft = hearing->edit->draft;
+    if (claimed->is_unnamed &&
+        (claimed->key != silo_view_unnamed_key(silo) || !may_adopt(draft->batch->registry, silo))) {
+        return NULL;
+    }
+    build_message *record = arena_alloc(&draft->batch->memory, sizeof *record);
+    char *build_id = draft_text(draft, claimed->build_id), *version = draft_text(draft, claimed->version);
+    if (record == NULL || build_id == NULL || version == NULL) {
+        hearing->status = QVT_NO_MEMORY;
+        return NULL;
+    }
+    quark__version__v1__build__init(record);
+    record->key = claimed->key;
+    record->build_id = build_id;
+    record->version = version;
+    record->unnamed = claimed->is_unnamed;
+    struct build *build = lineup_add(&hearing->edit->lineup, claimed->key, qvt_slice_text(build_id));
+    if (build != NULL) {
+        build->record = record;
+    }
+    return build;
+}
+
+/* Notes whether the silo has a claim from another record, and applies it if the service settles. */
+static void hear_silo(void *data, const struct registry_silo *silo)
+{
+    struct hearing *hearing = data;
+    struct lineup *lineup = &hearing->edit->lineup;
+    struct silo_claim claim;
+    if (!read_claim(&claim, silo) || claim.service_created_us == timestamp_us(hearing->edit->service.created_at)) {
+        return;
+    }
+    hearing->has_claims = true;
+    for (uint32_t i = 0; lineup->is_settling && i < claim.count; i++) {
+        struct build *build = lineup_find(lineup, claim.builds[i].key);
+        if (build != NULL || (build = add_claimed(hearing, &claim.builds[i], silo)) != NULL) {
+            lineup_claim(lineup, build, claim.builds[i].standing, claim.builds[i].decided_us);
+        }
+    }
+}
+
+/* Hears all living silos of the service, also those that the mirror does not have yet. */
+static void hear_all(struct hearing *hearing)
+{
+    const struct draft *draft = hearing->edit->draft;
+    const qvt_slice name = hearing->edit->owner.name;
+    const struct version_set *first = version_family_first(&draft->batch->registry->index, name, 0);
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        version_set_visit_silos(set, hear_silo, hearing);
+    }
+    for (const struct silo_move *move = draft->moves; move != NULL; move = move->next) {
+        if (move->arrives && qvt_slice_equal(move->service, name)) {
+            hear_silo(hearing, move->silo);
+        }
+    }
+}
+
+/* Whether a silo shows that the service had a record before this one. `silo` may be NULL. */
+static bool shows_lost_record(struct lineup_edit *edit, const struct registry_silo *silo)
+{
+    const struct batch *batch = edit->draft->batch;
+    const int64_t created_us = timestamp_us(edit->service.created_at);
+    struct hearing hearing = {.edit = edit};
+    if (silo == NULL) {
+        hear_all(&hearing);
+        return hearing.has_claims;
+    }
+    hear_silo(&hearing, silo);
+    return hearing.has_claims ||
+           (silo->started_at_us < created_us && silo->registered_at_us >= created_us &&
+            batch_silo(batch, silo->id) == NULL && batch_last_rollout(batch, edit->owner) == NULL);
+}
+
+/* New processes registered first, so the tracker took the service for a new one. Only the rejections since then stay. */
+static qvt_status begin_late(struct lineup_edit *edit)
+{
+    struct lineup *lineup = &edit->lineup;
+    if (edit->open != NULL) {
+        static char why[] = "silos have brought back decisions that the store had lost";
+        const qvt_slice name = qvt_slice_text(edit->open->service);
+        QVT_TRY(rollout_undo(edit->draft, edit->open->number, why));
+        lineup_edit_service(edit, edit->draft, draft_service(edit->draft, name));
+    }
+    for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (build->standing != STANDING_REJECTED) {
+            build->standing = STANDING_PROVEN;
+            build->left_us = 0;
+        }
+    }
+    lineup->is_settling = true;
+    return QVT_OK;
+}
+
+/* Whether the record lacks the time of a claim. */
+static bool has_newer_claims(const struct lineup *lineup)
+{
+    for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
+        if (build->record != NULL && build->left_us != timestamp_us(build_record_of(build)->left_at)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Most registrations hear only their own silo, because thousands of silos may come back at once. */
+qvt_status service_settle(struct lineup_edit *edit, const struct registry_silo *silo, bool *is_done)
+{
+    struct lineup *lineup = &edit->lineup;
+    const struct draft *draft = edit->draft;
+    const int64_t lease_us = find_lease_us(lineup);
+    const bool ends = draft->now_us - timestamp_us(edit->service.created_at) >= lease_us;
+    const bool begins = !lineup->is_settling && is_provisional(draft, &edit->service, lease_us) &&
+                        !draft_has_rollout(draft) && shows_lost_record(edit, silo);
+    struct hearing hearing = {.edit = edit};
+    *is_done = begins || lineup->is_settling;
+    if (!*is_done) {
+        return QVT_OK;
+    }
+    QVT_TRY(begins ? begin_late(edit) : QVT_OK);
+    /* A tracker of 0.3.0 keeps the time of the first build when it begins late. That time is no claim. */
+    if (lineup_current(lineup) != NULL && lineup->builds[0].left_us == timestamp_us(edit->service.created_at)) {
+        lineup->builds[0].left_us = 0;
+    }
+    if (silo == NULL || begins || ends || batch_image(draft->batch, RECORD_KIND_SERVICE, edit->owner.name) == NULL) {
+        hear_all(&hearing);
+    } else {
+        hear_silo(&hearing, silo);
+    }
+    QVT_TRY(hearing.status);
+    const bool is_claimed = lineup_current(lineup) != NULL && lineup->builds[0].left_us != 0;
+    if (ends) {
+        lineup_settle(lineup, draft->now_us);
+    }
+    if (!lineup->is_settling) {
+        return put_with_entry(edit, CHANGE_EVENT_CURRENT_VERSION_CHANGED,
+                              is_claimed ? "silos say that this build was current before a loss of data"
+                                         : "this build has the most silos after a loss of data");
+    }
+    return lineup_edit_put(edit, begins || has_newer_claims(lineup) ? LINEUP_PUT_ALWAYS
+                                 : silo != NULL                     ? LINEUP_PUT_MOVES
+                                                                    : LINEUP_PUT_CHANGES);
+}

@@ -1,0 +1,236 @@
+/* StartRollout for actor types without a service. rollout_start.c has validated the request.
+ *
+ * Each named type joins the new rollout. With whole_build, the other new versions of the target's silos join too. Nothing
+ * changes if the types have the target already, or are on their way to it, or if they are all new.
+ *
+ * A request is refused if a name looks mistyped, or if its from_version is not the current version. */
+#include <string.h>
+#include <strings.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/propose/rollouts/owner.h"
+
+static const type_state_message *state_of(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    return draft_type_state(edit->draft, qvt_slice_text(type->actor_type));
+}
+
+static struct silo_view_version offer_of(const rollout_message *asked, const rollout_type_message *type)
+{
+    return (struct silo_view_version){.actor_type = qvt_slice_text(type->actor_type),
+                                      .text = qvt_slice_text(rollout_target(asked, type))};
+}
+
+/* Whether the type has the target already, or is on its way to it. */
+static bool has_target(const type_state_message *state, qvt_slice target)
+{
+    return version_order(target, type_state_is_open(state) ? state->target_version : type_state_current(state)) == 0;
+}
+
+static qvt_status replace_open(struct rollout_draft *edit, const start_request *request,
+                               const type_state_message *state, qvt_slice target)
+{
+    const rollout_message *open = image_message(batch_rollout(edit->draft->batch, state->rollout));
+    QVT_TRY(rollout_check_replacement(edit->draft, request, open, owner_type(qvt_slice_text(state->actor_type)),
+                                      version_order(target, type_state_current(state)) == 0));
+    return rollout_draft_will_replace(edit, open->number);
+}
+
+/* Finds the version that the type comes from. *from is empty if the type is new. */
+static qvt_status find_from(const struct rollout_draft *edit, const rollout_message *asked, size_t i, qvt_slice *from)
+{
+    const rollout_type_message *type = asked->actor_types[i];
+    const struct silo_view_version offer = offer_of(asked, type);
+    const char *current = type_state_current(state_of(edit, type));
+    qvt_error *error = edit->draft->error;
+    *from = qvt_slice_text(type->from_version);
+    if (from->len > 0 && current[0] != '\0' && version_order(*from, current) != 0) {
+        struct rollout_path path = rollout_path("rollout", "actor_types", i, "from_version");
+        return qvt_error_field(error, path.text, "\"%s\": the current version of actor type \"%s\" is %s",
+                               type->from_version, UTF8_SHORT_TEXT(type->actor_type), current);
+    }
+    if (version_order(offer.text, type->from_version) == 0) {
+        return qvt_error_field(error, "rollout.target_version",
+                               "\"%s\" is the version that actor type \"%s\" has already", rollout_target(asked, type),
+                               UTF8_SHORT_TEXT(type->actor_type));
+    }
+    if (current[0] != '\0') {
+        *from = qvt_slice_text(current);
+    } else if (from->len == 0) {
+        *from = registry_version_before(edit->draft->batch->registry, offer.actor_type, offer.text);
+    }
+    return QVT_OK;
+}
+
+static bool is_unknown(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    return type->from_version[0] == '\0' && state_of(edit, type)->actor_type[0] == '\0' &&
+           registry_candidate_count(edit->draft->batch->registry, qvt_slice_text(type->actor_type)) == 0;
+}
+
+/* Refuses a type that no silo has, if its name looks mistyped. That is so if a known name differs only in case. If the
+ * request names no known type, it is also so if one name begins like the other, or if the cluster has other types and
+ * the request is not for a whole build. */
+static qvt_status check_name(const struct rollout_draft *edit, const rollout_message *asked, size_t i, bool knows_some)
+{
+    const char *actor_type = asked->actor_types[i]->actor_type;
+    struct rollout_path path = rollout_path("rollout", "actor_types", i, "actor_type");
+    size_t cursor = 0, len = strlen(actor_type);
+    bool has_others = false;
+    qvt_slice known;
+    while (registry_next_type(edit->draft->batch->registry, &cursor, &known)) {
+        has_others = true;
+        if ((len == known.len || !knows_some) &&
+            strncasecmp(actor_type, (const char *)known.data, len < known.len ? len : known.len) == 0) {
+            return qvt_error_field(edit->draft->error, path.text,
+                                   "no silo has the actor type \"%s\"; did you mean \"%s\"? If the type is new, its "
+                                   "first deployment needs no rollout",
+                                   UTF8_SHORT_TEXT(actor_type), UTF8_SHORT(known));
+        }
+    }
+    if (knows_some || !has_others || asked->whole_build) {
+        return QVT_OK;
+    }
+    return qvt_error_field(edit->draft->error, path.text,
+                           "no silo has the actor type \"%s\"; `qvtctl versions` lists the types. A first deployment "
+                           "needs no rollout. If silos of the version before start later, give from_version (--from)",
+                           UTF8_SHORT_TEXT(actor_type));
+}
+
+static qvt_status check_names(const struct rollout_draft *edit, const rollout_message *asked)
+{
+    bool knows_some = false;
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        knows_some = knows_some || !is_unknown(edit, asked->actor_types[i]);
+    }
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        if (is_unknown(edit, asked->actor_types[i])) {
+            QVT_TRY(check_name(edit, asked, i, knows_some));
+        }
+    }
+    return QVT_OK;
+}
+
+/* Whether some type has the target or is on its way to it, and all others are new. *found: the rollout that took such
+ * a type there; NULL: there is none. */
+static bool is_repeated(const struct rollout_draft *edit, const rollout_message *asked, struct image **found)
+{
+    const struct batch *batch = edit->draft->batch;
+    bool has_some = false;
+    *found = NULL;
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        const rollout_type_message *type = asked->actor_types[i];
+        const struct silo_view_version offer = offer_of(asked, type);
+        const type_state_message *state = state_of(edit, type);
+        if (has_target(state, offer.text)) {
+            struct image *last = *found != NULL ? NULL : batch_last_rollout(batch, owner_type(offer.actor_type));
+            const rollout_message *rollout = last == NULL ? NULL : image_message(last);
+            bool is_it =
+                rollout != NULL &&
+                version_order(offer.text, rollout_target(rollout, rollout_find_type(rollout, offer.actor_type))) == 0;
+            *found = is_it ? last : *found;
+            has_some = true;
+        } else if (state->current_version[0] != '\0' || type_state_is_open(state) || type->from_version[0] != '\0' ||
+                   registry_version_before(batch->registry, offer.actor_type, offer.text).len > 0) {
+            return false;
+        }
+    }
+    return has_some;
+}
+
+/* Adds a type that the request names, unless it has the target already or is the same in the build before. */
+static qvt_status add_named(struct rollout_draft *edit, const start_request *request, size_t i)
+{
+    const rollout_message *asked = request->rollout;
+    const struct silo_view_version offer = offer_of(asked, asked->actor_types[i]);
+    const type_state_message *state = state_of(edit, asked->actor_types[i]);
+    qvt_slice from;
+    if (type_state_is_open(state)) {
+        QVT_TRY(replace_open(edit, request, state, offer.text));
+    } else if (has_target(state, offer.text)) {
+        return QVT_OK;
+    }
+    QVT_TRY(find_from(edit, asked, i, &from));
+    bool is_unchanged = from.len == 0 && !type_state_is_open(state) &&
+                        !rollout_brings_version(edit->draft->batch->registry, asked, state, &offer);
+    return is_unchanged ? QVT_OK : rollout_start_type(edit, &offer, from);
+}
+
+/* Refuses unless the caller may deploy all types that silos offer together with this one. These may join the rollout
+ * later, when there is no caller to check. */
+static qvt_status check_companions(const struct rollout_draft *edit, const rollout_type_message *type)
+{
+    const struct draft *draft = edit->draft;
+    const struct registry_silo *silo;
+    size_t cursor = 0;
+    while ((silo = registry_next_build(draft->batch->registry, qvt_slice_text(type->actor_type), &cursor)) != NULL) {
+        qvt_slice versions = silo->versions;
+        qvt_slice actor_type;
+        while (silo_view_next_type(&versions, &actor_type)) {
+            QVT_TRY(draft_check_deployer(draft, owner_type(actor_type)));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status add_builds(struct rollout_draft *edit, const rollout_message *asked)
+{
+    const struct registry *registry = edit->draft->batch->registry;
+    const struct registry_silo *silo;
+    size_t cursor = 0;
+    bool is_known = false;
+    while ((silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
+        if (rollout_brings_silo(registry, asked, silo) && rollout_brings_silo(registry, edit->rollout, silo)) {
+            is_known = true;
+            QVT_TRY(type_rollout_join(edit, silo));
+        }
+    }
+    for (size_t i = 0; !is_known && caller_is_limited(edit->draft->caller) && i < asked->n_actor_types; i++) {
+        QVT_TRY(check_companions(edit, asked->actor_types[i]));
+    }
+    return QVT_OK;
+}
+
+/* Whether the rollout is needed. One with only new types is not, unless it replaces another one or tries a rolled-back
+ * version again. */
+static bool is_needed(const struct rollout_draft *edit)
+{
+    for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
+        const rollout_type_message *type = edit->rollout->actor_types[i];
+        if (!rollout_type_is_new(type) ||
+            type_state_has_rolled_back(state_of(edit, type), qvt_slice_text(rollout_target(edit->rollout, type)))) {
+            return true;
+        }
+    }
+    return edit->replaced_count > 0;
+}
+
+/* What the request leaves out comes from the policy of the first named type that has steps. */
+qvt_status type_start_asked(struct rollout_draft *edit, qvt_slice name, const start_request *request,
+                            struct image **found)
+{
+    const rollout_message *asked = request->rollout;
+    qvt_slice policy = name;
+    if (is_repeated(edit, asked, found)) {
+        return QVT_OK;
+    }
+    *found = NULL;
+    QVT_TRY(check_names(edit, asked));
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        policy = qvt_slice_text(asked->actor_types[i]->actor_type);
+        if (batch_rollout_policy(edit->draft->batch, policy).n_steps > 0) {
+            break;
+        }
+    }
+    QVT_TRY(rollout_start_empty(edit, asked, owner_type(policy)));
+    for (size_t i = 0; i < asked->n_actor_types; i++) {
+        QVT_TRY(add_named(edit, request, i));
+    }
+    if (asked->whole_build) {
+        QVT_TRY(add_builds(edit, asked));
+    }
+    edit->rollout = is_needed(edit) ? edit->rollout : NULL;
+    return QVT_OK;
+}

@@ -1,0 +1,305 @@
+/* Changes the state of an actor type.
+ *
+ * The tracker lets the size and the shares of a type follow its silos. It also picks another current version if no
+ * silo offers the current one any more, and deletes the state of a retired type. An operator sets the state floor, and a
+ * snapshot restores a whole state. The state also follows its rollout, and comes back with a lost one.
+ *
+ * The tracker's commands are skipped without an error if the state has changed since. The others are refused if a
+ * value is invalid or the etag does not match. */
+#include "base/check.h"
+#include "base/message.h"
+#include "base/utf8.h"
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/propose/audit.h"
+#include "server/propose/rollouts/owner.h"
+
+typedef Quark__Version__V1__SetStateFloorRequest floor_request;
+
+/* ---- the state follows the silos ---- */
+
+/* Puts the shares of all types that are out of date. Types that do not fit into the change, or that the batch has
+ * changed, are left for the next command. */
+qvt_status propose_shares(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const struct registry *registry = draft->batch->registry;
+    const struct record *record = records_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    const enum type_reach reach = !command->may_overflow                          ? TYPE_REACH_STEPS
+                                  : draft->batch->format < RECORD_FORMAT_SERVICES ? TYPE_REACH_OVERFLOW
+                                                                                  : TYPE_REACH_ALL;
+    /* An earlier change of the batch may bring a silo of a retired type, and so may silos that return after a loss. */
+    const bool may_delete = draft->batch->change_count == 0 && !draft->batch->awaits_silos;
+    struct lineup_edit edit;
+    for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes &&
+           draft->change.delete_count < registry->limits.bulk_silos;
+         record = record->next[0]) {
+        const struct registry_type_state *state = &record->type_state->view;
+        if (batch_has_overlay(draft->batch, RECORD_KIND_ACTOR_TYPE, state->actor_type)) {
+            continue;
+        }
+        const struct type_shares shares = registry_type_shares(registry, state, reach);
+        if (may_delete && type_state_expires_us(registry, state) <= draft->now_us) {
+            QVT_TRY(draft_delete(draft, RECORD_KIND_ACTOR_TYPE, state->actor_type));
+        } else if (type_shares_have_changed(&shares, image_message(state->image))) {
+            lineup_edit_type(&edit, draft, image_message(state->image));
+            QVT_TRY(lineup_edit_put_type(&edit, LINEUP_PUT_CHANGES, reach));
+        }
+    }
+    draft->change.who = qvt_slice_text("qvtd");
+    return draft_commit(draft, CHANGE_EVENT_SHARES_CHANGED, out);
+}
+
+static qvt_status put_version(struct draft *draft, const struct registry_type_state *state, qvt_slice version)
+{
+    type_state_message changed = *(const type_state_message *)image_message(state->image);
+    changed.current_version = draft_text(draft, version);
+    if (changed.current_version == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, state->actor_type, &changed.base);
+}
+
+qvt_status propose_change_current(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const struct current_change *asked = &command->change_current;
+    const struct registry *registry = draft->batch->registry;
+    const struct registry_type_state *state = registry_type_state(registry, asked->actor_type);
+    bool is_as_seen = state != NULL && state->mod_revision == asked->mod_revision && state->placement.current != NULL &&
+                      !batch_has_overlay(draft->batch, RECORD_KIND_ACTOR_TYPE, asked->actor_type);
+    if (!is_as_seen || registry_version_is_offered(registry, asked->actor_type, state->placement.current)) {
+        draft_keep(draft, NULL, out);
+        return QVT_OK;
+    }
+    qvt_slice next = registry_next_current(registry, state);
+    if (next.len > 0) {
+        draft->change.who = qvt_slice_text("qvtd");
+        draft->change.why = qvt_slice_text("no silo has offered the current version for 10 minutes");
+        QVT_TRY(put_version(draft, state, next));
+    }
+    draft->audit = AUDIT_FIRST;
+    return draft_commit(draft, CHANGE_EVENT_CURRENT_VERSION_CHANGED, out);
+}
+
+/* ---- the state floor ---- */
+
+/* Sets the lowest state schema that silos of an actor type must be able to read. A rollout raises it when it
+ * completes; this is the operators' way to lower it. */
+
+/* Whether nothing is left to remember of the type without a floor. */
+static bool is_empty(const type_state_message *state)
+{
+    return state->current_version[0] == '\0' && state->rollout == 0 && state->n_rolled_back_versions == 0;
+}
+
+static qvt_status put_floor(struct draft *draft, const floor_request *request, const type_state_message *before)
+{
+    type_state_message state = *before;
+    if (request->state_floor == 0 && is_empty(before)) {
+        return draft_delete(draft, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(request->actor_type));
+    }
+    state.actor_type = request->actor_type;
+    state.state_floor = request->state_floor;
+    state.trial_schema = 0;
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
+                             qvt_slice_text(request->actor_type), &state.base);
+}
+
+static qvt_status change_floor(struct draft *draft, const floor_request *request, struct image *image,
+                               const type_state_message *before, struct proposal *out)
+{
+    QVT_TRY(draft_match(draft, qvt_slice_text(before->etag)));
+    if (before->state_floor == request->state_floor && before->trial_schema == 0) {
+        draft_keep(draft, image, out);
+        return QVT_OK;
+    }
+    QVT_TRY(put_floor(draft, request, before));
+    draft->audit = AUDIT_FIRST;
+    return draft_commit(draft, CHANGE_EVENT_STATE_FLOOR_SET, out);
+}
+
+qvt_status propose_state_floor(struct draft *draft, const struct command *command, struct proposal *out)
+{
+    const floor_request *request = command->set_state_floor;
+    const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    type_state_message none;
+    QVT_TRY(validate_actor_type(actor_type, "actor_type", draft->error));
+    QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_ACTOR_TYPE, actor_type, out));
+    if (draft->repeats) {
+        return QVT_OK;
+    }
+    QVT_TRY(draft_need_upgrades(draft));
+    struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, actor_type);
+    quark__version__v1__actor_type_state__init(&none);
+    return change_floor(draft, request, image, image == NULL ? &none : image_message(image), out);
+}
+
+/* ---- the state follows a rollout ---- */
+
+/* Raises the type's state floor to what this version writes. Silos that cannot read that are then not offered any
+ * more. */
+static void raise_floor(const struct draft *draft, type_state_message *state, qvt_slice version)
+{
+    struct semver current;
+    if (semver_read(&current, version)) {
+        uint32_t writes =
+            registry_version_facts(draft->batch->registry, qvt_slice_text(state->actor_type), &current).schema.writes;
+        state->state_floor = writes > state->state_floor ? writes : state->state_floor;
+    }
+}
+
+static qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout,
+                                      const struct transition *transition, enum lineup_put when)
+{
+    const rollout_type_message *type = transition->type;
+    const qvt_slice actor_type = qvt_slice_text(type->actor_type), from = qvt_slice_text(type->from_version);
+    const qvt_slice target = qvt_slice_text(rollout_target(rollout, type));
+    type_state_message state = *draft_type_state(draft, actor_type);
+    struct lineup_edit edit;
+    state.actor_type = type->actor_type;
+    state.size = state.size > 0 ? state.size : type->silos;
+    if (state.current_version[0] == '\0' && rollout_is_open((enum proto_rollout_state)rollout->state)) {
+        state.current_version = type->from_version;
+    }
+    if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED) {
+        raise_floor(draft, &state, target);
+    }
+    lineup_edit_type(&edit, draft, &state);
+    if (type_add_version(&edit.lineup, &state, edit.open, target, 0) == NULL ||
+        (from.len > 0 && type_add_version(&edit.lineup, &state, edit.open, from, 0) == NULL)) {
+        return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_SILOS",
+                             "silos offer more than %u versions of actor type \"%s\"", LINEUP_BUILDS_MAX,
+                             UTF8_SHORT(actor_type));
+    }
+    lineup_edit_follow(&edit, rollout, transition);
+    return lineup_edit_put(&edit, when);
+}
+
+/* ---- a lost rollout comes back ---- */
+
+static bool names_version(const type_state_message *state, qvt_slice version)
+{
+    bool is_named = version_order(version, type_state_current(state)) == 0 ||
+                    version_order(version, state->target_version) == 0 || type_state_has_rolled_back(state, version);
+    for (size_t i = 0; !is_named && i < state->n_versions; i++) {
+        is_named = version_order(version, state->versions[i]->build_id) == 0;
+    }
+    return is_named;
+}
+
+/* Adds the versions that the store rejects and that the tracker never knew. Another tracker may have put them back. */
+static void keep_rejected_versions(type_state_message *known, const type_state_message *stored,
+                                   char *list[ROLLED_BACK_MAX])
+{
+    size_t count = 0;
+    for (; count < known->n_rolled_back_versions && count < ROLLED_BACK_MAX; count++) {
+        list[count] = known->rolled_back_versions[count];
+    }
+    for (size_t i = 0; i < stored->n_rolled_back_versions && count < ROLLED_BACK_MAX; i++) {
+        if (!names_version(known, qvt_slice_text(stored->rolled_back_versions[i]))) {
+            list[count++] = stored->rolled_back_versions[i];
+        }
+    }
+    known->rolled_back_versions = list;
+    known->n_rolled_back_versions = count;
+}
+
+/* Puts the state of one of the rollout's types. If the rollout was not the last one of the type, the state only stops
+ * naming it. */
+static qvt_status type_put_back(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
+                                const struct transition *transition, bool is_followed)
+{
+    (void)is_followed; /* A later rollout of another type does not concern this one. */
+    const rollout_type_message *type = transition->type;
+    qvt_slice actor_type = qvt_slice_text(type->actor_type);
+    const type_state_message *stored = draft_type_state(draft, actor_type);
+    const struct image *known = images_find(&lost->states, RECORD_KIND_ACTOR_TYPE, actor_type);
+    enum proto_rollout_state phase = rollout_state_of(lost->image);
+    if ((type_state_is_open(stored) && stored->rollout != rollout->number) ||
+        (known == NULL && (stored->rollout != rollout->number || rollout_is_open(phase)))) {
+        return QVT_OK;
+    }
+    type_state_message *state =
+        message_clone(&draft->batch->memory, known != NULL ? image_message(known) : &stored->base);
+    char *nothing = draft_text(draft, qvt_slice_make(NULL, 0));
+    if (state == NULL || nothing == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    if (rollout_is_open(phase)) {
+        state->rollout = rollout->number;
+    } else if (known == NULL) {
+        state->current_version = phase == ROLLOUT_STATE_COMPLETED ? rollout_target(rollout, type) : type->from_version;
+        state->target_version = state->short_version = nothing;
+        state->rollout = state->basis_points = 0;
+    }
+    char *rolled_back[ROLLED_BACK_MAX];
+    keep_rejected_versions(state, stored, rolled_back);
+    if (lost->keeps_floor) {
+        state->state_floor = stored->state_floor;
+    }
+    return draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
+}
+
+/* ---- snapshots ---- */
+
+/* What a snapshot says of an actor type: its current version, its state floor, and the versions that were rolled
+ * back. */
+
+#define FIELD "snapshot.records.record.actor_type."
+
+static qvt_status check_state(const type_state_message *state, qvt_error *error)
+{
+    QVT_TRY(owner_check_builds(state->versions, state->n_versions, FIELD "versions", error));
+    if (state->current_version[0] != '\0') {
+        QVT_TRY(validate_version(state->current_version, FIELD "current_version", error));
+    }
+    QVT_TRY(validate_count(state->n_rolled_back_versions, ROLLED_BACK_MAX, "versions", FIELD "rolled_back_versions",
+                           error));
+    for (size_t i = 0; i < state->n_rolled_back_versions; i++) {
+        QVT_TRY(validate_version(state->rolled_back_versions[i], FIELD "rolled_back_versions", error));
+    }
+    return QVT_OK;
+}
+
+/* Puts the restored state. An open rollout goes on, from the version that it began with. Size and overflow stay if the
+ * current version does. */
+static qvt_status put_restored(struct draft *draft, const type_state_message *asked, char *actor_type,
+                               const type_state_message *known)
+{
+    type_state_message state;
+    quark__version__v1__actor_type_state__init(&state);
+    bool is_open = known != NULL && type_state_is_open(known);
+    if (is_open || (known != NULL && strcmp(known->current_version, asked->current_version) == 0)) {
+        state = *known;
+    }
+    if (!is_open) {
+        state.current_version = asked->current_version;
+        state.rolled_back_versions = asked->rolled_back_versions;
+        state.n_rolled_back_versions = asked->n_rolled_back_versions;
+    }
+    /* Snapshots of older trackers have neither of the two. */
+    if (!is_open && asked->current_since != NULL && draft->batch->format >= RECORD_FORMAT_SERVICES) {
+        state.current_since = asked->current_since;
+        state.versions = asked->versions;
+        state.n_versions = asked->n_versions;
+    }
+    state.actor_type = actor_type;
+    state.state_floor = asked->state_floor;
+    state.trial_schema = asked->trial_schema;
+    return draft_put_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(actor_type),
+                             &state.base);
+}
+
+static qvt_status type_restore(struct draft *draft, const record_message *record)
+{
+    QVT_TRY(validate_actor_type(qvt_slice_text(record->key), "snapshot.records.record.key", draft->error));
+    QVT_TRY(check_state(record->actor_type, draft->error));
+    const struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(record->key));
+    return put_restored(draft, record->actor_type, record->key, image == NULL ? NULL : image_message(image));
+}
+
+const struct owner_writer TYPE_WRITER = {
+    .start = type_start_asked,
+    .follow_rollout = type_follow_rollout,
+    .put_back = type_put_back,
+    .restore = type_restore,
+};

@@ -1,0 +1,401 @@
+/* Same question, same position: same answer. A registry makes changes at random; the mirror is told each in
+ * the bytes a watch brings; both are asked the same. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <CUnit/CUnit.h>
+
+#include "base/check.h"
+#include "client/lib/cache/found.h"
+#include "client/lib/cache/mirror.h"
+#include "client/lib/codec/watch_message.h"
+#include "nanopb/quark/version/v1/change.pb.h"
+#include "tests/support/suite.h"
+#include "tests/unit/server/propose/rollouts/rollout_scene.h"
+#include "rules/placement_request.h"
+
+enum { CASES = 100000, SILOS = 12, HOSTS_MAX = 64, CASES_A_CHANGE = 10 };
+
+static const char *const types[] = {"Order", "Cart", "Invoice", "Nobody"};
+static const char *const versions[] = {"1.0.0", "1.0.1",       "1.1.0", "2.0.0",  "2.0.0-rc.1",
+                                       "2.1",   "2.1.0-alpha", "3",     "1.2.3.4"};
+static const char *const asked_versions[] = {"", "1.0.0", "1.0", "1.1.0", "2.0.0-rc.2", "2.1.0", "2.0.0", "9.9", "x1"};
+static const char *const ranges[] = {"", "", "", "^1.0", ">=1.1 <3", "2.x", "~2.1.0-0", ">>1"};
+
+static const char *const services[] = {"orders", "billing"};
+static const char *const builds[] = {"", "f00d", "0a1b"};
+/* Few kinds of silos, so that several have one build. */
+static const char *const service_types[] = {"Order=1.0.0 Cart=v01.0", "Order=2.0.0-rc.1 Cart=1.0",
+                                            "Cart=1.1.0 Invoice=3"};
+
+static bool has_services;
+static uint64_t state;
+static unsigned by_build;       /* finds for an actor whose first silo has a build with a part of the slots */
+static unsigned started, moved; /* rollouts; answers with silos of another version than the actor's */
+
+static uint32_t pick(uint32_t below)
+{
+    state ^= state << 13;
+    state ^= state >> 7;
+    state ^= state << 17;
+    return (uint32_t)((state >> 16) % below);
+}
+
+#define PICK(list) ((list)[pick(sizeof(list) / sizeof((list)[0]))])
+
+static void silo_name(char out[16])
+{
+    snprintf(out, 16, "silo-%u", pick(SILOS));
+}
+
+static void some_types(char *out, size_t size)
+{
+    out[0] = '\0';
+    for (size_t i = 0; i < 3; i++) {
+        if (pick(3) > 0) {
+            size_t len = strlen(out);
+            snprintf(out + len, size - len, "%s%s=%s", len > 0 ? " " : "", types[i], PICK(versions));
+        }
+    }
+}
+
+static void register_silo(struct scene *scene, const char *id)
+{
+    static struct given_silo given;
+    static Quark__Version__V1__StateSchema schemas[4];
+    char list[256];
+    some_types(list, sizeof list);
+    given_silo(&given, id);
+    given_instance(&given, (uint8_t)(1 + pick(3)));
+    given_types(&given, has_services ? PICK(service_types) : list);
+    if (has_services && pick(4) > 0) {
+        given.silo.service = text(PICK(services));
+        given.silo.build_id = text(PICK(builds));
+    }
+    for (size_t i = 0; i < given.versions.count; i++) {
+        Quark__Version__V1__AssemblyVersionInfo *info = &given.versions.info[i];
+        if (pick(3) == 0) {
+            info->_contract_fingerprint_case =
+                QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT_CONTRACT_FINGERPRINT;
+            info->contract_fingerprint = 1 + pick(2);
+        }
+        if (pick(3) == 0) {
+            quark__version__v1__state_schema__init(&schemas[i]);
+            schemas[i].reads_max = pick(4);
+            schemas[i].writes = pick(4);
+            info->state_schema = &schemas[i];
+        }
+    }
+    struct command command = command_register(&given);
+    (void)scene_run(scene, &command);
+}
+
+static void set_condition(struct scene *scene, const char *id, enum command_kind kind)
+{
+    const struct registry_silo *silo = scene_silo(scene, id);
+    if (silo != NULL) {
+        struct silo_condition condition = {qvt_slice_text(id), silo->incarnation, pick(2) == 0};
+        struct command command = {.kind = kind, .conditions = {&condition, 1}};
+        (void)scene_run(scene, &command);
+    }
+}
+
+static void set_policy(struct scene *scene)
+{
+    static const char *const policy_ranges[] = {"", "^1.0", "2.x", ">=1.1"};
+    static const char *const ramp_targets[] = {"", "", "2.0.0-rc.1", "1.2.0"};
+    Quark__Version__V1__SetPolicyRequest request;
+    Quark__Version__V1__Policy policy;
+    quark__version__v1__set_policy_request__init(&request);
+    quark__version__v1__policy__init(&policy);
+    request.actor_type = text(pick(3) == 0 ? "" : PICK(types));
+    request.policy = &policy;
+    policy.mode = (Quark__Version__V1__CompatibilityMode)pick(7);
+    policy.selector = (Quark__Version__V1__Selector)pick(5);
+    policy.range = text(PICK(policy_ranges));
+    Quark__Version__V1__Ramp ramp;
+    quark__version__v1__ramp__init(&ramp);
+    ramp.target_version = text(PICK(ramp_targets));
+    ramp.basis_points = pick(2);
+    policy.ramp = ramp.target_version[0] == '\0' ? NULL : &ramp;
+    policy._no_older_case =
+        pick(3) == 0 ? QUARK__VERSION__V1__POLICY___NO_OLDER_NO_OLDER : QUARK__VERSION__V1__POLICY___NO_OLDER__NOT_SET;
+    policy.no_older = pick(2) == 0;
+    struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = &request};
+    (void)scene_run(scene, &command);
+}
+
+static void delete_policy(struct scene *scene)
+{
+    Quark__Version__V1__DeletePolicyRequest request;
+    quark__version__v1__delete_policy_request__init(&request);
+    request.actor_type = text(pick(3) == 0 ? "" : PICK(types));
+    struct command command = {.kind = COMMAND_DELETE_POLICY, .delete_policy = &request};
+    (void)scene_run(scene, &command);
+}
+
+static void start_rollout(struct scene *scene)
+{
+    struct start start;
+    given_start(&start, PICK(versions), PICK(types));
+    start.type[0].from_version = text(pick(2) == 0 ? "" : PICK(versions));
+    start.rollout.one_way = pick(2) == 0;
+    given_step(&start, 1 + pick(9999), 60);
+    given_step(&start, 10000, 60);
+    started += scene_start(scene, &start) == QVT_OK;
+}
+
+static void change_something(struct scene *scene)
+{
+    char id[16];
+    silo_name(id);
+    scene->now_us += 1000000;
+    switch (pick(13)) {
+    case 0: (void)scene_unregister(scene, id); break;
+    case 1: (void)scene_update(scene, id, "status", 1 + (int)pick(3)); break;
+    case 2:
+    case 3: (void)scene_update(scene, id, "scheduling", 1 + (int)pick(4)); break;
+    case 4: set_condition(scene, id, COMMAND_SET_SUSPECT); break;
+    case 5: set_condition(scene, id, COMMAND_SET_HEALTH); break;
+    case 6: set_policy(scene); break;
+    case 7: delete_policy(scene); break;
+    case 8: start_rollout(scene); break;
+    case 9: (void)scene_control(scene, PICK(types), 1 + (int)pick(4)); break;
+    default: register_silo(scene, id); break;
+    }
+}
+
+/* What the registry changed since, as a watch tells it. */
+static uint64_t follow(struct mirror *mirror, const struct scene *scene, uint64_t seen)
+{
+    static struct arena arena;
+    arena_init(&arena, DECODE_MEMORY_MAX);
+    static struct decode_list states;
+    while (seen < registry_head(scene->registry)->revision) {
+        struct change *change = registry_change(scene->registry, ++seen);
+        struct buf bytes = BUF_INIT;
+        qvt_change told;
+        CU_ASSERT_PTR_NOT_NULL_FATAL(change);
+        CU_ASSERT_EQUAL_FATAL(change_encode(change, CHANGE_FOR_CALLERS, &bytes), QVT_OK);
+        struct decode_source source = {bytes.data, &arena};
+        pb_istream_t stream = decode_stream(&source, bytes.len);
+        states = (struct decode_list){.count = 0};
+        CU_ASSERT_FATAL(decode_change(&stream, &told, &states));
+        for (const struct decode_node *node = states.first; node != NULL; node = node->next) {
+            CU_ASSERT_EQUAL_FATAL(mirror_put_state(mirror, (const struct told_state *)node->item), QVT_OK);
+        }
+        for (size_t i = 0; i < told.put_count; i++) {
+            CU_ASSERT_EQUAL_FATAL(mirror_put(mirror, &told.puts[i]), QVT_OK);
+        }
+        for (size_t i = 0; i < told.delete_count; i++) {
+            mirror_remove(mirror, &told.deletes[i]);
+        }
+        buf_deinit(&bytes);
+    }
+    arena_deinit(&arena);
+    while (!list_is_empty(&mirror->dirty)) {
+        struct type_table *old;
+        struct mirror_type *type = LIST_ENTRY(mirror->dirty.next, struct mirror_type, dirty);
+        CU_ASSERT_EQUAL_FATAL(mirror_refresh(mirror, type, &old), QVT_OK);
+        type_table_unref(old);
+    }
+    return seen;
+}
+
+static void ask_at_random(qvt_find_request *request)
+{
+    static char actor_id[16];
+    snprintf(actor_id, sizeof actor_id, "a-%u", pick(100));
+    *request = (qvt_find_request)QVT_FIND_REQUEST_INIT;
+    request->actor_type = PICK(types);
+    /* Services have few versions, so most of the asked ones would match no silo. */
+    request->version = has_services && pick(2) == 0 ? "" : PICK(asked_versions);
+    request->range = PICK(ranges);
+    request->mode = (qvt_compatibility)(pick(2) == 0 ? 0 : pick(8));
+    request->selector = (qvt_selector)(pick(2) == 0 ? 0 : pick(7));
+    request->actor_id = pick(2) == 0 ? actor_id : NULL;
+    request->has_no_older = pick(4) == 0;
+    request->no_older = pick(2) == 0;
+    request->has_contract_fingerprint = pick(4) == 0;
+    request->contract_fingerprint = 1 + pick(2);
+    request->limit = pick(4) == 0 ? 1 + pick(4) : 0;
+    request->explain = pick(4) == 0;
+}
+
+static void append(char *out, size_t size, const char *sign, qvt_slice id, const char *version, uint64_t number)
+{
+    size_t len = strlen(out);
+    snprintf(out + len, size - len, "%s%.*s %s %llu;", sign, (int)id.len, (const char *)id.data, version,
+             (unsigned long long)number);
+}
+
+static void tell_error(char *out, size_t size, const qvt_error *error)
+{
+    snprintf(out, size, "%d %s %s", (int)error->status, error->field, error->message);
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const struct registry_host *const *left = a, *const *right = b;
+    return qvt_slice_compare((*left)->silo->id, (*right)->silo->id);
+}
+
+/* The tracker's way, as server/api answers. */
+static void ask_registry(const struct registry *registry, const qvt_find_request *request, char *out, size_t size)
+{
+    static struct placement_candidate candidates[HOSTS_MAX];
+    static struct registry_host hosts[HOSTS_MAX];
+    static uint32_t order[HOSTS_MAX];
+    static enum proto_drop_reason drops[HOSTS_MAX];
+    const struct registry_host *sorted[HOSTS_MAX];
+    struct placement_rules rules;
+    struct placement_asked asked;
+    qvt_error error;
+    uint32_t chosen, dropped = 0;
+    enum proto_empty_reason empty;
+    const struct placement_request wanted = {
+        .actor_type = qvt_slice_text(request->actor_type),
+        .version = qvt_slice_text(request->version),
+        .range = qvt_slice_text(request->range),
+        .actor_id = qvt_slice_text(request->actor_id),
+        .has_fingerprint = request->has_contract_fingerprint,
+        .fingerprint = request->contract_fingerprint,
+        .mode = (int)request->mode,
+        .selector = (int)request->selector,
+        .limit = request->limit,
+        .has_no_older = request->has_no_older,
+        .no_older = request->no_older,
+    };
+    const struct registry_type_state *known = registry_type_state(registry, wanted.actor_type);
+    uint32_t count = registry_candidate_count(registry, wanted.actor_type);
+    CU_ASSERT_FATAL(count <= HOSTS_MAX);
+    (void)registry_policy_for(registry, wanted.actor_type, &rules);
+    out[0] = '\0';
+    if (placement_request_read(&asked, &wanted, &rules, known == NULL ? NULL : &known->placement, &error) != QVT_OK) {
+        tell_error(out, size, &error);
+        return;
+    }
+    registry_candidates(registry, wanted.actor_type, candidates, hosts);
+    placement_answer(&asked.question, candidates, count, order, drops, &chosen, &empty);
+    for (uint32_t i = 0; i < chosen; i++) {
+        const struct registry_host *host = &hosts[order[i]];
+        char version[160];
+        snprintf(version, sizeof version, "%.*s%s%s", (int)host->version->text.len,
+                 (const char *)host->version->text.data, host->silo->suspect ? "?" : "",
+                 host->silo->unhealthy ? "!" : "");
+        append(out, size, "", host->silo->id, version, host->silo->incarnation);
+    }
+    bool is_other = placement_is_other_version(&asked.question, candidates, order, chosen);
+    moved += is_other;
+    const struct placement_build *build = chosen > 0 ? candidates[order[0]].build : NULL;
+    by_build += asked.question.has_slot && build != NULL && build->slots % ROLLOUT_SLOTS != 0;
+    append(out, size, "=", qvt_slice_text("empty"), is_other ? "other" : "", (uint64_t)empty);
+    for (uint32_t i = 0; request->explain && i < count; i++) {
+        if (drops[i] != DROP_REASON_UNSPECIFIED) {
+            sorted[dropped++] = &hosts[i];
+        }
+    }
+    if (dropped > 0) {
+        qsort(sorted, dropped, sizeof sorted[0], by_id);
+    }
+    for (uint32_t i = 0; i < dropped; i++) {
+        char version[160];
+        snprintf(version, sizeof version, "%.*s", (int)sorted[i]->version->text.len,
+                 (const char *)sorted[i]->version->text.data);
+        append(out, size, "-", sorted[i]->silo->id, version, (uint64_t)drops[sorted[i] - hosts]);
+    }
+}
+
+/* As it was asked, or as it is prepared for the first slot of the group that has the actor. */
+static qvt_status find(struct found **out, struct type_table *table, const qvt_find_request *request, qvt_error *error)
+{
+    QVT_TRY(found_answer(out, table, request, error));
+    if (pick(2) == 0) {
+        return QVT_OK;
+    }
+    const uint32_t slot = rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
+    uint32_t first = 0;
+    while (table->groups != NULL && table->groups->of_slot[first] != table->groups->of_slot[slot]) {
+        first++;
+    }
+    found_unref(*out);
+    return found_answer_for(out, table, request, first);
+}
+
+static void ask_mirror(const struct mirror *mirror, const qvt_find_request *request, char *out, size_t size)
+{
+    struct found *found;
+    qvt_error error;
+    out[0] = '\0';
+    if (find(&found, mirror_type(mirror, request->actor_type)->table, request, &error) != QVT_OK) {
+        tell_error(out, size, &error);
+        return;
+    }
+    for (size_t i = 0; i < found->count; i++) {
+        const qvt_found_silo *silo = &found->silos[i];
+        char version[160];
+        snprintf(version, sizeof version, "%s%s%s", silo->version, silo->suspect ? "?" : "",
+                 silo->unhealthy ? "!" : "");
+        append(out, size, "", qvt_slice_text(silo->silo_id), version, silo->incarnation);
+    }
+    append(out, size, "=", qvt_slice_text("empty"), found->is_other_version ? "other" : "",
+           (uint64_t)found->empty_reason);
+    for (size_t i = 0; i < found->dropped_count; i++) {
+        const qvt_dropped_silo *silo = &found->dropped[i];
+        append(out, size, "-", qvt_slice_text(silo->silo_id), silo->version, (uint64_t)silo->reason);
+    }
+    found_unref(found);
+}
+
+static void compare_answers(unsigned cases)
+{
+    static char theirs[8192], ours[8192];
+    struct scene scene;
+    struct mirror mirror;
+    uint64_t seen = 0;
+    unsigned answered = 0;
+    state = suite_seed() | 1;
+    scene_init(&scene);
+    mirror_init(&mirror);
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        CU_ASSERT_EQUAL_FATAL(mirror_add_type(&mirror, types[i]), QVT_OK);
+    }
+    for (unsigned i = 0; i < cases; i++) {
+        qvt_find_request request;
+        if (i % CASES_A_CHANGE == 0) {
+            change_something(&scene);
+            seen = follow(&mirror, &scene, seen);
+        }
+        ask_at_random(&request);
+        ask_registry(scene.registry, &request, theirs, sizeof theirs);
+        ask_mirror(&mirror, &request, ours, sizeof ours);
+        answered += ours[0] == 's'; /* a silo's id */
+        EXPECT_TEXT(ours, theirs);
+        if (strcmp(ours, theirs) != 0) {
+            break;
+        }
+    }
+    CU_ASSERT(answered > cases / 10);
+    CU_ASSERT(seen > cases / CASES_A_CHANGE / 4);
+    mirror_deinit(&mirror);
+    scene_deinit(&scene);
+}
+
+static void same_question_same_position_same_answer(void)
+{
+    compare_answers(CASES);
+    CU_ASSERT(started > 100);
+    CU_ASSERT(moved > 100);
+}
+
+static void the_answers_are_the_same_with_services(void)
+{
+    has_services = true;
+    compare_answers(CASES / 4);
+    has_services = false;
+    CU_ASSERT(by_build > 100);
+}
+
+SUITE_MAIN("client/same_answer", SUITE_CASE(same_question_same_position_same_answer),
+           SUITE_CASE(the_answers_are_the_same_with_services))

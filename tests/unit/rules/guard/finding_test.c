@@ -1,0 +1,32 @@
+/* The table of the kinds of findings, held against the contract. */
+#include "rules/guard/finding.h"
+
+#include <CUnit/CUnit.h>
+#include <string.h>
+
+#include "protobuf-c/quark/version/v1/upgrade.pb-c.h"
+#include "quark/version/v1/upgrade.fields.h"
+#include "tests/support/suite.h"
+
+static void verdicts_have_no_gaps_and_each_has_a_row_with_its_name(void)
+{
+    const ProtobufCEnumDescriptor *verdicts = &quark__version__v1__verdict__descriptor;
+    CU_ASSERT_EQUAL(verdicts->n_values, VERDICT_ARRAY_SIZE);
+    for (unsigned i = 0; i < verdicts->n_values; i++) {
+        const char *name = finding_kind_of(verdicts->values[i].value)->name;
+        CU_ASSERT(name != NULL && strcmp(name, verdicts->values[i].name + strlen("VERDICT_")) == 0);
+    }
+}
+
+static void an_unknown_verdict_is_a_finding_without_bad_calls(void)
+{
+    const struct finding_kind *kind = finding_kind_of(VERDICT_ARRAY_SIZE);
+    CU_ASSERT_STRING_EQUAL(kind->name, "UNKNOWN");
+    CU_ASSERT_EQUAL(kind->basis, FINDING_WITHOUT_NUMBERS);
+    CU_ASSERT_FALSE(finding_counts_calls(kind));
+    CU_ASSERT_EQUAL(finding_bad_calls(kind, 3, 5), 0);
+    CU_ASSERT_PTR_EQUAL(finding_kind_of(-1), kind);
+}
+
+SUITE_MAIN("rules/finding", SUITE_CASE(verdicts_have_no_gaps_and_each_has_a_row_with_its_name),
+           SUITE_CASE(an_unknown_verdict_is_a_finding_without_bad_calls))

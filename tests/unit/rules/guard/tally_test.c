@@ -1,0 +1,196 @@
+/* What the votes of a rollout show. */
+#include "rules/guard/tally.h"
+
+#include <stdio.h>
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+
+enum { OLD, NEW };
+
+static struct votes votes;
+static struct tally tally;
+static struct tally_question question;
+static bool has_pins;
+
+/* The first `users` slots get this answer. */
+static void answer(const char *endpoint, bool is_target, unsigned users, uint16_t status, uint32_t time_ms)
+{
+    for (unsigned slot = 0; slot < users; slot++) {
+        const struct vote vote = {(uint16_t)slot, status, time_ms, vote_kind_of(status, false)};
+        votes_add(&votes, &(struct votes_report){.endpoint = endpoint,
+                                                 .is_target = is_target,
+                                                 .has_pins = has_pins,
+                                                 .step = question.step,
+                                                 .calls = 1,
+                                                 .votes = &vote,
+                                                 .count = 1});
+    }
+}
+
+static void begin(void)
+{
+    memset(&votes, 0, sizeof votes);
+    question = (struct tally_question){.step = 0};
+    has_pins = false;
+    answer("GET /", OLD, 60, 200, 20);
+    answer("POST /pay", OLD, 60, 200, 20);
+}
+
+static const char *finding(void)
+{
+    tally_make(&tally, &votes, &question);
+    return tally.finding.text;
+}
+
+static void five_users_make_a_finding_however_often_four_ask(void)
+{
+    begin();
+    answer("GET /", NEW, 20, 200, 20);
+    for (; question.step < 3; question.step++) {
+        answer("POST /pay", OLD, 60, 200, 20);
+        answer("POST /pay", NEW, 4, 500, 20);
+        CU_ASSERT_STRING_EQUAL(finding(), "");
+    }
+    CU_ASSERT_STRING_EQUAL(tally.most_failed.text, "POST /pay answered 500 for 4 of 4 users, against 0 of 60");
+    question.step--;
+    answer("POST /pay", NEW, 5, 500, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay answered 500 for 5 of 5 users, against 0 of 60");
+    CU_ASSERT(!tally.finding.is_question && tally.finding.verdict == COMPARISON_FAILS_MORE);
+    CU_ASSERT_STRING_EQUAL(tally.rows[0].endpoint.text, "POST /pay");
+    CU_ASSERT(tally.unseen == 1 && tally.rows[0].is_unseen);
+}
+
+static void one_refused_endpoint_is_a_question_until_it_is_accepted(void)
+{
+    Quark__Version__V1__EndpointFinding accepted = {.endpoint = (char[]){"GET /"},
+                                                    .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_REFUSED};
+    begin();
+    answer("GET /", NEW, 60, 404, 20);
+    answer("POST /pay", NEW, 3, 200, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "GET / answered 404 for 60 of 60 users, against 0 of 60");
+    CU_ASSERT(tally.finding.is_question);
+    question.accepted = (Quark__Version__V1__EndpointFinding *[]){&accepted};
+    question.accepted_count = 1;
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+    answer("POST /pay", NEW, 20, 302, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay redirected with 302 for 17 of 20 users, against 0 of 60");
+    question = (struct tally_question){.step = 0};
+}
+
+static void harm_to_all_endpoints_is_no_question(void)
+{
+    begin();
+    answer("GET /", NEW, 9, 401, 20);
+    answer("POST /pay", NEW, 3, 401, 20);
+    CU_ASSERT_STRING_EQUAL(finding(),
+                           "The service answered 401 for 9 of 9 users, against 0 of 60, most clearly at GET /");
+    CU_ASSERT_FALSE(tally.finding.is_question);
+}
+
+static void a_question_waits_a_little_for_the_other_endpoints(void)
+{
+    begin();
+    answer("GET /", NEW, 9, 401, 20);
+    CU_ASSERT(finding()[0] != '\0' && !tally_stops(&tally.finding, false) && tally_stops(&tally.finding, true));
+    answer("POST /pay", NEW, 1, 200, 20);
+    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question && tally_stops(&tally.finding, false));
+    begin();
+    answer("GET /", NEW, 30, 401, 20);
+    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question && tally_stops(&tally.finding, false));
+}
+
+static void an_outage_is_no_finding_although_the_current_build_voted_before_it(void)
+{
+    begin();
+    answer("GET /", NEW, 30, 503, 20);
+    answer("GET /", OLD, 55, 503, 20);
+    answer("POST /pay", NEW, 30, 200, 900);
+    answer("POST /pay", OLD, 55, 200, 900);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+}
+
+static void new_and_mended_endpoints_are_no_finding(void)
+{
+    begin();
+    answer("GET /go", NEW, 60, 302, 800);
+    answer("GET /report", OLD, 60, 404, 1);
+    answer("GET /report", NEW, 60, 200, 800);
+    answer("GET /me", OLD, 60, 500, 1);
+    answer("GET /me", NEW, 60, 401, 1);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+}
+
+static void tolerate_holds_for_votes(void)
+{
+    static char name[] = "/pay", *names[] = {name};
+    begin();
+    answer("GET /", NEW, 10, 200, 100);
+    CU_ASSERT_STRING_EQUAL(finding(), "GET / took 40 ms or more for 10 of 10 users, against 0 of 60");
+    question.tolerance = (struct comparison_tolerance){.failures = 0.6, .latency_ms = 70};
+    answer("POST /pay", NEW, 30, 500, 20);
+    answer("POST /pay", NEW, 60, 200, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+    question.tolerance.failures = 0.4;
+    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay answered 500 for 30 of 60 users, against 0 of 60");
+    question.tolerated = (struct endpoint_list){names, 1};
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+}
+
+static void with_pins_the_logins_of_a_later_step_are_no_finding(void)
+{
+    begin();
+    has_pins = true;
+    answer("GET /home", OLD, 60, 302, 20);
+    question.step++;
+    answer("GET /home", OLD, 60, 200, 20);
+    answer("GET /home", NEW, 20, 302, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+}
+
+static void trackers_merge_votes_without_counting_twice(void)
+{
+    static struct votes_endpoint told;
+    begin();
+    answer("POST /pay", NEW, 7, 502, 20);
+    told = votes.endpoints[endpoint_table_find(&votes.table, "POST /pay")];
+    told.sides[NEW].slots[100].kind = 200;
+    begin();
+    answer("POST /pay", NEW, 3, 502, 20);
+    votes_merge(&votes, "POST /pay", &told);
+    votes_merge(&votes, "POST /pay", &told);
+    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay answered 502 for 7 of 7 users, against 0 of 60");
+}
+
+static void a_told_endpoint_replaces_only_one_with_fewer_voters(void)
+{
+    static struct votes_endpoint told;
+    begin();
+    for (unsigned i = 2; i < ENDPOINT_PLACES; i++) {
+        char name[32];
+        (void)snprintf(name, sizeof name, "GET /%u", i);
+        answer(name, OLD, 60, 200, 20);
+    }
+
+    told = votes.endpoints[0];
+    for (int i = 0; i < 5; i++) {
+        votes_merge(&votes, "GET /same", &told);
+    }
+    CU_ASSERT_EQUAL(endpoint_table_find(&votes.table, "GET /same"), ENDPOINT_OTHER);
+
+    answer("GET /", OLD, 200, 200, 20);
+    told = votes.endpoints[0];
+    votes_merge(&votes, "GET /more", &told);
+    CU_ASSERT_NOT_EQUAL(endpoint_table_find(&votes.table, "GET /more"), ENDPOINT_OTHER);
+}
+
+SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_four_ask),
+           SUITE_CASE(one_refused_endpoint_is_a_question_until_it_is_accepted),
+           SUITE_CASE(harm_to_all_endpoints_is_no_question),
+           SUITE_CASE(a_question_waits_a_little_for_the_other_endpoints),
+           SUITE_CASE(an_outage_is_no_finding_although_the_current_build_voted_before_it),
+           SUITE_CASE(new_and_mended_endpoints_are_no_finding), SUITE_CASE(tolerate_holds_for_votes),
+           SUITE_CASE(with_pins_the_logins_of_a_later_step_are_no_finding),
+           SUITE_CASE(trackers_merge_votes_without_counting_twice),
+           SUITE_CASE(a_told_endpoint_replaces_only_one_with_fewer_voters))

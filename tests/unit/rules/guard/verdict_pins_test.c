@@ -1,0 +1,144 @@
+/* Plays releases of a site with pins. A newcomer loads a page, logs in, and then clicks every 5 s for about 5 minutes. */
+#include "rules/guard/verdict.h"
+
+#include <stdio.h>
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+
+#define REPORT_US INT64_C(5000000)
+
+enum { RELEASES = 40, NEWCOMERS = 10, STEP_REPORTS = 24, CLICK_BUCKET = 3, LOGIN_BUCKET = 9 };
+
+struct build {
+    double login_failures, click_failures;
+    unsigned doublings; /* of all latencies */
+};
+
+static const struct build GOOD = {0.1, 0.001, 0};
+static const uint32_t STEPS[] = {500, 2500, 5000, 10000};
+
+struct site {
+    struct build builds[2]; /* the current one, and the target */
+    unsigned users[2];
+    uint64_t random;
+    int64_t now_us;
+    struct comparison_past past;
+    struct comparison_sides carried;
+    struct verdict_memory memory;
+    bool was_held;
+};
+
+static bool happens(struct site *site, double chance)
+{
+    site->random = site->random * UINT64_C(6364136223846793005) + 1;
+    return (double)(site->random >> 40) < chance * (1 << 24);
+}
+
+static struct comparison_calls serve(struct site *site, size_t side, unsigned newcomers)
+{
+    const struct build *build = &site->builds[side];
+    const unsigned pinned = site->users[side] + newcomers;
+    struct comparison_calls calls = {.pinned = pinned, .pinned_timed = pinned};
+    site->users[side] = pinned;
+    for (unsigned i = 0; i < pinned + newcomers; i++) {
+        const bool is_login = i < newcomers;
+        calls.failed += happens(site, is_login ? build->login_failures : build->click_failures);
+        calls.buckets[(is_login ? LOGIN_BUCKET : CLICK_BUCKET) + build->doublings + happens(site, 0.2)]++;
+        site->users[side] -= i < pinned && happens(site, 1.0 / 60);
+    }
+    calls.ok = pinned + newcomers - calls.failed;
+    return calls;
+}
+
+/* Whether a finding stops the step. */
+static bool play_step(struct site *site, uint32_t basis_points)
+{
+    const struct verdict_cold cold = {verdict_cold_us(STEP_REPORTS * REPORT_US), site->now_us};
+    struct verdict_counts counts = {.interval_us = 0};
+    struct verdict_question question = {.counts = &counts,
+                                        .past = &site->past,
+                                        .types = 1,
+                                        .cold_us = cold.time_us,
+                                        .has_silos = true,
+                                        .basis_points = basis_points};
+    int64_t suspected_us = INT64_MAX;
+    verdict_begin_step(&site->memory, &site->carried, site->now_us);
+    for (int round = 0; round < STEP_REPORTS || suspected_us != INT64_MAX; round++) {
+        unsigned newcomers[2] = {0, 0};
+        for (int i = 0; i < NEWCOMERS; i++) {
+            newcomers[happens(site, question.asks_control ? 0.5 : basis_points / 10000.0)]++;
+        }
+        for (size_t side = 0; side < 2; side++) {
+            const struct verdict_report report = {serve(site, side, newcomers[side]), side == 1, site->now_us,
+                                                  site->now_us + REPORT_US,           REPORT_US, .has_pins = true};
+            verdict_count(&counts, &report, cold, suspected_us);
+        }
+        question.now_us = site->now_us += REPORT_US;
+        const struct verdict verdict = verdict_make(&site->memory, &question);
+        site->was_held |= verdict.is_silent || verdict.is_harmed || verdict.move != VERDICT_STAYS;
+        if (verdict.move == VERDICT_FINDS) {
+            return true;
+        }
+        if (verdict.move == VERDICT_CLEARS) {
+            verdict_clear_suspicion(&site->memory, &counts);
+            counts.doubted = counts.fresh = (struct comparison_sides){.target = {.ok = 0}};
+            question.suspicion.verdict = COMPARISON_TOO_FEW;
+            question.asks_control = false;
+            suspected_us = INT64_MAX;
+        }
+        if (verdict.move == VERDICT_SUSPECTS) {
+            question.suspicion = verdict.reason;
+            question.asks_control = basis_points == 10000;
+            suspected_us = site->now_us;
+            verdict_begin_suspicion(&site->memory, suspected_us);
+        }
+    }
+    verdict_add_step(&site->past, &site->carried, &counts.step);
+    return false;
+}
+
+struct outcome {
+    int held, stopped;
+};
+
+static struct outcome play_releases(struct build target, size_t first_step)
+{
+    const uint64_t seed = suite_seed();
+    struct outcome outcome = {0, 0};
+    for (uint64_t release = 0; release < RELEASES; release++) {
+        struct site site = {{GOOD, target}, {60 * NEWCOMERS, 0}, .random = seed * RELEASES + release};
+        for (int round = 0; round < 120; round++) {
+            const struct comparison_calls calls = serve(&site, 0, NEWCOMERS);
+            comparison_join(&site.past.baseline, &calls);
+        }
+        site.users[0] = 0; /* earlier users are left out */
+        bool is_stopped = false;
+        for (size_t step = first_step; step < 4 && !is_stopped; step++) {
+            is_stopped = play_step(&site, STEPS[step]);
+        }
+        outcome.held += site.was_held;
+        outcome.stopped += is_stopped;
+    }
+    printf("\nfrom step %zu: %d held, %d stopped", first_step, outcome.held, outcome.stopped);
+    return outcome;
+}
+
+static void slow_and_failing_logins_do_not_hold_a_good_build(void)
+{
+    CU_ASSERT(play_releases(GOOD, 0).held <= 2);
+    CU_ASSERT(play_releases(GOOD, 3).held <= 2);
+}
+
+static void a_build_that_fails_or_is_slow_for_newcomers_is_stopped(void)
+{
+    const struct build bad[] = {{1, 0.001, 0}, {0.1, 0.1, 0}, {0.1, 0.001, 3}};
+    for (size_t i = 0; i < 3; i++) {
+        CU_ASSERT(play_releases(bad[i], 0).stopped >= RELEASES - 2);
+        CU_ASSERT(play_releases(bad[i], 3).stopped >= RELEASES - 2);
+    }
+}
+
+SUITE_MAIN("rules/verdict_pins", SUITE_CASE(slow_and_failing_logins_do_not_hold_a_good_build),
+           SUITE_CASE(a_build_that_fails_or_is_slow_for_newcomers_is_stopped))

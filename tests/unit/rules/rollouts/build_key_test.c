@@ -1,0 +1,48 @@
+/* The keys of builds, and the names by which people call builds. */
+#include "rules/rollouts/build_key.h"
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+
+/* Python's package xxhash computed these keys. */
+static void keys_are_those_of_the_test_vectors(void)
+{
+    static const struct {
+        const char *service, *build_id;
+        const char *types[2][2]; /* name and version */
+        uint64_t key;
+    } VECTORS[] = {
+        {"orders", "3f2a9c1", {{"orders", "0"}}, UINT64_C(0x8985953a4e63622e)},
+        {"orders", "3f2a9c1", {{"Cart", "1.2.0"}, {"Order", "2.0.0-rc.1"}}, UINT64_C(0xc3432db1faecb5cb)},
+        {"orders", "3f2a9c1", {{"Cart", "1.2.1"}, {"Order", "2.0.0-rc.1"}}, UINT64_C(0xbdce87c5761b4152)},
+        {"orders", "", {{"Cart", "1.2.0"}}, UINT64_C(0xca5b4c5c350f43da)},
+        {"orders", "3f2a9c1", {{NULL}}, UINT64_C(0x36e5df4832f2da3e)},
+        {"orders3", "f2a9c1", {{NULL}}, UINT64_C(0xa74291bf4fa56d17)},
+        {"bestellungen", "größe+7d9c5b6f4", {{"Cart", "1.2.0"}}, UINT64_C(0x27e0cae19812d173)},
+        {"", "3f2a9c1", {{"Cart", "1.2.0"}, {"Order", "2.0.0-rc.1"}}, UINT64_C(0x6f5d50ccf2dd3fcf)},
+        {"", "", {{"Cart", "7"}, {"Order", "8"}}, UINT64_C(0x6f5d50ccf2dd3fcf)},
+    };
+    for (size_t i = 0; i < sizeof VECTORS / sizeof VECTORS[0]; i++) {
+        struct build_key key = build_key_begin(qvt_slice_text(VECTORS[i].service), qvt_slice_text(VECTORS[i].build_id));
+        for (size_t k = 0; k < 2 && VECTORS[i].types[k][0] != NULL; k++) {
+            build_key_add(&key, qvt_slice_text(VECTORS[i].types[k][0]), qvt_slice_text(VECTORS[i].types[k][1]));
+        }
+        CU_ASSERT_EQUAL(key.value, VECTORS[i].key);
+    }
+}
+
+static bool is_called(const char *build_id, const char *name)
+{
+    return build_is_called(qvt_slice_text(build_id), qvt_slice_text("1.2.0"), qvt_slice_text(name));
+}
+
+static void a_build_is_called_by_its_id_or_its_last_part_or_else_by_its_version(void)
+{
+    CU_ASSERT(is_called("main+7d9c", "main+7d9c") && is_called("main+7d9c", "7d9c") && is_called("", "1.2.0"));
+    CU_ASSERT(!is_called("main+7d9c", "d9c") && !is_called("main+7d9c", "main") && !is_called("main+7d9c", ""));
+    CU_ASSERT(!is_called("7d9c", "1.2.0") && !is_called("", ""));
+}
+
+SUITE_MAIN("rules/build_key", SUITE_CASE(keys_are_those_of_the_test_vectors),
+           SUITE_CASE(a_build_is_called_by_its_id_or_its_last_part_or_else_by_its_version))

@@ -1,0 +1,296 @@
+#include "server/control/drains/demand.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+#include "tests/unit/server/control/drains/asking.h"
+
+static struct asking asking;
+
+static uint64_t finds_in(const struct demand_type *type, const char *name, bool in_rest, int64_t now_us)
+{
+    uint64_t finds = 0;
+    for (size_t i = 0; i < type->count; i++) {
+        const struct demand_caller *caller = type->list[i]->question.is_rest == in_rest ? type->list[i]->callers : NULL;
+        for (; caller != NULL; caller = caller->next) {
+            finds += qvt_slice_equal(caller->name, qvt_slice_text(name)) ? demand_finds(caller, now_us) : 0;
+        }
+    }
+    return finds;
+}
+
+/* The finds of the last 10 minutes of callers with this name, without those in rests. */
+static uint64_t finds_of(struct demand *demand, const char *name)
+{
+    const struct demand_type *type = NULL;
+    int64_t now_us = demand_now_us(demand);
+    uint64_t finds = 0;
+    size_t cursor = 0;
+    while ((type = demand_next(demand, &cursor)) != NULL) {
+        finds += finds_in(type, name, false, now_us);
+    }
+    return finds;
+}
+
+static bool has_rest(struct demand *demand, const char *actor_type)
+{
+    return demand_has_rest(demand_about(demand, qvt_slice_text(actor_type)), demand_now_us(demand));
+}
+
+static qvt_status write_told(struct demand *demand, struct buf *out)
+{
+    struct encoder encoder = {.out = out};
+    demand->exchange.subject->tell(demand, &encoder);
+    return encoder.status;
+}
+
+static size_t told_bytes(struct demand *demand)
+{
+    struct buf value = BUF_INIT;
+    CU_ASSERT_EQUAL(write_told(demand, &value), QVT_OK);
+    size_t len = value.len;
+    buf_deinit(&value);
+    return len;
+}
+
+static void finds_count_for_10_minutes(void)
+{
+    asking_open(&asking);
+    for (int minute = 0; minute < 30; minute++) {
+        asking_ask(&asking, "web Order 1.0.0; app Order 1.0.0; web Order 2.0.0");
+        uint64_t minutes = minute < 10 ? (uint64_t)minute + 1 : 10;
+        CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 2 * minutes);
+        CU_ASSERT_EQUAL(finds_of(&asking.demand, "app"), minutes);
+        virtual_clock_advance_ms(&asking.clock, 60000);
+    }
+    virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000);
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 0);
+    asking_ask(&asking, "late Cart 1.0.0");
+    CU_ASSERT_EQUAL(asking.demand.callers.count, 1); /* the others are forgotten */
+    CU_ASSERT_EQUAL(asking.demand.types.count, 1);
+    asking_close(&asking);
+}
+
+/* ---- floods ---- */
+
+static void too_many_callers_are_counted_without_their_names(void)
+{
+    asking_open(&asking);
+    asking_flood(&asking, "caller-# Order 1.0.0", ROOM_CALLERS + 100);
+    CU_ASSERT_EQUAL(asking.demand.callers.count, ROOM_CALLERS + 1);
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, "caller-0"), 1);
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, ""), 100);
+    asking_ask(&asking, "web Order 2.0.0");
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 1);
+    asking_close(&asking);
+}
+
+static void long_names_are_limited_by_their_bytes(void)
+{
+    char question[300];
+    (void)snprintf(question, sizeof question, "%0250d# Order 1.0.0", 0);
+    asking_open(&asking);
+    asking_flood(&asking, question, 6000);
+    CU_ASSERT_TRUE(told_bytes(&asking.demand) < 1200000);
+    asking_close(&asking);
+}
+
+static void one_caller_leaves_room_for_the_others(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0");
+    asking_flood(&asking, "flood Order 1.1.#; flood Type# 1.0.0", 6000);
+    asking_ask(&asking, "web Order 0.9.0; web Typo 1.0.0");
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 2);
+    uint64_t in_rest =
+        finds_in(demand_about(&asking.demand, qvt_slice_text("Order")), "flood", true, demand_now_us(&asking.demand));
+    CU_ASSERT_TRUE(in_rest > 4000 && in_rest < 5000);
+    asking_close(&asking);
+}
+
+static void many_callers_leave_room_for_offered_versions_and_other_types(void)
+{
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0 Cart=1.0.0");
+    asking_wait(&asking);
+    asking_ask(&asking, "early Order 0.8.0");
+    asking_flood(&asking, "flood-# Order 1.1.#; flood-# Type# 1.0.0", 8000);
+    asking_ask(&asking, "early Order 0.8.0; web Order 1.0.0; web Order; web Cart 0.9.0");
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, "early"), 2);
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 3);
+    CU_ASSERT_TRUE(has_rest(&asking.demand, "Order") && has_rest(&asking.demand, ""));
+    CU_ASSERT_FALSE(has_rest(&asking.demand, "Cart"));
+    CU_ASSERT_TRUE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
+    CU_ASSERT_TRUE(told_bytes(&asking.demand) < 400000);
+
+    asking_wait(&asking);
+    asking_ask(&asking, "web Order 1.0.0");
+    CU_ASSERT_FALSE(has_rest(&asking.demand, "Order"));
+    CU_ASSERT_EQUAL(asking.demand.room.known_types.bytes + asking.demand.room.unknown_types.bytes, 0);
+    CU_ASSERT_EQUAL(asking.demand.room.names, 1);
+    asking_close(&asking);
+}
+
+static void a_type_that_no_silo_may_have_is_not_kept(void)
+{
+    static char name[30000];
+    memset(name, 'x', sizeof name);
+    const struct demand_question question = {.actor_type = qvt_slice_make(name, sizeof name)};
+    asking_open(&asking);
+    demand_note(&asking.demand, asking.scene.registry, &question, qvt_slice_text("web"), 1,
+                demand_now_us(&asking.demand));
+    CU_ASSERT_TRUE(has_rest(&asking.demand, ""));
+    CU_ASSERT_TRUE(told_bytes(&asking.demand) < 100);
+    asking_close(&asking);
+}
+
+static void a_clock_that_is_set_begins_anew(void)
+{
+    asking_open(&asking);
+    asking_wait(&asking);
+    asking_ask(&asking, "web Order 1.0.0");
+    asking.clock.wall_us += INT64_C(86400000000);
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 0);
+    CU_ASSERT_FALSE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
+    asking_ask(&asking, "web Order 1.0.0");
+    asking_wait(&asking);
+    CU_ASSERT_TRUE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
+    asking.clock.wall_us -= INT64_C(2 * 86400000000);
+    CU_ASSERT_FALSE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
+    asking_close(&asking);
+}
+
+/* ---- other trackers ---- */
+
+/* Lets `to` hear what `from` tells; NULL: nobody tells anything any more. */
+static void tell(struct demand *from, struct demand *to)
+{
+    struct buf value = BUF_INIT;
+    if (from != NULL) {
+        CU_ASSERT_EQUAL_FATAL(write_told(from, &value), QVT_OK);
+        CU_ASSERT_NOT_EQUAL(value.len, 0);
+    }
+    const struct store_value heard = {.replica = "other", .value = buf_slice(&value)};
+    demand_hear(to, asking.scene.registry, &heard, from == NULL ? 0 : 1);
+    buf_deinit(&value);
+}
+
+static void trackers_tell_each_other_what_they_counted(void)
+{
+    struct demand late;
+    asking_open(&asking);
+    asking_wait(&asking);
+    asking_ask(&asking, "web Order 1.0.0; web Order 1.0.0; ? Cart 1.0.0 MINOR");
+    demand_init(&late, NULL, asking.store, "two");
+    CU_ASSERT_FALSE(demand_is_known(&late, demand_now_us(&late)));
+    tell(&asking.demand, &late);
+    CU_ASSERT_TRUE(demand_is_known(&late, demand_now_us(&late)));
+    CU_ASSERT_EQUAL(finds_of(&late, "web"), 2);
+    CU_ASSERT_EQUAL(finds_of(&late, ""), 1);
+    CU_ASSERT_EQUAL(late.types.count, 2);
+
+    /* The first tracker ends. What it told stays true until it is too old. */
+    virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000 - 10000);
+    CU_ASSERT_EQUAL(finds_of(&late, "web"), 2);
+    virtual_clock_advance_ms(&asking.clock, 10000);
+    CU_ASSERT_EQUAL(finds_of(&late, "web"), 0);
+    tell(NULL, &late);
+    CU_ASSERT_TRUE(demand_is_known(&late, demand_now_us(&late)));
+    demand_deinit(&late);
+    asking_close(&asking);
+}
+
+static void a_flood_at_another_tracker_concerns_only_its_type(void)
+{
+    struct demand second;
+    asking_open(&asking);
+    asking_register(&asking, "a Order=1.0.0 Cart=1.0.0");
+    demand_init(&second, NULL, asking.store, "two");
+    asking_wait(&asking);
+    asking_flood(&asking, "flood Order 1.1.#", 2000);
+    tell(&asking.demand, &second);
+    CU_ASSERT_TRUE(has_rest(&second, "Order"));
+    CU_ASSERT_FALSE(has_rest(&second, "Cart"));
+    CU_ASSERT_TRUE(demand_is_known(&second, demand_now_us(&second)));
+    demand_deinit(&second);
+    asking_close(&asking);
+}
+
+static void trackers_tell_when_a_caller_asked(void)
+{
+    struct demand second;
+    asking_open(&asking);
+    demand_init(&second, NULL, asking.store, "two");
+    virtual_clock_advance_ms(&asking.clock, 4321);
+    asking_ask(&asking, "web Order 1.0.0");
+    tell(&asking.demand, &second);
+    CU_ASSERT_EQUAL(demand_about(&second, qvt_slice_text("Order"))->list[0]->callers->last_us, demand_now_us(&second));
+    demand_deinit(&second);
+    asking_close(&asking);
+}
+
+static void finds_of_others_are_not_told_again(void)
+{
+    struct demand second;
+    asking_open(&asking);
+    demand_init(&second, NULL, asking.store, "two");
+    asking_ask(&asking, "web Order 1.0.0");
+    tell(&asking.demand, &second);
+    tell(&second, &asking.demand);
+    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 1);
+    CU_ASSERT_EQUAL(finds_of(&second, "web"), 1);
+    demand_deinit(&second);
+    asking_close(&asking);
+}
+
+static void a_tracker_that_nobody_asks_forgets_what_others_told(void)
+{
+    struct demand idle;
+    struct buf value = BUF_INIT;
+    asking_open(&asking);
+    demand_init(&idle, NULL, asking.store, "two");
+    asking_ask(&asking, "web-1 Order 1.0.0");
+    tell(&asking.demand, &idle);
+    virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000 + 10000);
+    asking_ask(&asking, "web-2 Order 2.0.0");
+    tell(&asking.demand, &idle);
+    CU_ASSERT_EQUAL(write_told(&idle, &value), QVT_OK);
+    CU_ASSERT_EQUAL(idle.callers.count, 1);
+    CU_ASSERT_EQUAL(idle.types.count, 1);
+    CU_ASSERT_EQUAL(finds_of(&idle, "web-2"), 1);
+    buf_deinit(&value);
+    demand_deinit(&idle);
+    asking_close(&asking);
+}
+
+static void an_unchanged_demand_is_told_once_in_a_window(void)
+{
+    struct buf value = BUF_INIT;
+    asking_open(&asking);
+    asking_ask(&asking, "web Order 1.0.0");
+    CU_ASSERT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
+    size_t len = value.len;
+    CU_ASSERT_NOT_EQUAL(len, 0);
+    asking_ask(&asking, "web Order 1.0.0");
+    CU_ASSERT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
+    CU_ASSERT_EQUAL(value.len, len);
+    asking_ask(&asking, "web Order 2.0.0");
+    CU_ASSERT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
+    CU_ASSERT_TRUE(value.len > 2 * len);
+    buf_deinit(&value);
+    asking_close(&asking);
+}
+
+SUITE_MAIN("server/control/demand", SUITE_CASE(finds_count_for_10_minutes),
+           SUITE_CASE(too_many_callers_are_counted_without_their_names),
+           SUITE_CASE(long_names_are_limited_by_their_bytes), SUITE_CASE(one_caller_leaves_room_for_the_others),
+           SUITE_CASE(many_callers_leave_room_for_offered_versions_and_other_types),
+           SUITE_CASE(a_type_that_no_silo_may_have_is_not_kept),
+           SUITE_CASE(a_flood_at_another_tracker_concerns_only_its_type), SUITE_CASE(trackers_tell_when_a_caller_asked),
+           SUITE_CASE(a_clock_that_is_set_begins_anew), SUITE_CASE(trackers_tell_each_other_what_they_counted),
+           SUITE_CASE(finds_of_others_are_not_told_again),
+           SUITE_CASE(a_tracker_that_nobody_asks_forgets_what_others_told),
+           SUITE_CASE(an_unchanged_demand_is_told_once_in_a_window))

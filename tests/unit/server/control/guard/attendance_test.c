@@ -1,0 +1,78 @@
+#include "server/control/guard/attendance.h"
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+
+#define SECOND_US INT64_C(1000000)
+
+static struct attendance attendance;
+static const struct attendee *missing[PROXIES_MAX];
+
+static void report(uint64_t proxy_id, int64_t at_s)
+{
+    attendance_note(&attendance, proxy_id, "shop", false, at_s * SECOND_US);
+}
+
+static size_t missing_at(int64_t at_s)
+{
+    return attendance_missing(&attendance, at_s * SECOND_US, missing);
+}
+
+static void a_silent_proxy_is_missing_for_an_hour_or_until_it_reports(void)
+{
+    report(1, 0);
+    CU_ASSERT_EQUAL(missing_at(9), 0);
+    CU_ASSERT_EQUAL(missing_at(10), 1);
+    CU_ASSERT_EQUAL(missing_at(3599), 1);
+    CU_ASSERT_EQUAL(missing_at(3600), 0);
+    report(1, 20);
+    CU_ASSERT_EQUAL(missing_at(21), 0);
+    attendance_note(&attendance, 1, "shop", true, 22 * SECOND_US);
+    CU_ASSERT_EQUAL(missing_at(60), 0);
+    attendance_clear(&attendance);
+}
+
+static void each_new_proxy_replaces_one_of_its_type(void)
+{
+    report(1, 0);
+    report(2, 0);
+    report(3, 0);
+    report(3, 20);
+    attendance_note(&attendance, 4, "blog", false, 20 * SECOND_US);
+    CU_ASSERT_EQUAL(missing_at(20), 2);
+    report(5, 21);
+    CU_ASSERT_EQUAL(missing_at(21), 1);
+    report(6, 22);
+    CU_ASSERT_EQUAL(missing_at(22), 0);
+    attendance_clear(&attendance);
+}
+
+static void a_proxy_that_restarts_again_and_again_is_missing_once(void)
+{
+    for (int64_t i = 1; i <= 1000; i++) {
+        report((uint64_t)i, i);
+    }
+    CU_ASSERT_EQUAL(missing_at(1001), 0);
+    CU_ASSERT_EQUAL_FATAL(missing_at(1010), 1);
+    CU_ASSERT_EQUAL(missing[0]->proxy_id, 1000);
+    attendance_clear(&attendance);
+}
+
+static void a_gap_hides_only_the_proxies_that_may_have_left_in_it(void)
+{
+    report(1, 0);
+    report(2, 0);
+    report(2, 30);
+    attendance_note_gap(&attendance, 31 * SECOND_US);
+    CU_ASSERT_EQUAL_FATAL(missing_at(60), 1);
+    CU_ASSERT_EQUAL(missing[0]->proxy_id, 1);
+    report(2, 61);
+    CU_ASSERT_EQUAL(missing_at(71), 2);
+    attendance_clear(&attendance);
+}
+
+SUITE_MAIN("server/control/attendance", SUITE_CASE(a_silent_proxy_is_missing_for_an_hour_or_until_it_reports),
+           SUITE_CASE(each_new_proxy_replaces_one_of_its_type),
+           SUITE_CASE(a_proxy_that_restarts_again_and_again_is_missing_once),
+           SUITE_CASE(a_gap_hides_only_the_proxies_that_may_have_left_in_it))

@@ -1,0 +1,360 @@
+/* Silos bring their claims back to an empty store. The first letter of a silo's id is its build. */
+#include <stdio.h>
+#include <string.h>
+
+#include <CUnit/CUnit.h>
+
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/rollouts/claim.h"
+#include "server/mirror/rollouts/lineup.h"
+#include "tests/support/suite.h"
+#include "tests/unit/server/propose/rollouts/rollout_scene.h"
+
+#define MINUTE_US INT64_C(60000000)
+
+static struct scene scene;
+
+/* What the processes a0 to c9 remember. */
+static struct process {
+    uint64_t incarnation;
+    Quark__Version__V1__HeartbeatResponse *answer;
+} processes[30];
+
+static struct process *process_of(const char *id)
+{
+    return &processes[(id[0] - 'a') * 10 + id[1] - '0'];
+}
+
+static void forget(struct process *process)
+{
+    quark__version__v1__heartbeat_response__free_unpacked(process->answer, NULL);
+    *process = (struct process){.answer = NULL};
+}
+
+static void beat(const char *id)
+{
+    struct buf wire = BUF_INIT;
+    struct process *process = process_of(id);
+    registry_encode_claim(scene.registry, scene_silo(&scene, id), &(struct encoder){.out = &wire},
+                          HEARTBEAT_RESPONSE_FIELD_CLAIM);
+    if (wire.len > 0) {
+        forget(process);
+        process->answer = quark__version__v1__heartbeat_response__unpack(NULL, wire.len, wire.data);
+    }
+    process->incarnation = scene_silo(&scene, id)->incarnation;
+    buf_deinit(&wire);
+}
+
+static qvt_status try_join(const char *id)
+{
+    const struct process *process = process_of(id);
+    const char build[] = {id[0], '\0'};
+    struct given_silo given;
+    given_silo(&given, id);
+    given_types(&given, "Order=1.0.0");
+    given_instance(&given, (uint8_t)(1 + process - processes));
+    given.silo.service = text("orders");
+    given.silo.build_id = text(build);
+    if (process->incarnation != 0) {
+        given_held(&given, process->incarnation, "0123456789abcdef0123456789abcdef");
+    }
+    given.request.claim = process->answer == NULL ? NULL : process->answer->claim;
+    scene.now_us += 1000;
+    const struct command command = command_register(&given);
+    return scene_run(&scene, &command);
+}
+
+static void join(const char *id)
+{
+    CU_ASSERT_EQUAL_FATAL(try_join(id), QVT_OK);
+    beat(id);
+}
+
+static void each(void (*act)(const char *id), const char *ids)
+{
+    for (size_t i = 0; i < strlen(ids); i += 3) {
+        act((const char[]){ids[i], ids[i + 1], '\0'});
+    }
+}
+
+static void control(int action, int times)
+{
+    while (times-- > 0) {
+        scene.now_us += 1000;
+        CU_ASSERT_EQUAL(scene_control(&scene, "orders", action), QVT_OK);
+    }
+}
+
+static bool is_ready(const char *id)
+{
+    Quark__Version__V1__CheckSiloReadyRequest request;
+    quark__version__v1__check_silo_ready_request__init(&request);
+    request.silo_id = text(id);
+    return scene_run(&scene, &(const struct command){.kind = COMMAND_NOTE_READY, .note_ready = &request}) == QVT_OK;
+}
+
+static void pass(int64_t time_us)
+{
+    scene.now_us += time_us;
+    do {
+        CU_ASSERT_EQUAL_FATAL(scene_run(&scene, &(const struct command){.kind = COMMAND_FOLLOW_BUILDS}), QVT_OK);
+    } while (scene.last.change != NULL);
+}
+
+static void lose_store(void)
+{
+    const int64_t now_us = scene.now_us;
+    scene_deinit(&scene);
+    scene_init(&scene);
+    scene.now_us = now_us + MINUTE_US;
+}
+
+static const service_message *orders(void)
+{
+    return registry_service(scene.registry, qvt_slice_text("orders"))->message;
+}
+
+static const char *standings(void)
+{
+    static const char *const NAMES[] = {"?", "untried", "proven", "rejected"};
+    static char found[256];
+    int len = snprintf(found, sizeof found, "%s", orders()->settling ? "settling: " : "");
+    for (size_t i = 0; i < orders()->n_builds; i++) {
+        const build_message *build = orders()->builds[i];
+        len += snprintf(found + len, sizeof found - (size_t)len, "%s%s %s", i == 0 ? "" : ", ",
+                        build->key == orders()->target ? "target" : NAMES[build->standing],
+                        build->unnamed ? "unnamed" : build->build_id);
+    }
+    return found;
+}
+
+/* Build a is current, and the larger build b is its target. */
+static void begin(void)
+{
+    scene_init(&scene);
+    each(join, "a1 a2 b1 b2 b3");
+}
+
+static void begin_with_lost_rollback(void)
+{
+    begin();
+    control(ACTION(ROLL_BACK), 1);
+    each(beat, "a1 b1 b2");
+    lose_store();
+}
+
+static void end(void)
+{
+    for (size_t i = 0; i < sizeof processes / sizeof processes[0]; i++) {
+        forget(&processes[i]);
+    }
+    scene_deinit(&scene);
+}
+
+/* ---- cases ---- */
+
+/* a2 and b3 have not heard of the rollback. a9 and b9 are new processes. */
+static void a_rejection_stays_in_each_order_of_return(void)
+{
+    static const char *const ORDERS[] = {"a1 b1 b2", "b1 b2 a1", "b3 a2 b1", "b1 b3 a2", "b3 a1",
+                                         "b9 a1",    "a9 b1",    "b9 a9 b1", "a9 b9 a1", "a1 b9 b8"};
+    for (size_t i = 0; i < sizeof ORDERS / sizeof ORDERS[0]; i++) {
+        begin_with_lost_rollback();
+        each(join, ORDERS[i]);
+        EXPECT_TEXT(standings(), "settling: proven a, rejected b");
+        CU_ASSERT_EQUAL(orders()->builds[1]->slots, 0);
+        pass(MINUTE_US);
+        EXPECT_TEXT(standings(), "proven a, rejected b");
+        CU_ASSERT(orders()->builds[1]->absolute && orders()->builds[1]->slots == 0);
+        end();
+    }
+}
+
+static void a_build_that_a_finding_has_rejected_takes_no_overflow_while_silos_return(void)
+{
+    Quark__Version__V1__ControlRolloutRequest request;
+    quark__version__v1__control_rollout_request__init(&request);
+    request.actor_type = text("orders");
+    request.action = ACTION(FREEZE);
+    request.why = text("errors");
+    begin();
+    CU_ASSERT_EQUAL(
+        scene_run(&scene, &(const struct command){.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = &request}),
+        QVT_OK);
+    beat("b1");
+    lose_store();
+    each(join, "b1 b2 b3 a1");
+    EXPECT_TEXT(standings(), "settling: proven a, rejected b");
+    CU_ASSERT(!orders()->builds[1]->absolute && orders()->builds[1]->slots == 0);
+    end();
+}
+
+static void the_current_build_may_come_after_the_service_has_settled(void)
+{
+    begin_with_lost_rollback();
+    each(join, "b1 b2");
+    pass(MINUTE_US);
+    join("a9");
+    EXPECT_TEXT(standings(), "proven a, rejected b");
+    CU_ASSERT(is_ready("a9") && !is_ready("b1") && orders()->builds[1]->slots == 0);
+    end();
+}
+
+static void a_larger_target_begins_again_and_its_ready_silos_stay_ready(void)
+{
+    begin();
+    control(ACTION(ADVANCE), 2);
+    CU_ASSERT(is_ready("b1"));
+    beat("b1");
+    lose_store();
+    each(join, "b1 b2 b3 a1");
+    EXPECT_TEXT(standings(), "settling: proven a, untried b");
+    CU_ASSERT(is_ready("b1") && !is_ready("b2"));
+    pass(MINUTE_US);
+    EXPECT_TEXT(standings(), "proven a, target b");
+    end();
+}
+
+static void a_paused_or_replaced_target_gets_no_rollout(void)
+{
+    begin();
+    join("c1");
+    control(ACTION(PAUSE), 1);
+    each(beat, "b1 c1");
+    lose_store();
+    each(join, "b2 b1 c1 a1");
+    pass(MINUTE_US);
+    CU_ASSERT(orders()->rollout == 0 && orders()->n_builds == 3 && !orders()->settling);
+    EXPECT_TEXT(orders()->builds[0]->build_id, "a");
+    end();
+}
+
+/* a1 and b1 know only of the rollback. */
+static void a_later_completion_wins_over_a_rejection_and_over_a_larger_standby(void)
+{
+    static const char *const ORDERS[] = {"a1 a2 b2", "b2 a2 a1", "b1 a1 a2", "a2 a1 b1"};
+    for (size_t i = 0; i < sizeof ORDERS / sizeof ORDERS[0]; i++) {
+        begin();
+        control(ACTION(ROLL_BACK), 1);
+        each(beat, "a1 b1");
+        struct start start;
+        given_start(&start, "b", "orders");
+        CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+        control(ACTION(ADVANCE), 4);
+        each(beat, "a2 b2");
+        lose_store();
+        each(join, ORDERS[i]);
+        pass(MINUTE_US);
+        EXPECT_TEXT(standings(), "proven b, proven a");
+        end();
+    }
+}
+
+static void a_rollback_after_the_completion_wins_over_it(void)
+{
+    begin();
+    control(ACTION(ADVANCE), 4);
+    each(beat, "a1 b1 b2");
+    control(ACTION(ROLL_BACK), 1);
+    beat("a2");
+    lose_store();
+    each(join, "b1 a2 a1 b2");
+    pass(MINUTE_US);
+    EXPECT_TEXT(standings(), "proven a, rejected b");
+    end();
+}
+
+static void a_second_loss_keeps_the_rejection(void)
+{
+    begin_with_lost_rollback();
+    each(join, "b9 b1");
+    lose_store();
+    each(join, "b1 b9 a2");
+    pass(MINUTE_US);
+    beat("b9");
+    lose_store();
+    join("b9");
+    EXPECT_TEXT(standings(), "settling: proven a, rejected b");
+    end();
+}
+
+static void a_claim_waits_in_the_silos_record_while_the_tracker_may_not_decide(void)
+{
+    begin_with_lost_rollback();
+    scene.is_recovering = true;
+    each(join, "b9 b1 a9");
+    scene.is_recovering = false;
+    pass(MINUTE_US);
+    EXPECT_TEXT(standings(), "settling: proven a, rejected b");
+    end();
+}
+
+static void a_claim_changes_no_service_that_has_its_record(void)
+{
+    begin_with_lost_rollback();
+    each(join, "b9 b9");
+    EXPECT_TEXT(standings(), "proven b");
+    pass(MINUTE_US);
+    join("b1");
+    pass(0);
+    EXPECT_TEXT(standings(), "proven b");
+    end();
+}
+
+static void claims_from_the_future_keep_their_order_but_not_their_time(void)
+{
+    begin_with_lost_rollback();
+    scene.now_us -= 60 * MINUTE_US;
+    each(join, "b1 b3 a2");
+    pass(MINUTE_US);
+    EXPECT_TEXT(standings(), "proven a, rejected b");
+    CU_ASSERT(timestamp_us(orders()->builds[1]->left_at) <= scene.now_us);
+    end();
+}
+
+static void silos_without_a_service_stay_the_current_build(void)
+{
+    scene_init(&scene);
+    scene_register_many(&scene, "old", 1, "Order=1.0.0");
+    join("b1");
+    control(ACTION(ROLL_BACK), 1);
+    beat("b1");
+    lose_store();
+    join("b1");
+    scene_register_many(&scene, "old", 1, "Order=1.0.0");
+    pass(MINUTE_US);
+    EXPECT_TEXT(standings(), "proven unnamed, rejected b");
+    CU_ASSERT_EQUAL(orders()->builds[1]->slots, 0);
+    end();
+}
+
+static void a_malformed_claim_is_refused_and_one_of_another_build_is_ignored(void)
+{
+    begin_with_lost_rollback();
+    Quark__Version__V1__ClaimedBuild **builds = process_of("b1")->answer->claim->builds;
+    builds[1]->key = 0;
+    CU_ASSERT_EQUAL(try_join("b1"), QVT_INVALID_ARGUMENT);
+    builds[1]->key = 7;
+    builds[0]->build_id[0] = '\n';
+    CU_ASSERT_EQUAL(try_join("b1"), QVT_INVALID_ARGUMENT);
+    process_of("b2")->answer->claim->builds[0]->standing = QUARK__VERSION__V1__CLAIMED__CLAIMED_UNSPECIFIED;
+    CU_ASSERT_EQUAL(try_join("b2"), QVT_INVALID_ARGUMENT);
+    CU_ASSERT_EQUAL(scene_revision(&scene), 0);
+    builds[0]->build_id[0] = 'a';
+    join("b1");
+    EXPECT_TEXT(standings(), "settling: proven b");
+    end();
+}
+
+SUITE_MAIN("server/propose/settling", SUITE_CASE(a_rejection_stays_in_each_order_of_return),
+           SUITE_CASE(a_build_that_a_finding_has_rejected_takes_no_overflow_while_silos_return),
+           SUITE_CASE(the_current_build_may_come_after_the_service_has_settled),
+           SUITE_CASE(a_larger_target_begins_again_and_its_ready_silos_stay_ready),
+           SUITE_CASE(a_paused_or_replaced_target_gets_no_rollout),
+           SUITE_CASE(a_later_completion_wins_over_a_rejection_and_over_a_larger_standby),
+           SUITE_CASE(a_rollback_after_the_completion_wins_over_it), SUITE_CASE(a_second_loss_keeps_the_rejection),
+           SUITE_CASE(a_claim_waits_in_the_silos_record_while_the_tracker_may_not_decide),
+           SUITE_CASE(a_claim_changes_no_service_that_has_its_record),
+           SUITE_CASE(claims_from_the_future_keep_their_order_but_not_their_time),
+           SUITE_CASE(silos_without_a_service_stay_the_current_build),
+           SUITE_CASE(a_malformed_claim_is_refused_and_one_of_another_build_is_ignored))
