@@ -16,12 +16,22 @@ CODE = (".c", ".h", ".cc")
 TEXT = CODE + (".py", ".js", ".sh", ".cmake", ".proto", ".md", ".txt", ".in", ".yml", ".yaml", ".html", ".css")
 NAMED = ("dev", ".ci/run", "CMakeLists.txt", "Dockerfile")
 NOT_OURS = ("generated/", "proto/google/", "LICENSE")
+COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])+')""", re.DOTALL)
+
+
+def code_of(text: str) -> str:
+    """C without its comments, and with empty literals. The lines keep their numbers."""
+    return COMMENT_OR_LITERAL.sub(lambda match: ('""' if match[1] else "") + "\n" * match[0].count("\n"), text)
+
+
+def count_code_lines(text: str) -> int:
+    return sum(1 for line in code_of(text).splitlines() if line.strip())
 
 
 def check_text(path, text):
     lines = text.splitlines()
-    if path.endswith(CODE) and not path.startswith("tests/") and len(lines) > MAX_LINES:
-        yield f"{path}:{len(lines)}: longer than {MAX_LINES} lines"
+    if path.endswith(CODE) and not path.startswith("tests/") and count_code_lines(text) > MAX_LINES:
+        yield f"{path}:{len(lines)}: longer than {MAX_LINES} lines, without comments and blank lines"
     for number, line in enumerate(lines, 1):
         marker = MARKERS.search(line)
         if marker:
