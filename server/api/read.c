@@ -128,8 +128,8 @@ struct slow_read {
     qvt_rpc_unary *unary;
     struct read_plan plan;
     bool from_mirror;
-    struct read read;         /* its encoder writes into the members below */
-    struct registry_pin *pin; /* NULL: it waits */
+    struct read read;               /* its encoder writes into the members below */
+    struct registry_read_view *pin; /* NULL: it waits */
     struct buf out;
     struct encode_shares shares;
 };
@@ -147,7 +147,7 @@ static void free_slow(struct slow_read *slow)
         slow->read.api->slow_read_count--;
         slow->read.rest->free(slow->read.rest);
     }
-    registry_pin_free(slow->pin);
+    registry_read_view_free(slow->pin);
     buf_deinit(&slow->out);
     buf_deinit(&slow->shares.list);
     free(slow);
@@ -158,7 +158,7 @@ static qvt_status take_over(struct slow_read *slow)
 {
     struct encoder *encoder = &slow->read.encoder;
     QVT_TRY(encoder->status);
-    QVT_TRY(registry_pin_new(&slow->pin, slow->read.registry));
+    QVT_TRY(registry_read_view_new(&slow->pin, slow->read.registry));
     slow->read.api->slow_read_count++;
     QVT_TRY(buf_append_slice(&slow->out, buf_slice(encoder->out)));
     if (encoder->shares != NULL) {

@@ -55,7 +55,7 @@ struct read {
 void read_serve(struct api *api, qvt_rpc_unary *unary, const struct read_plan *plan);
 
 /* Encodes the first part now, and any further parts in later turns. Takes ownership of `rest`. In later turns, the
- * method may use the silos that it has seen, as registry_pin_new says. All other pointers into the registry are
+ * method may use the silos that it has seen, as registry_read_view_new says. All other pointers into the registry are
  * invalid then. */
 QVT_MUST_CHECK qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *error);
 

@@ -279,7 +279,8 @@ bool registry_is_emptied_by(const struct registry *registry, const struct change
            list_is_empty(&registry->walks);
 }
 
-qvt_status registry_succeed(struct registry **out, struct registry *registry, struct change *change, int64_t now_us)
+qvt_status registry_replace_with_empty(struct registry **out, struct registry *registry, struct change *change,
+                                       int64_t now_us)
 {
     struct registry *next;
     if (!follows_head(registry, change)) {

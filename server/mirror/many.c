@@ -9,7 +9,7 @@
 /* With fewer silos, their order is not kept: the chain of records has it too. A power of two. */
 #define EVERYONE_MIN 1024u
 
-struct registry_pin {
+struct registry_read_view {
     struct list link;
     struct registry *registry;
     uint64_t revision;
@@ -21,7 +21,7 @@ static void free_retired(struct registry *registry)
 {
     uint64_t oldest = UINT64_MAX;
     if (!list_is_empty(&registry->pins)) {
-        oldest = LIST_ENTRY(registry->pins.next, struct registry_pin, link)->revision;
+        oldest = LIST_ENTRY(registry->pins.next, struct registry_read_view, link)->revision;
     }
     for (struct list *node = registry->retired.next, *next = NULL; node != &registry->retired; node = next) {
         struct silo *silo = LIST_ENTRY(node, struct silo, dead_link);
@@ -47,9 +47,9 @@ void pins_retire(struct registry *registry, struct silo *silo)
     list_push_back(&registry->retired, &silo->dead_link);
 }
 
-qvt_status registry_pin_new(struct registry_pin **out, struct registry *registry)
+qvt_status registry_read_view_new(struct registry_read_view **out, struct registry *registry)
 {
-    struct registry_pin *pin = malloc(sizeof(*pin));
+    struct registry_read_view *pin = malloc(sizeof(*pin));
     if (pin == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -60,7 +60,7 @@ qvt_status registry_pin_new(struct registry_pin **out, struct registry *registry
     return QVT_OK;
 }
 
-void registry_pin_free(struct registry_pin *pin)
+void registry_read_view_free(struct registry_read_view *pin)
 {
     if (pin == NULL) {
         return;
@@ -74,7 +74,7 @@ void registry_pin_free(struct registry_pin *pin)
     }
 }
 
-bool registry_is_pinned(const struct registry *registry)
+bool registry_has_read_view(const struct registry *registry)
 {
     return !list_is_empty(&registry->pins);
 }

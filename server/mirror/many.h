@@ -9,14 +9,14 @@
 
 /* While a pin is held, the silos of that moment stay in memory as they were, whatever changes. The registry itself
  * stays too, also if registry_free is called. */
-struct registry_pin;
+struct registry_read_view;
 
 /* NO_MEMORY. */
-QVT_MUST_CHECK qvt_status registry_pin_new(struct registry_pin **out, struct registry *registry);
-void registry_pin_free(struct registry_pin *pin); /* NULL is fine */
+QVT_MUST_CHECK qvt_status registry_read_view_new(struct registry_read_view **out, struct registry *registry);
+void registry_read_view_free(struct registry_read_view *pin); /* NULL is fine */
 
 /* Whether a pin is held. */
-bool registry_is_pinned(const struct registry *registry);
+bool registry_has_read_view(const struct registry *registry);
 
 /* Whether the silo's record has not changed since the pin was made. If it has, use only the members of the
  * registry_silo and its image. */

@@ -78,7 +78,7 @@ void registry_free(struct registry *registry)
 
 bool registry_free_some(struct registry *registry, size_t count)
 {
-    QVT_ASSERT(!registry_is_pinned(registry));
+    QVT_ASSERT(!registry_has_read_view(registry));
     free_records(registry, count);
     if (registry->chain[0] != NULL) {
         return false;

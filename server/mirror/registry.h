@@ -54,13 +54,13 @@ void registry_drop_record(struct registry *registry, uint32_t kind, qvt_slice ke
 /* Finds the last rollout of each service and type anew. Call it after the two functions above. */
 void registry_index_rollouts(struct registry *registry);
 
-/* Whether the change deletes all records of the registry, and registry_succeed can apply it: no walk is open. */
+/* Whether the change deletes all records of the registry, and registry_replace_with_empty can apply it: no walk is open. */
 bool registry_is_emptied_by(const struct registry *registry, const struct change *change);
 
 /* Applies such a change in constant time: *out is a new, empty registry. The old one keeps its records until
  * registry_free_some has freed them. The listener is not called. */
-QVT_MUST_CHECK qvt_status registry_succeed(struct registry **out, struct registry *registry, struct change *change,
-                                           int64_t now_us);
+QVT_MUST_CHECK qvt_status registry_replace_with_empty(struct registry **out, struct registry *registry,
+                                                      struct change *change, int64_t now_us);
 
 /* Frees up to so many records, and the registry with the last one. Returns whether it did that. No walk may be open,
  * and no pin held (many.h). */

@@ -125,7 +125,7 @@ struct registry {
     struct list dead;           /* DEAD silos, longest DEAD first */
     struct list dead_cordoned;  /* the same for those that operators had cordoned or staged */
     struct silo_order everyone; /* all silos, if there are many; see many.c */
-    struct list pins;           /* registry_pin.link, oldest first */
+    struct list pins;           /* registry_read_view.link, oldest first */
     struct list retired;        /* silo.dead_link: those that a pin may need, in the order in which they left */
     bool is_over;               /* registry_free was called, and a pin is left */
     struct registry_counts counts;

@@ -182,16 +182,16 @@ QVT_MUST_CHECK qvt_status draft_put_message(struct draft *draft, uint32_t kind, 
                                             ProtobufCMessage *message);
 
 /* The same, in place of a record with this key that the draft has put before. */
-QVT_MUST_CHECK qvt_status draft_put_anew(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
-                                         ProtobufCMessage *message);
+QVT_MUST_CHECK qvt_status draft_replace_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                                ProtobufCMessage *message);
 
 /* As draft_put_message, but the message keeps its etag, so the change does not get in the way of a write with if_match. */
-QVT_MUST_CHECK qvt_status draft_put_note(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
-                                         ProtobufCMessage *message);
+QVT_MUST_CHECK qvt_status draft_put_keeping_etag(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                                 ProtobufCMessage *message);
 QVT_MUST_CHECK qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t number, const char *text);
 
 /* Puts the same record again. It must not be that of a silo or of homes. */
-QVT_MUST_CHECK qvt_status draft_put_again(struct draft *draft, const struct image *image);
+QVT_MUST_CHECK qvt_status draft_rewrite(struct draft *draft, const struct image *image);
 
 /* Puts the silo's record with the patch's fields replaced; also notes when the silo died, and ends its drain. */
 QVT_MUST_CHECK qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *silo,
@@ -202,7 +202,7 @@ QVT_MUST_CHECK qvt_status draft_delete(struct draft *draft, uint32_t kind, qvt_s
 QVT_MUST_CHECK qvt_status draft_note_types(struct draft *draft, const struct registry_silo *silo);
 
 /* Whether the draft's last put equals the record in all fields but mod_revision and etag. */
-bool draft_says_nothing(const struct draft *draft, const struct image *record);
+bool draft_is_unchanged(const struct draft *draft, const struct image *record);
 
 /* Makes the change, adds it to the batch and answers with its first put, if any. Without puts and deletes it answers
  * that nothing changes. */
@@ -257,7 +257,7 @@ QVT_MUST_CHECK qvt_status draft_check_deployer(const struct draft *draft, struct
 /* ---- crashes.c ---- */
 
 /* For draft_commit: if the draft ends crashed silos, notes the time in their records, and counts them in the open rollouts. */
-QVT_MUST_CHECK qvt_status draft_follow_crashes(struct draft *draft, uint32_t event);
+QVT_MUST_CHECK qvt_status crashes_on_commit(struct draft *draft, uint32_t event);
 
 /* ---- rollout_start.c ---- */
 

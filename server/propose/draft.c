@@ -321,10 +321,11 @@ qvt_status draft_put_message(struct draft *draft, uint32_t kind, uint32_t field,
                              ProtobufCMessage *message)
 {
     *(char **)member_of(message, RECORD_ETAG) = draft->etag;
-    return draft_put_note(draft, kind, field, key, message);
+    return draft_put_keeping_etag(draft, kind, field, key, message);
 }
 
-qvt_status draft_put_anew(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key, ProtobufCMessage *message)
+qvt_status draft_replace_message(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                 ProtobufCMessage *message)
 {
     const size_t count = draft->change.put_count, before = draft_find_put(draft, kind, key);
     QVT_TRY(draft_put_message(draft, kind, field, key, message));
@@ -334,7 +335,8 @@ qvt_status draft_put_anew(struct draft *draft, uint32_t kind, uint32_t field, qv
     return QVT_OK;
 }
 
-qvt_status draft_put_note(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key, ProtobufCMessage *message)
+qvt_status draft_put_keeping_etag(struct draft *draft, uint32_t kind, uint32_t field, qvt_slice key,
+                                  ProtobufCMessage *message)
 {
     struct buf *value = draft_value(draft);
     *(uint64_t *)member_of(message, RECORD_MOD_REVISION) = draft->change.position.revision;
@@ -361,7 +363,7 @@ qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t num
     return draft_put_message(draft, RECORD_KIND_SETTING, RECORD_FIELD_SETTING, qvt_slice_text(name), &setting.base);
 }
 
-qvt_status draft_put_again(struct draft *draft, const struct image *image)
+qvt_status draft_rewrite(struct draft *draft, const struct image *image)
 {
     const struct silo_patch nothing = {.fields = 0};
     if (image_message(image) != NULL) {
@@ -406,7 +408,7 @@ static bool next_content_field(qvt_slice *rest, struct wire_field *field)
     return false;
 }
 
-bool draft_says_nothing(const struct draft *draft, const struct image *record)
+bool draft_is_unchanged(const struct draft *draft, const struct image *record)
 {
     QVT_ASSERT(draft->change.put_count > 0);
     qvt_slice left = image_value(draft->change.puts[draft->change.put_count - 1]);
@@ -462,7 +464,7 @@ qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *ou
     }
     bool has_answer = draft->change.put_count > 0;
     QVT_TRY(audit_put(draft, event));
-    QVT_TRY(draft_follow_crashes(draft, event));
+    QVT_TRY(crashes_on_commit(draft, event));
     QVT_TRY(draft_follow_versions(draft, event));
     QVT_TRY(draft_follow_drains(draft, event));
     QVT_TRY(draft_follow_services(draft));

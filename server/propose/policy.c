@@ -288,7 +288,7 @@ qvt_status propose_set_policy(struct draft *draft, const struct command *command
     QVT_TRY(policy_put(draft, request->policy,
                        request->actor_type[0] != 0 ? request->actor_type : policy_name(request->policy)));
     QVT_TRY(check_inheritance(draft->batch, key, draft->change.puts[0], draft->error));
-    if (image != NULL && draft_says_nothing(draft, image)) {
+    if (image != NULL && draft_is_unchanged(draft, image)) {
         draft_keep(draft, image, out);
         return QVT_OK;
     }

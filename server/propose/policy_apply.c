@@ -71,7 +71,7 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
     QVT_TRY(policy_put(draft, policy, policy_name(policy)));
     size_t last = draft->change.put_count - 1;
     struct image *before = batch_image(draft->batch, RECORD_KIND_POLICY, key), *after = draft->change.puts[last];
-    if (before != NULL && draft_says_nothing(draft, before)) {
+    if (before != NULL && draft_is_unchanged(draft, before)) {
         draft_take_back(draft, last);
         QVT_TRY(images_put(&apply->listed, before));
         return report_policy(apply, key, APPLY_OUTCOME_UNCHANGED, NULL, NULL);

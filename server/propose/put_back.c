@@ -386,7 +386,7 @@ static qvt_status put_records(struct draft *draft, const struct decisions *decis
     size_t cursor = 0;
     while ((image = table_next(&decisions->records.table, &cursor)) != NULL && has_room(draft)) {
         if (draft_may_put(draft, image)) {
-            QVT_TRY(draft_put_again(draft, image));
+            QVT_TRY(draft_rewrite(draft, image));
         }
     }
     *is_whole = *is_whole && image == NULL;

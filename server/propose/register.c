@@ -240,7 +240,7 @@ static qvt_status commit_registration(struct draft *draft, const struct registra
     char why[CONTENTS_WHY_MAX];
     bool goes_on = silo != NULL && silo->incarnation == next->incarnation.number;
     /* A silo with homed types relies on the lease that it gets here, and only a change grants one for certain. */
-    if (goes_on && !registration->is_homed && draft_says_nothing(draft, silo->image)) {
+    if (goes_on && !registration->is_homed && draft_is_unchanged(draft, silo->image)) {
         draft_keep(draft, silo->image, out);
         return QVT_OK;
     }

@@ -281,7 +281,7 @@ static qvt_status draft_commit_patch(struct draft *draft, const struct registry_
 {
     char why[CONTENTS_WHY_MAX];
     QVT_TRY(draft_patch_silo(draft, silo, patch));
-    if (draft_says_nothing(draft, silo->image)) {
+    if (draft_is_unchanged(draft, silo->image)) {
         draft_keep(draft, silo->image, out);
         return QVT_OK;
     }

@@ -83,7 +83,7 @@ static enum proto_restore_outcome settle_put(struct restore *restore, const stru
     if (current == NULL) {
         return RESTORE_OUTCOME_CREATED;
     }
-    if (draft_says_nothing(draft, current)) {
+    if (draft_is_unchanged(draft, current)) {
         draft_take_back(draft, draft->change.put_count - 1);
         return RESTORE_OUTCOME_UNCHANGED;
     }

@@ -18,7 +18,7 @@ bool replica_is_emptied_by(const struct replica *replica, const struct change *c
 qvt_status replica_empty(struct replica *replica, struct change *change, int64_t now_us)
 {
     struct registry *next;
-    QVT_TRY(registry_succeed(&next, replica->registry, change, now_us));
+    QVT_TRY(registry_replace_with_empty(&next, replica->registry, change, now_us));
     replica->deleted = (struct deleted_cluster){.registry = replica->registry,
                                                 .live_silos = live_silos_take_all(&replica->live_silos)};
     replica->registry = next;
@@ -47,7 +47,7 @@ void replica_free_some_deleted(struct replica *replica)
     if (!replica_is_freeing_silos(replica) || deleted->next_us > replica_now_us(replica)) {
         return;
     }
-    if (registry_is_pinned(deleted->registry)) {
+    if (registry_has_read_view(deleted->registry)) {
         deleted->next_us = replica_now_us(replica) + RECHECK_US;
     } else if (free_live_silos(replica, SILOS_A_TURN) && store_free_some(replica->log, SILOS_A_TURN) &&
                registry_free_some(deleted->registry, SILOS_A_TURN)) {

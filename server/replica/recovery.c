@@ -136,7 +136,8 @@ static const struct change *find_first_change(const struct store_snapshot *snaps
     return count_changes(snapshot) > 0 && change_at(snapshot, 0)->previous_token == 0 ? change_at(snapshot, 0) : NULL;
 }
 
-const struct change *replica_find_anew(const struct replica *replica, const struct store_snapshot *snapshot)
+const struct change *replica_first_change_after_loss(const struct replica *replica,
+                                                     const struct store_snapshot *snapshot)
 {
     const struct position *mine = registry_head(replica->registry);
     const struct change *first = find_first_change(snapshot);

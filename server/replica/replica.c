@@ -149,7 +149,7 @@ static qvt_status fill_registry(struct registry *registry, const struct store_sn
 
 static qvt_status take_snapshot(struct replica *replica, const struct store_snapshot *snapshot)
 {
-    const struct change *anew = replica_find_anew(replica, snapshot);
+    const struct change *anew = replica_first_change_after_loss(replica, snapshot);
     struct registry *registry;
     QVT_TRY(registry_new(&registry, &replica->limits));
     qvt_status status = fill_registry(registry, snapshot);

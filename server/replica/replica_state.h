@@ -219,7 +219,7 @@ QVT_MUST_CHECK qvt_status replica_check_step(const struct replica *replica, cons
 /* ---- view.c ---- */
 
 /* Call it before the mirror is replaced. If the mirror becomes the view, replica->registry is NULL afterwards.
- * anew: as replica_find_anew. */
+ * anew: as replica_first_change_after_loss. */
 void replica_keep_view(struct replica *replica, const struct change *anew);
 
 /* Copy the decisions of one change, or those of the whole mirror, into the view. */
@@ -236,7 +236,8 @@ int64_t replica_next_view_us(const struct replica *replica);
 void replica_refill(struct replica *replica);
 
 /* The snapshot's first change, if the store has lost everything since the mirror's history began; else NULL. */
-const struct change *replica_find_anew(const struct replica *replica, const struct store_snapshot *snapshot);
+const struct change *replica_first_change_after_loss(const struct replica *replica,
+                                                     const struct store_snapshot *snapshot);
 
 /* `next` was made from the snapshot, and is about to replace the mirror. Keeps the records that it lacks. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot,

@@ -201,7 +201,7 @@ static qvt_status note_crash(struct draft *draft, size_t index)
     return QVT_OK;
 }
 
-qvt_status draft_follow_crashes(struct draft *draft, uint32_t event)
+qvt_status crashes_on_commit(struct draft *draft, uint32_t event)
 {
     struct crashed_rollout *list = NULL;
     if (event != CHANGE_EVENT_SILO_EXPIRED && event != CHANGE_EVENT_SILO_REGISTERED && !draft->is_crash) {

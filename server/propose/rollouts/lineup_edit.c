@@ -169,7 +169,8 @@ qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *s
         if ((state.actor_type = draft_text(draft, offer.actor_type)) == NULL) {
             return QVT_NO_MEMORY;
         }
-        QVT_TRY(draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer.actor_type, &state.base));
+        QVT_TRY(draft_replace_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer.actor_type,
+                                      &state.base));
     }
     return QVT_OK;
 }
@@ -242,8 +243,8 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
     const struct build *target = lineup_target(lineup);
     const bool saves = target != NULL && target->sample != NULL && !lineup->rollout.is_one_way &&
                        (target->basis_points > 0 || (lineup->rollout.is_for_testers && !target->is_barred));
-    QVT_TRY(draft_put_anew(edit->draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service.name),
-                           &service.base));
+    QVT_TRY(draft_replace_message(edit->draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service.name),
+                                  &service.base));
     return saves ? draft_note_schemas(edit->draft, target->sample, false) : QVT_OK;
 }
 
@@ -322,8 +323,8 @@ qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, 
     state.current_since = draft->batch->format < RECORD_FORMAT_SERVICES    ? NULL
                           : is_same_current && state.current_since != NULL ? state.current_since
                                                                            : &now;
-    return draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, qvt_slice_text(state.actor_type),
-                          &state.base);
+    return draft_replace_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
+                                 qvt_slice_text(state.actor_type), &state.base);
 }
 
 qvt_status lineup_edit_put(struct lineup_edit *edit, enum lineup_put when)

@@ -16,8 +16,8 @@ static qvt_status note_admission(struct draft *draft, const struct ready_admissi
     }
     rollout_message rollout = *admission->rollout;
     rollout.admitted = admission->ready;
-    return draft_put_note(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout.number),
-                          &rollout.base);
+    return draft_put_keeping_etag(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout.number),
+                                  &rollout.base);
 }
 
 qvt_status propose_note_ready(struct draft *draft, const struct command *command, struct proposal *out)

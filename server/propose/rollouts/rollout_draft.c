@@ -273,8 +273,8 @@ static qvt_status put_records(struct rollout_draft *edit, bool is_note)
         rollout->step_spent = &edit->step_time;
         rollout->etag = draft->etag;
     }
-    QVT_TRY(draft_put_note(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
-                           &rollout->base));
+    QVT_TRY(draft_put_keeping_etag(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
+                                   &rollout->base));
     return owners_follow_rollout(draft, rollout, is_note ? LINEUP_PUT_MOVES : LINEUP_PUT_ALWAYS);
 }
 

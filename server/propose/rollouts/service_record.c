@@ -101,7 +101,7 @@ static qvt_status service_put_back(struct draft *draft, const struct lost_rollou
         struct build_list list;
         keep_rejected_builds(&service, stored, &list);
         service.rollout = service.rollout == 0 ? 0 : rollout->number;
-        return draft_put_anew(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
+        return draft_replace_message(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
     }
     const bool has_ended =
         stored != NULL && stored->rollout == rollout->number && !rollout_is_open(rollout_state_of(lost->image));

@@ -236,7 +236,7 @@ static qvt_status type_put_back(struct draft *draft, const struct lost_rollout *
     if (lost->keeps_floor) {
         state->state_floor = stored->state_floor;
     }
-    return draft_put_anew(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
+    return draft_replace_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, actor_type, &state->base);
 }
 
 /* ---- snapshots ---- */

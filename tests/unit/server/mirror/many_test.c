@@ -173,36 +173,36 @@ static void changes_without_memory_lose_no_silo(void)
 
 static void a_pin_keeps_silos_as_they_were(void)
 {
-    struct registry_pin *first = NULL;
-    struct registry_pin *second = NULL;
+    struct registry_read_view *first = NULL;
+    struct registry_read_view *second = NULL;
     scene_init(&scene);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
     const struct registry_silo *before = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(registry_pin_new(&first, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(registry_read_view_new(&first, scene.registry), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 2, "A=2.0.0"), QVT_OK);
     const struct registry_silo *after = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(registry_pin_new(&second, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(registry_read_view_new(&second, scene.registry), QVT_OK);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     CU_ASSERT_FALSE(registry_silo_is_current(before));
     CU_ASSERT_TRUE(qvt_slice_equal(before->id, qvt_slice_text("a")));
     CU_ASSERT_TRUE(before->incarnation < after->incarnation);
-    registry_pin_free(first);
+    registry_read_view_free(first);
     CU_ASSERT_EQUAL(after->status, SILO_STATUS_ACTIVE);
     CU_ASSERT_TRUE(qvt_slice_equal(after->id, qvt_slice_text("a")));
-    registry_pin_free(second);
+    registry_read_view_free(second);
     scene_deinit(&scene);
 }
 
 static void a_pin_keeps_the_registry(void)
 {
-    struct registry_pin *pin = NULL;
+    struct registry_read_view *pin = NULL;
     scene_init(&scene);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
     const struct registry_silo *silo = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(registry_pin_new(&pin, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(registry_read_view_new(&pin, scene.registry), QVT_OK);
     scene_deinit(&scene);
     CU_ASSERT_TRUE(qvt_slice_equal(silo->id, qvt_slice_text("a")));
-    registry_pin_free(pin);
+    registry_read_view_free(pin);
 }
 
 SUITE_MAIN("server/mirror/many", SUITE_CASE(groups_and_order_follow_every_change),
