@@ -31,6 +31,7 @@ qvt_library(qvt_base
         trim.c
         utf8.c
         wire.c
+        wire_list.c
     # For the generated field numbers and enums. These headers need no library.
     INCLUDE "${PROJECT_SOURCE_DIR}/generated/qvt"
     LINK dep::protobuf_c_headers Threads::Threads)

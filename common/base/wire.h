@@ -3,6 +3,7 @@
 #define QVT_BASE_WIRE_H
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "base/buf.h"
 
@@ -51,6 +52,14 @@ bool wire_read_fields(qvt_slice message, struct wire_field *fields, size_t count
 /* Reads an encoded Timestamp or Duration as microseconds. Returns 0 if it is out of range. */
 int64_t wire_read_time_us(qvt_slice message);
 
+/* The double whose bits are the value of a FIXED64 field. */
+static inline double wire_double(uint64_t bits)
+{
+    double value;
+    memcpy(&value, &bits, sizeof value);
+    return value;
+}
+
 /* Each appends one field with a number from 1 to 2^29-1. NO_MEMORY: a part of the field may have been written.
  * They are for single fields and hot paths. Write other messages with base/encode.h. */
 QVT_MUST_CHECK qvt_status wire_put_varint(struct buf *out, uint32_t number, uint64_t value);
@@ -79,6 +88,7 @@ static inline bool wire_next(qvt_slice *rest, struct wire_field *field)
         at[1] > rest->len - 2) {
         return wire_next_any(rest, field);
     }
+
     size_t len = (size_t)at[1] + 2;
     field->number = at[0] >> 3;
     field->type = WIRE_BYTES;

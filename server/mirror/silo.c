@@ -304,7 +304,7 @@ bool registry_silo_label(const struct registry_silo *silo, qvt_slice key, qvt_sl
     while (wire_next(&rest, &field)) {
         if (field.number == SILO_INFO_FIELD_LABELS) {
             qvt_slice found;
-            silo_view_entry(field.bytes, &found, value);
+            wire_read_entry(field.bytes, &found, value);
             if (qvt_slice_equal(found, key)) {
                 return true;
             }
@@ -328,7 +328,7 @@ bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_typ
     struct wire_field field;
     while (wire_next(&rest, &field)) {
         qvt_slice name;
-        silo_view_entry(field.bytes, &name, info);
+        wire_read_entry(field.bytes, &name, info);
         if (field.number == SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS && qvt_slice_equal(name, actor_type)) {
             return true;
         }

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_RECORD_SILO_VIEW_H
 #define QVT_SERVER_RECORD_SILO_VIEW_H
 
-#include "base/wire.h"
+#include "base/wire_list.h"
 #include "quark/version/v1/homes.fields.h"
 #include "quark/version/v1/silo.fields.h"
 #include "rules/incarnation.h"
@@ -79,7 +79,7 @@ struct silo_predecessor {
     bool has_ended;
 };
 
-/* Reads the image, which the view then borrows from. DATA_LOSS: its value is no SiloInfo. */
+/* Reads the image, which the view then borrows from. DATA_LOSS: its value is malformed, or has no known status. */
 QVT_MUST_CHECK qvt_status silo_view_parse(struct registry_silo *out, struct image *image);
 
 /* registry_silo.address_hash of a silo at this address and port. */
@@ -127,8 +127,5 @@ bool silo_view_same_versions(const struct registry_silo *a, const struct registr
 
 /* Whether some actor type is on both silos. */
 bool silo_view_share_type(const struct registry_silo *a, const struct registry_silo *b);
-
-/* Key and value of an encoded map entry. */
-void silo_view_entry(qvt_slice entry, qvt_slice *key, qvt_slice *value);
 
 #endif

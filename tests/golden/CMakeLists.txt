@@ -58,6 +58,8 @@ qvt_test(golden_encode_test
     SOURCES encode_test.c
     LINK test_support test_alloc golden_messages qvt_silo_encoder)
 
+qvt_test(golden_read_test SOURCES read_test.c LINK test_support golden_messages)
+
 # Every emitted header, as C++.
 if(CMAKE_CXX_COMPILER)
     add_library(golden_headers OBJECT headers.cc)

@@ -90,6 +90,7 @@ CASES_OF_OPTIONS = {
                              "  repeated int32 a = 1; // ERROR: M.a: the encoder does not support\n"
                              "  map<int32, string> b = 2; // ERROR: M.b: the encoder does not support\n"
                              "  M c = 3; // ERROR: M.c: the encoder does not support\n}\n"),
+    "kind_without_reader": ("read=bad.v1.M", HEAD + "message M { float a = 1; } // ERROR: M.a: the reader does not support\n"),
     "output_inside_input": ("encode=bad.v1.M", HEAD + "message M { Part part = 1; }\nmessage Part {\n  // Output only.\n"
                             "  int32 a = 1; // ERROR: Part.a: is output only, but lies inside the input field part\n}\n"),
 }

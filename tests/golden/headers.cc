@@ -10,6 +10,7 @@
 #include "golden/v1/legacy.json.h"
 #include "golden/v1/odd.json.h"
 #include "golden/v1/record.encode.h"
+#include "golden/v1/record.read.h"
 #include "google/rpc/error_details.json.h"
 #include "google/rpc/status.json.h"
 #include "json/message.h"

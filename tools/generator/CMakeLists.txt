@@ -11,12 +11,14 @@ qvt_library(qvt_generator
         emit_json.c
         emit_methods.c
         emit_openapi.c
+        emit_read.c
         emit_reference.c
         emit_server.c
         generate.c
         http_rule.c
         model.c
         names.c
+        record.c
         request.c
         set.c
         text.c

@@ -19,6 +19,7 @@ struct emit {
     size_t file_count;
     unsigned kinds;        /* bits of the table in generate.c */
     const char *encode;    /* the full name of the message to write an encoder for; NULL: none */
+    const char *read;      /* the same for a reader */
     const char *openapi;   /* where to write it; NULL: not */
     const char *reference; /* where to write it; NULL: not */
 };
@@ -41,6 +42,12 @@ const char *emit_includes(struct emit *emit, const struct model_file *file, cons
 /* Whether neither side streams. */
 bool emit_is_unary(const struct model_method *method);
 
+/* The names that emit_fields writes: "outer_inner" for "quark.version.v1.Outer.Inner", "SILO_INFO_FIELD_PORT", and
+ * "proto_silo_status". They live in the arena. */
+const char *emit_short_name(struct arena *arena, const struct model_file *file, const char *full_name);
+const char *emit_field_constant(struct arena *arena, const struct model_field *field);
+const char *emit_enum_tag(struct arena *arena, const struct model_enum *type);
+
 /* One emitter a file. Each writes what the file asks for, nothing when there is nothing. */
 void emit_methods(struct emit *emit, const struct model_file *file);
 void emit_server(struct emit *emit, const struct model_file *file);
@@ -50,11 +57,13 @@ void emit_contract(struct emit *emit, const struct model_file *file);
 void emit_fields(struct emit *emit, const struct model_file *file);
 void emit_json(struct emit *emit, const struct model_file *file);
 void emit_encode(struct emit *emit);
+void emit_read(struct emit *emit);
 void emit_openapi(struct emit *emit);
 void emit_reference(struct emit *emit);
 
-/* These report what emit_fields and emit_encode cannot write, and count it in model.error_count. */
+/* These report what emit_fields, emit_encode and emit_read cannot write, and count it in model.error_count. */
 void emit_check_fields(struct model *model);
 void emit_check_encode(struct model *model, const char *full_name);
+void emit_check_read(struct model *model, const char *full_name);
 
 #endif

@@ -5,12 +5,11 @@
  * The header that declare_encoder writes says what callers can rely on.
  *
  * The encoder knows the kinds of fields that records need. emit_check_encode reports any other kind as an error. */
-#include <stdio.h>
 #include <string.h>
 
 #include "tools/generator/emit.h"
 #include "tools/generator/names.h"
-#include "tools/generator/set.h"
+#include "tools/generator/record.h"
 #include "tools/generator/text.h"
 
 struct encoder {
@@ -40,50 +39,13 @@ static const struct model_field *map_value(const struct model_field *map)
     return &map->message->fields[1];
 }
 
-/* Adds the message and all that it holds, however deep. */
-static void collect(struct arena *arena, struct set *messages, const struct model_message *message)
-{
-    if (message == NULL || !set_add(arena, messages, message)) {
-        return;
-    }
-    for (size_t i = 0; i < message->field_count; i++) {
-        const struct model_field *field = &message->fields[i];
-        collect(arena, messages, model_held_message(field));
-    }
-}
-
 /* ---- what can be encoded ---- */
-
-static bool is_supported(const struct model_field *field)
-{
-    if (!field->parent->file->proto3) {
-        return false;
-    }
-    if (field->is_map) {
-        return field->message->fields[0].type == TYPE_STRING &&
-               (map_value(field)->type == TYPE_STRING || map_value(field)->type == TYPE_MESSAGE);
-    }
-    switch (field->type) {
-    case TYPE_STRING:
-    case TYPE_BYTES:
-    case TYPE_MESSAGE: return true;
-    case TYPE_BOOL:
-    case TYPE_ENUM:
-    case TYPE_INT32:
-    case TYPE_INT64:
-    case TYPE_UINT32:
-    case TYPE_UINT64:
-    case TYPE_FIXED64:
-    case TYPE_DOUBLE: return !field->repeated;
-    default: return false;
-    }
-}
 
 /* The copy of the input is shallow, so it cannot clear a field of a message inside. */
 static void check_input(struct model *model, const struct model_field *input)
 {
     struct set inside = {NULL, 0};
-    collect(model->arena, &inside, model_held_message(input));
+    record_collect(model->arena, &inside, model_held_message(input));
     for (size_t i = 0; i < inside.count; i++) {
         const struct model_message *message = inside.items[i];
         for (size_t j = 0; j < message->field_count; j++) {
@@ -98,24 +60,10 @@ static void check_input(struct model *model, const struct model_field *input)
 
 void emit_check_encode(struct model *model, const char *full_name)
 {
-    const struct model_message *root = model_find_message(model, full_name);
-    if (root == NULL || !root->file->generate || root->map_entry) {
-        fprintf(stderr, "protoc-gen-qvt: no message \"%s\" to encode in the given files\n", full_name);
-        model->error_count++;
-        return;
-    }
-    struct set messages = {NULL, 0};
-    collect(model->arena, &messages, root);
-    for (size_t i = 0; i < messages.count; i++) {
-        const struct model_message *message = messages.items[i];
-        for (size_t j = 0; j < message->field_count; j++) {
-            const struct model_field *field = &message->fields[j];
-            if (!is_supported(field) || model_held_message(field) == root) {
-                model_error(model, message->file, field->line, "%s.%s: the encoder does not support this kind of field",
-                            message->full_name, field->name);
-            } else if (message == root && !is_output_only(field)) {
-                check_input(model, field);
-            }
+    const struct model_message *root = record_check(model, full_name, "encode", "encoder");
+    for (size_t i = 0; root != NULL && i < root->field_count; i++) {
+        if (!is_output_only(&root->fields[i])) {
+            check_input(model, &root->fields[i]);
         }
     }
 }
@@ -392,7 +340,7 @@ static void define_encoder(struct encoder *encoder)
 {
     struct buf *out = encoder->out;
     struct set messages = {NULL, 0};
-    collect(encoder->arena, &messages, encoder->root);
+    record_collect(encoder->arena, &messages, encoder->root);
     bool sorts = false;
     for (size_t i = 0; i < messages.count; i++) {
         sorts = sorts || has_map(messages.items[i]);

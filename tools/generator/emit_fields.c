@@ -14,22 +14,21 @@
 
 static const char map_entry_file[] = "map_entry.fields.h";
 
-/* "quark.version.v1.Outer.InnerType" → "outer_inner_type" */
-static const char *short_name(struct arena *arena, const struct model_file *file, const char *full_name)
+const char *emit_short_name(struct arena *arena, const struct model_file *file, const char *full_name)
 {
     size_t package_len = strlen(file->package);
     return names_snake(arena, full_name + package_len + (package_len > 0));
 }
 
-static const char *field_constant(struct arena *arena, const struct model_field *field)
+const char *emit_field_constant(struct arena *arena, const struct model_field *field)
 {
-    const char *message = short_name(arena, field->parent->file, field->parent->full_name);
+    const char *message = emit_short_name(arena, field->parent->file, field->parent->full_name);
     return names_constant(arena, text_format(arena, "%s_field_%s", message, names_snake(arena, field->name)));
 }
 
-static const char *enum_tag(struct arena *arena, const struct model_enum *type)
+const char *emit_enum_tag(struct arena *arena, const struct model_enum *type)
 {
-    return text_format(arena, "proto_%s", short_name(arena, type->file, type->full_name));
+    return text_format(arena, "proto_%s", emit_short_name(arena, type->file, type->full_name));
 }
 
 /* The name of the enum stands in front of the value once, whether or not the value begins with it. */
@@ -39,12 +38,14 @@ static const char *value_constant(struct arena *arena, const struct model_enum *
     const char *prefix = text_format(arena, "%s_", names_snake(arena, type->name));
     const char *name = names_symbol(arena, value->name);
     name += strncmp(name, prefix, strlen(prefix)) == 0 ? strlen(prefix) : 0;
-    return names_constant(arena, text_format(arena, "%s_%s", short_name(arena, type->file, type->full_name), name));
+    return names_constant(arena,
+                          text_format(arena, "%s_%s", emit_short_name(arena, type->file, type->full_name), name));
 }
 
 static const char *size_constant(struct arena *arena, const struct model_enum *type)
 {
-    return names_constant(arena, text_format(arena, "%s_array_size", short_name(arena, type->file, type->full_name)));
+    return names_constant(arena,
+                          text_format(arena, "%s_array_size", emit_short_name(arena, type->file, type->full_name)));
 }
 
 struct claim {
@@ -63,7 +64,7 @@ static void claim_names(struct arena *arena, struct buf *claims, const struct mo
 {
     for (size_t at = 0; at < file->enum_count; at++) {
         const struct model_enum *type = &file->enums[at];
-        add_claim(claims, (struct claim){enum_tag(arena, type), type->full_name, "", file, type->line});
+        add_claim(claims, (struct claim){emit_enum_tag(arena, type), type->full_name, "", file, type->line});
         add_claim(claims, (struct claim){size_constant(arena, type), type->full_name, "", file, type->line});
         for (size_t i = 0; i < type->value_count; i++) {
             const char *constant = value_constant(arena, type, &type->values[i]);
@@ -74,8 +75,8 @@ static void claim_names(struct arena *arena, struct buf *claims, const struct mo
         const struct model_message *type = &file->messages[at];
         for (size_t i = 0; i < type->field_count && !type->map_entry; i++) {
             const struct model_field *field = &type->fields[i];
-            add_claim(claims,
-                      (struct claim){field_constant(arena, field), type->full_name, field->name, file, field->line});
+            add_claim(claims, (struct claim){emit_field_constant(arena, field), type->full_name, field->name, file,
+                                             field->line});
         }
     }
 }
@@ -115,7 +116,7 @@ void emit_check_fields(struct model *model)
 static void declare_enum(struct arena *arena, struct buf *out, const struct model_enum *type)
 {
     long long highest = 0;
-    text_add(out, "enum %s {\n", enum_tag(arena, type));
+    text_add(out, "enum %s {\n", emit_enum_tag(arena, type));
     for (size_t i = 0; i < type->value_count; i++) {
         text_add(out, "    %s = %d,\n", value_constant(arena, type, &type->values[i]), (int)type->values[i].number);
         highest = type->values[i].number > highest ? type->values[i].number : highest;
@@ -128,7 +129,7 @@ static void declare_fields(struct arena *arena, struct buf *out, const struct mo
     const struct model_field **fields = model_sort_fields(arena, message);
     text_add(out, "/* %s */\nenum {\n", message->full_name);
     for (size_t i = 0; i < message->field_count; i++) {
-        text_add(out, "    %s = %d,\n", field_constant(arena, fields[i]), (int)fields[i]->number);
+        text_add(out, "    %s = %d,\n", emit_field_constant(arena, fields[i]), (int)fields[i]->number);
     }
     text_raw(out, "};\n\n");
 }

@@ -54,6 +54,8 @@ static bool read_parameters(struct emit *emit, const char *text)
             }
         } else if (strncmp(word, "encode=", 7) == 0) {
             emit->encode = word + 7;
+        } else if (strncmp(word, "read=", 5) == 0) {
+            emit->read = word + 5;
         } else if (strncmp(word, "openapi=", 8) == 0) {
             emit->openapi = word + 8;
         } else if (strncmp(word, "reference=", 10) == 0) {
@@ -61,7 +63,7 @@ static bool read_parameters(struct emit *emit, const char *text)
         } else {
             fprintf(stderr,
                     "protoc-gen-qvt: unknown option \"%s\"; known: emit=KIND+KIND, openapi=FILE, "
-                    "reference=FILE, encode=MESSAGE\n",
+                    "reference=FILE, encode=MESSAGE, read=MESSAGE\n",
                     word);
             return false;
         }
@@ -80,6 +82,7 @@ static void run_emitters(struct emit *emit)
         }
     }
     emit_encode(emit);
+    emit_read(emit);
     emit_openapi(emit);
     emit_reference(emit);
 }
@@ -117,6 +120,9 @@ static bool run(struct emit *emit, struct model *model, const Google__Protobuf__
     }
     if (model->error_count == 0 && emit->encode != NULL) {
         emit_check_encode(model, emit->encode);
+    }
+    if (model->error_count == 0 && emit->read != NULL) {
+        emit_check_read(model, emit->read);
     }
     if (model->error_count > 0) {
         return false;

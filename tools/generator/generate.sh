@@ -55,7 +55,8 @@ protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_ou
 protoc -I. --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=methods quark/peer/v1/silo_peer.proto
 
 # shellcheck disable=SC2086
-protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" --qvt_opt=emit=fields,encode=quark.version.v1.SiloInfo \
+protoc -I. -I"$include" -I"$standard" --plugin=protoc-gen-qvt="$plugin" --qvt_out="$out/qvt" \
+    --qvt_opt=emit=fields,encode=quark.version.v1.SiloInfo,read=quark.version.v1.SiloInfo \
     $own $carried google/protobuf/any.proto google/protobuf/duration.proto \
     google/protobuf/timestamp.proto google/protobuf/descriptor.proto google/protobuf/compiler/plugin.proto
 

@@ -1,6 +1,6 @@
 /* protoc-gen-qvt: reads a CodeGeneratorRequest from stdin, writes a CodeGeneratorResponse to stdout.
  *
- *   protoc --qvt_out=DIR [--qvt_opt=emit=KIND+KIND…,openapi=FILE,reference=FILE,encode=MESSAGE] FILE.proto…
+ *   protoc --qvt_out=DIR [--qvt_opt=emit=KIND+KIND…,openapi=FILE,reference=FILE,encode=MESSAGE,read=MESSAGE] FILE.proto…
  *
  * Faults of the input go to stderr as `file:line: error: …`, exit status 1. */
 #include <stdio.h>

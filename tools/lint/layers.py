@@ -141,7 +141,7 @@ def check_quoted(root, path, layer, name):
     # Field numbers and enums of the contract depend on nothing.
     if inside(target, "generated") and target.endswith(".fields.h"):
         return None
-    if layer in REGISTRY and inside(target, "generated") and not target.endswith((".pb-c.h", ".encode.h")):
+    if layer in REGISTRY and inside(target, "generated") and not target.endswith((".pb-c.h", ".encode.h", ".read.h")):
         return f"layer {layer} must not include {target}: only messages"
     if layer_of(target) == layer:
         return None

@@ -92,7 +92,7 @@ static void write_labels(struct targets *targets, const struct listed_silo *silo
     while (wire_next(&info, &field)) {
         if (field.number == SILO_INFO_FIELD_LABELS) {
             qvt_slice name, value;
-            silo_view_entry(field.bytes, &name, &value);
+            wire_read_entry(field.bytes, &name, &value);
             write_label(targets, "__meta_qvt_label_", name, value);
         }
     }
