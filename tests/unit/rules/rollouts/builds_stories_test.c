@@ -294,6 +294,21 @@ static void check_standing(const struct build *build)
             "a build is rejected without evidence, or no longer rejected");
 }
 
+/* A proven build that has the silos with which it once carried all actors may get them all again. If another proven build
+ * helps it, each silo of both gets less than it did then. */
+static bool has_proven_load(const struct build *build)
+{
+    const struct lineup *lineup = &play.lineup;
+    for (const struct build *other = lineup->builds; other < lineup->builds + lineup->count; other++) {
+        const bool has_carried_all = trust_of(other) == PROVEN && other->size > 0 && other->silos.living >= other->size;
+        if (has_carried_all && trust_of(build) == PROVEN &&
+            build->basis_points * other->size <= ALL * build->silos.living) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Each build may be off by one basis point, because shares are rounded. The limit of load cannot hold if more than half of the silos have just stopped. */
 static void check_shares(uint32_t running)
 {
@@ -301,8 +316,7 @@ static void check_shares(uint32_t running)
     uint32_t shares[TRUSTS] = {0}, silos[TRUSTS] = {0}, all = 0;
     const uint32_t size = lineup->remembered_size > lineup->size ? lineup->remembered_size : lineup->size;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        const bool has_carried_all = trust_of(build) == PROVEN && build->size > 0 && build->silos.living >= build->size;
-        require(has_carried_all || 2 * running < size ||
+        require(has_proven_load(build) || 2 * running < size ||
                     build->basis_points * size <= 2 * ALL * build->silos.living + lineup->count * size,
                 "a silo has more than twice its even share");
         require(build->is_idle || build_is_standby(build, lineup) || lineup->size >= build->silos.living,
