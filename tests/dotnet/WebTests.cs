@@ -21,7 +21,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
     public override async Task InitializeAsync()
     {
         await Tracker.StartAsync(durable: false, "--cache-ttl=2s");
-        await Qvtctl($"{FromThePage("policy set")} --keep-current --steps 25%:15s,100%:5s");
+        await Qvtctl(FromThePage("policy set").Replace("5%:10m,25%:5m,50%:5m,100%:5m", "25%:15s,100%:5s", StringComparison.Ordinal));
     }
 
     public override async Task DisposeAsync()

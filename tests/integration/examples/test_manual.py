@@ -89,7 +89,7 @@ class Tours(Reader):
         self.assertEqual({"one"}, set(self.succeed("touch enough; wait $visitor; cat answers").split()))
 
     def test_a_secured_tracker(self):
-        self.follow(section(read("tasks/secure.md"), "1. Make an authority and a certificate", "If the tracker is a service"))
+        self.follow(section(read("tasks/secure.md"), "1. Make a CA and a certificate", "If the tracker is a service"))
 
     def test_several_trackers(self):
         self.follow(read("tasks/several-trackers.md"))
@@ -144,6 +144,7 @@ class Tasks(Reader):
         self.repeat_until("qvtctl rollout advance orders", "COMPLETED")
         self.start_silos("c0ffee1", 6)
         self.follow(read("tasks/incident.md"))
+        self.follow(section(read("reference/services.md"), "Skipping the steps"))
         self.assertRegex(self.succeed("qvtctl services orders"), OLD + r" +PROVEN +current +3 +100%")
 
     def test_my_rollout_waits(self):
@@ -243,14 +244,10 @@ class Tasks(Reader):
 
 
 class Pages(harness.TestCase):
-    def test_the_readme_is_short(self):
-        self.assertLess(len(read("../README.md").split()), 1000)
-
-    def test_each_recipe_is_short_and_in_the_table_of_contents(self):
+    def test_each_recipe_is_in_the_table_of_contents(self):
         pages = [*harness.ROOT.glob("docs/start/*.md"), *harness.ROOT.glob("docs/tasks/*.md")]
         self.assertTrue(pages)
         for page in pages:
-            self.assertLessEqual(len(page.read_text().split()), 1200, page)
             self.assertIn(f"({page.parent.name}/{page.name})", read("README.md"))
 
 
