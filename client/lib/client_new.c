@@ -11,7 +11,7 @@
 #include "client/lib/core/error_log.h"
 #include "client/lib/local/transport.h"
 
-/* Silos with the same list spread over its trackers. */
+/* Spreads the silos that have the same list over its trackers. */
 static void shuffle(const char **endpoints, size_t count)
 {
     for (size_t i = count; i > 1; i--) {
@@ -22,26 +22,38 @@ static void shuffle(const char **endpoints, size_t count)
     }
 }
 
-/* The options name no endpoint. */
+/* Opens the link if the options name no endpoint. */
 static qvt_status open_by_environment(qvt_client *client, const struct environment *environment, qvt_error *error)
 {
     const char *cluster = client->cluster[0] != '\0' ? client->cluster : "default";
     char *text = environment->endpoints; /* cut in place */
     size_t most = text == NULL ? 1 : strlen(text) / 2 + 1;
     const char **endpoints = malloc(most * sizeof *endpoints);
-    qvt_status status = QVT_NO_MEMORY;
-    if (endpoints != NULL) {
-        size_t count = text == NULL ? 0 : trim_list(text, endpoints, most);
-        log_misspelt_variables(client, cluster);
-        shuffle(endpoints, count);
-        status = count > 0                               ? channel_open(client, endpoints, count, environment, error)
-                 : client->options.without_local_tracker ? qvt_error_field(error, "endpoints",
-                                                                           "no tracker is named: set QVT_ENDPOINTS to "
-                                                                           "HOST:PORT")
-                                                         : local_transport_open(&client->link, cluster);
+    if (endpoints == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a client");
+    }
+
+    size_t count = 0;
+    if (text != NULL) {
+        count = trim_list(text, endpoints, most);
+    }
+    log_misspelt_variables(client, cluster);
+    shuffle(endpoints, count);
+
+    qvt_status status;
+    if (count > 0) {
+        status = channel_open(client, endpoints, count, environment, error);
+    } else if (client->options.without_local_tracker) {
+        status = qvt_error_field(error, "endpoints", "no tracker is named: set QVT_ENDPOINTS to HOST:PORT");
+    } else {
+        status = local_transport_open(&client->link, cluster);
     }
     free(endpoints);
-    return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "no memory for a client") : status;
+
+    if (status == QVT_NO_MEMORY) {
+        return qvt_error_set(error, status, NULL, "no memory for a client");
+    }
+    return status;
 }
 
 static qvt_status open_link(qvt_client *client, qvt_error *error)
@@ -52,6 +64,7 @@ static qvt_status open_link(qvt_client *client, qvt_error *error)
         /* The variables are not read, because they may be meant for another tracker. */
         return channel_open(client, options->endpoints, options->endpoint_count, &environment, error);
     }
+
     QVT_TRY(environment_read(&environment, error));
     const qvt_status status = open_by_environment(client, &environment, error);
     environment_free(&environment);

@@ -82,6 +82,7 @@ static void drop_answer(struct cache *cache, struct cached_query *query)
     } else if (query->found != NULL) {
         retire_found(cache, query->found);
     }
+
     query->found = NULL;
     query->choice = NULL;
 }
@@ -91,6 +92,7 @@ static void drop_mirror(struct cache *cache)
     if (cache->mirror == NULL) {
         return;
     }
+
     struct mirror_type *type;
     for (size_t cursor = 0; (type = table_next(&cache->mirror->types, &cursor)) != NULL;) {
         if (type->table != NULL) {
@@ -98,6 +100,7 @@ static void drop_mirror(struct cache *cache)
             type->table = NULL;
         }
     }
+
     mirror_free(cache->mirror);
     cache->mirror = NULL;
 }
@@ -110,6 +113,7 @@ static void prepare_choice(struct cache *cache, struct cached_query *query, stru
     if (choice == NULL) {
         return;
     }
+
     query->choice = choice;
     for (uint32_t slot = 0; choice->count < groups->count; slot++) {
         if (groups->of_slot[slot] != choice->count) {
@@ -125,7 +129,7 @@ static void prepare_choice(struct cache *cache, struct cached_query *query, stru
 }
 
 /* The answer to an invalid find, such as CLOSEST without version, is not kept. */
-static void prepare(struct cache *cache, struct cached_query *query, struct type_table *table)
+static void prepare_answer(struct cache *cache, struct cached_query *query, struct type_table *table)
 {
     drop_answer(cache, query);
     if (query->request.actor_id == NULL || table->groups == NULL) {
@@ -155,25 +159,28 @@ static bool refresh(struct cache *cache)
             retire_push(&cache->replaced, &old->retired, NULL, free_table);
         }
     }
+
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
         struct type_table *table = table_of(cache, query);
         if (table != NULL && (query->found == NULL || query->found->table != table)) {
-            prepare(cache, query, table);
+            prepare_answer(cache, query, table);
         }
     }
     return true;
 }
 
-static void describe(const struct cache *cache, qvt_answer *out)
+static void describe_answer(const struct cache *cache, qvt_answer *out)
 {
     int64_t now_us = monotonic_us();
     const struct snapshot *before = atomic_load_explicit(&cache->snapshot, memory_order_relaxed);
+
     out->cache_ttl_ms = CACHE_TTL_MS;
     out->is_stale = cache->mirror->has_lost_records;
     out->is_aged = cache->is_interrupted || out->is_stale;
     int64_t since_us = out->is_stale ? cache->loss_us : cache->heard_us;
     out->age_ms = out->is_aged ? (uint32_t)((now_us - since_us) / 1000) : 0;
+
     if (cache->shown != NULL && cache->shown->mirror == cache->mirror) {
         out->position = cache->shown->position;
     } else if (before != NULL) {
@@ -200,6 +207,7 @@ static qvt_status new_snapshot(struct snapshot **out, size_t queries, size_t typ
     if (snapshot == NULL) {
         return QVT_NO_MEMORY;
     }
+
     snapshot->queries = (struct snapshot_query *)(void *)(snapshot + 1);
     snapshot->types = (struct snapshot_type *)(void *)(snapshot->queries + query_slots);
     snapshot->query_slots = query_slots;
@@ -227,11 +235,12 @@ static void add_query(struct snapshot *snapshot, struct cached_query *query)
     snapshot->queries[i] = (struct snapshot_query){query->hash, query, query->found, query->choice};
 }
 
-static qvt_status build(struct cache *cache, struct snapshot **out)
+static qvt_status build_snapshot(struct cache *cache, struct snapshot **out)
 {
     struct snapshot *snapshot;
     const struct table *types = &cache->mirror->types;
     QVT_TRY(new_snapshot(&snapshot, cache->query_count, types->count));
+
     struct mirror_type *type;
     for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
         add_type(snapshot, type->table);
@@ -239,7 +248,8 @@ static qvt_status build(struct cache *cache, struct snapshot **out)
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         add_query(snapshot, LIST_ENTRY(node, struct cached_query, node));
     }
-    describe(cache, &snapshot->answer);
+
+    describe_answer(cache, &snapshot->answer);
     *out = snapshot;
     return QVT_OK;
 }
@@ -265,14 +275,16 @@ void cache_acknowledge(struct cache *cache, const qvt_position *position)
 static bool publish(struct cache *cache)
 {
     struct snapshot *snapshot;
-    if (!refresh(cache) || build(cache, &snapshot) != QVT_OK) {
+    if (!refresh(cache) || build_snapshot(cache, &snapshot) != QVT_OK) {
         return false;
     }
+
     struct snapshot *before = atomic_exchange(&cache->snapshot, snapshot);
     if (before != NULL) {
         retire_push(&cache->retired, &before->retired, &before->answer, free_snapshot);
     }
     retire_replaced(cache);
+
     const qvt_client_options *options = &cache->client->options;
     if (options->on_snapshot != NULL) {
         options->on_snapshot(options->data);
@@ -287,13 +299,18 @@ static void on_pace(uv_timer_t *timer);
 static void publish_now(struct cache *cache)
 {
     int64_t began_us = monotonic_us();
-    bool is_done = cache->mirror == NULL || cache->mirror->is_damaged || publish(cache);
+    bool is_done = true;
+    if (cache->mirror != NULL && !cache->mirror->is_damaged) {
+        is_done = publish(cache);
+    }
     int64_t took_us = monotonic_us() - began_us;
+
     cache->is_publishing = !is_done || took_us > REST_LEAST_US;
     cache->is_due = !is_done;
     if (cache->is_publishing) {
         uv_timer_start(&cache->pace, on_pace, 1 + (uint64_t)took_us * REST_FACTOR / 1000, 0);
     }
+
     retire_sweep(&cache->retired);
 }
 
@@ -371,6 +388,7 @@ qvt_status cache_want(struct cache *cache, const char *actor_type)
         cache->wanted.count == CACHE_TYPES_MAX) {
         return QVT_OK;
     }
+
     char *name = strdup(actor_type);
     if (name == NULL || table_add_named(&cache->wanted, name, name) != QVT_OK) {
         free(name);
@@ -392,15 +410,17 @@ static struct cached_query *find_same(const struct cache *cache, const struct ca
 
 /* False: the cache does not keep the query, because it has an equal one or no counter is left. Without a counter,
  * each such find is answered from the table. */
-static bool keep(struct cache *cache, struct cached_query *query)
+static bool keep_query(struct cache *cache, struct cached_query *query)
 {
     struct cached_query *same = find_same(cache, query);
     if (same != NULL) {
         same->extra += query->extra;
-    }
-    if (same != NULL || !reader_counter_take(&query->counter)) {
         return false;
     }
+    if (!reader_counter_take(&query->counter)) {
+        return false;
+    }
+
     query->counted = reader_counter_sum(query->counter);
     list_push_back(&cache->queries, &query->node);
     cache->query_count++;
@@ -419,12 +439,12 @@ void cache_note(struct cached_query *query)
     if (is_wanted && cache_want(cache, actor_type) == QVT_OK) {
         cache_start(cache);
     }
-    if (!is_wanted || !keep(cache, query)) {
+    if (!is_wanted || !keep_query(cache, query)) {
         free(query);
     }
 }
 
-/* How often the query was asked since the last time. */
+/* Returns how often the query was asked since the last call, and resets that count. */
 static uint32_t take_count(struct cached_query *query)
 {
     uint32_t sum = reader_counter_sum(query->counter);
@@ -434,7 +454,8 @@ static uint32_t take_count(struct cached_query *query)
     return finds;
 }
 
-static bool is_idle(struct cached_query *query)
+/* Counts one more report for the query. Returns whether it has been idle for so long that it can be forgotten. */
+static bool age_query(struct cached_query *query)
 {
     bool was_asked = atomic_exchange_explicit(&query->is_asked, false, memory_order_relaxed);
     query->idle_ticks = was_asked ? 0 : query->idle_ticks + 1;
@@ -459,6 +480,7 @@ void cache_report(struct cache *cache)
     qvt_watch *watch = cache->shown == NULL ? NULL : cache->shown->watch;
     const struct silo_copy *silo = cache->client->registration.silo;
     bool is_open = watch != NULL && stream_is_open(&watch->stream);
+
     struct list *next;
     for (struct list *node = cache->queries.next; node != &cache->queries; node = next) {
         struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
@@ -466,10 +488,11 @@ void cache_report(struct cache *cache)
         if (is_open) {
             add_count(&counts, query, silo == NULL ? NULL : silo->options.silo_id);
         }
-        if (is_idle(query)) {
+        if (age_query(query)) {
             forget_query(cache, query);
         }
     }
+
     if (counts.len > 0) {
         /* This fails only if the stream has ended or memory is out. The counts are then lost. */
         (void)!stream_send(&watch->stream, buf_slice(&counts));
@@ -483,8 +506,9 @@ void cache_init(struct cache *cache, qvt_client *client, bool is_on)
 {
     *cache = (struct cache){.client = client, .is_on = is_on, .tick_ms = TICK_MS, .report_us = REPORT_US};
     atomic_init(&cache->snapshot, NULL);
-    atomic_init(&cache->telling, 0);
+    atomic_init(&cache->posted_queries, 0);
     list_init(&cache->queries);
+
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->pace) == 0);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->tick) == 0);
     cache->pace.data = cache;
@@ -507,6 +531,7 @@ void cache_deinit(struct cache *cache)
         reader_counter_give(query->counter);
         free(query);
     }
+
     table_release_all(&cache->wanted, free);
     retire_abandon(&cache->retired);
 }

@@ -65,8 +65,8 @@ struct feed {
 struct cache {
     qvt_client *client;
     _Atomic(struct snapshot *) snapshot; /* NULL: nothing is known yet */
-    _Atomic(uint32_t) telling;           /* finds that the loop thread has not yet noted */
-    _Atomic(uint64_t) incarnation;       /* of the client's silo; 0: it was never registered */
+    _Atomic(uint32_t) posted_queries;    /* how many queries wait for the loop thread */
+    _Atomic(uint64_t) incarnation;       /* the incarnation of the client's silo; 0: it was never registered */
     /* Only the loop thread uses the members below. */
     struct mirror *mirror; /* the snapshot is made from it */
     struct feed *shown;    /* fills the mirror; NULL: none */
@@ -79,7 +79,7 @@ struct cache {
     struct job publishing;
     uv_timer_t pace; /* ends the rest after publishing */
     uv_timer_t tick;
-    int64_t heard_us;      /* when the tracker was last heard, by the monotonic clock */
+    int64_t heard_us;      /* when the tracker last sent a message, by the monotonic clock */
     int64_t loss_us;       /* when the cache last got the records of another store */
     int64_t lost_until_us; /* until then, the mirror keeps what that store lacks; 0: it is not kept any more */
     int64_t reported_us;   /* when the cache last reported its demand */

@@ -23,9 +23,11 @@ struct cached_query *cached_query_new(const qvt_find_request *request)
     if (query == NULL) {
         return NULL;
     }
+
     char *texts = (char *)(query + 1);
     query->hash = cached_query_hash(request);
     query->has_more = find_has_more(request);
+
     query->request = *request;
     query->request.actor_type = copy(&texts, request->actor_type);
     query->key = slot_key_make(qvt_slice_make(query->request.actor_type, type_len));
@@ -34,7 +36,7 @@ struct cached_query *cached_query_new(const qvt_find_request *request)
     query->request.caller = copy(&texts, request->caller);
     query->request.actor_id = find_has_text(request->actor_id) ? "any" : NULL;
     query->request.min_position = NULL;
-    query->request.explain = false; /* an explained find counts as the same find without that */
+    query->request.explain = false; /* a find counts the same with and without explain */
     atomic_init(&query->is_asked, true);
     return query;
 }
@@ -50,11 +52,16 @@ bool cached_query_has_same_more(const struct cached_query *query, const qvt_find
 
 static uint64_t mix_text(uint64_t hash, const char *text)
 {
-    return find_has_text(text) ? text_mix(hash, text_hash(text, strlen(text))) : hash;
+    if (!find_has_text(text)) {
+        return hash;
+    }
+    return text_mix(hash, text_hash(text, strlen(text)));
 }
 
 uint64_t cached_query_hash_more(uint64_t hash, const qvt_find_request *request)
 {
-    hash += request->has_contract_fingerprint ? request->contract_fingerprint : 0;
+    if (request->has_contract_fingerprint) {
+        hash += request->contract_fingerprint;
+    }
     return mix_text(mix_text(hash, request->range), request->caller);
 }

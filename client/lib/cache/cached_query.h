@@ -26,16 +26,16 @@ struct choice {
 
 struct cached_query {
     uint64_t hash;
-    struct slot_key key; /* of the actor type */
+    struct slot_key key; /* the actor type's key for slot_hash */
     bool has_more;       /* the find sets a member that most finds leave out */
     struct list node;    /* in cache.queries */
-    struct job noting;
+    struct job posting;  /* carries the query to the loop thread */
     struct cache *cache;
     struct retired retired;
     qvt_find_request request; /* its texts are in the same block; only actor_id may be NULL */
-    _Atomic(bool) is_asked;   /* since the loop thread looked last */
-    uint32_t counter;         /* of reader_counter_take, once the cache keeps the query */
-    /* Of the loop thread: */
+    _Atomic(bool) is_asked;   /* a find has asked it since the loop thread last looked */
+    uint32_t counter;         /* its counter from reader_counter_take, once the cache keeps the query */
+    /* Only the loop thread uses the members below. */
     uint32_t counted;      /* the counter's sum at the last report */
     uint32_t extra;        /* finds since then that the counter does not have */
     uint32_t idle_ticks;   /* reports in a row without a find */
@@ -65,7 +65,10 @@ static inline const char *find_caller(const qvt_find_request *request, const cha
 
 __attribute__((always_inline)) static inline bool cached_query_text_is(const char *kept, const char *asked)
 {
-    return asked == NULL ? kept[0] == '\0' : strcmp(kept, asked) == 0;
+    if (asked == NULL) {
+        return kept[0] == '\0';
+    }
+    return strcmp(kept, asked) == 0;
 }
 
 /* Whether the find sets one of the members that most finds leave out. */
@@ -75,7 +78,7 @@ static inline bool find_has_more(const qvt_find_request *request)
             (uintptr_t)request->has_no_older) != 0;
 }
 
-/* Compare and hash those members. */
+/* These compare and hash the members that find_has_more looks at. */
 bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked);
 uint64_t cached_query_hash_more(uint64_t hash, const qvt_find_request *request);
 
@@ -87,8 +90,12 @@ static inline uint64_t cached_query_hash(const qvt_find_request *request)
     for (const char *at = request->version; at != NULL && *at != '\0'; at++) {
         rest = rest * 33 + (unsigned char)*at;
     }
+
     const uint64_t hash = text_mix(text_hash(request->actor_type, strlen(request->actor_type)), rest);
-    return find_has_more(request) ? cached_query_hash_more(hash, request) : hash;
+    if (find_has_more(request)) {
+        return cached_query_hash_more(hash, request);
+    }
+    return hash;
 }
 
 /* Whether the find belongs to the query. Its actor_type is not NULL. has_actor: whether the find has an actor id. Finds for

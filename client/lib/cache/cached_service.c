@@ -11,6 +11,7 @@ qvt_status cached_service_new(struct cached_service **out, const char *name, con
     if (service == NULL) {
         return QVT_NO_MEMORY;
     }
+
     list_init(&service->adopting);
     atomic_init(&service->refs, 1);
     service->name = memcpy(service->builds + told->build_count, name, name_size);
@@ -19,9 +20,12 @@ qvt_status cached_service_new(struct cached_service **out, const char *name, con
     service->rollout = told->rollout;
     service->target = told->target;
     service->count = told->build_count;
+
     for (uint32_t i = 0; i < told->build_count; i++) {
         const struct told_build *build = &told->builds[i];
-        service->unnamed = build->is_unnamed ? &service->builds[i] : service->unnamed;
+        if (build->is_unnamed) {
+            service->unnamed = &service->builds[i];
+        }
         service->builds[i].key = build->key;
         service->builds[i].placement = (struct placement_build){
             .service = service,
@@ -35,6 +39,7 @@ qvt_status cached_service_new(struct cached_service **out, const char *name, con
             .is_unnamed = build->is_unnamed,
         };
     }
+
     *out = service;
     return QVT_OK;
 }

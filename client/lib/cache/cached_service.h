@@ -20,7 +20,7 @@ struct cached_service {
     const struct cached_build *unnamed; /* the build of the silos without a service; NULL: it has none */
     struct placement_build unlisted;    /* stands for all builds that the record lacks */
     uint64_t rollout;                   /* the number of the open rollout, or 0 */
-    uint64_t target;                    /* the key of its build */
+    uint64_t target;                    /* the key of that rollout's build */
     size_t count;
     struct cached_build builds[];
 };

@@ -52,6 +52,7 @@ static qvt_status fill(struct version_list *list, const qvt_actor_version *versi
     if (list->parsed == NULL || list->is_parsed == NULL) {
         return QVT_NO_MEMORY;
     }
+
     QVT_TRY(version_set_new(&list->set, versions, count));
     for (size_t i = 0; i < count; i++) {
         qvt_slice text = qvt_slice_text(list->set->versions[i].version);
@@ -69,10 +70,12 @@ qvt_status version_list_get(struct version_list **out, struct version_pool *pool
     while (list != NULL && (list->hash != hash || !has_versions(list, versions, count))) {
         list = list->next;
     }
+
     if (list == NULL) {
         if (pool->count >= 2 * pool->kept + SPARE_MAX) {
             version_pool_trim(pool);
         }
+
         list = calloc(1, sizeof *list);
         if (list == NULL || fill(list, versions, count) != QVT_OK) {
             if (list != NULL) {
@@ -80,12 +83,14 @@ qvt_status version_list_get(struct version_list **out, struct version_pool *pool
             }
             return QVT_NO_MEMORY;
         }
+
         atomic_init(&list->refs, 1);
         list->hash = hash;
         list->next = *bucket;
         *bucket = list;
         pool->count++;
     }
+
     atomic_fetch_add_explicit(&list->refs, 1, memory_order_relaxed);
     *out = list;
     return QVT_OK;
@@ -114,6 +119,7 @@ static void drop(struct version_pool *pool, bool all)
             }
         }
     }
+
     pool->kept = pool->count;
 }
 
@@ -134,7 +140,10 @@ static uint64_t key_of(const qvt_silo_info *info)
     struct build_key key = build_key_begin(qvt_slice_text(info->service), qvt_slice_text(info->build_id));
     for (size_t i = 0; i < info->version_count; i++) {
         char room[SEMVER_TEXT_MAX + 1];
-        const char *version = key.is_named ? pack_plain_version(info->versions[i].version, room) : "";
+        const char *version = "";
+        if (key.is_named) {
+            version = pack_plain_version(info->versions[i].version, room);
+        }
         build_key_add(&key, qvt_slice_text(info->versions[i].actor_type), qvt_slice_text(version));
     }
     return key.value;
@@ -149,6 +158,7 @@ qvt_status cached_silo_new(struct cached_silo **out, struct version_pool *pool, 
     if (silo == NULL) {
         return QVT_NO_MEMORY;
     }
+
     char *texts = (char *)(silo + 1);
     memcpy(texts, info->silo_id, id_size);
     memcpy(texts + id_size, info->address, address_size);
@@ -165,10 +175,12 @@ qvt_status cached_silo_new(struct cached_silo **out, struct version_pool *pool, 
         .unhealthy = info->unhealthy,
     };
     atomic_init(&silo->refs, 1);
+
     if (version_list_get(&silo->versions, pool, info->versions, info->version_count) != QVT_OK) {
         free(silo);
         return QVT_NO_MEMORY;
     }
+
     *out = silo;
     return QVT_OK;
 }

@@ -24,7 +24,7 @@ struct version_list {
 struct version_pool {
     struct version_list *buckets[256];
     size_t count;
-    size_t kept; /* after the last trim */
+    size_t kept; /* the count after the last trim */
 };
 
 /* The list with these versions, with one more reference. NO_MEMORY. */
@@ -54,7 +54,7 @@ struct cached_silo {
     bool unhealthy;
 };
 
-/* NO_MEMORY. */
+/* Copies the silo. The copy has one reference. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status cached_silo_new(struct cached_silo **out, struct version_pool *pool,
                                           const qvt_silo_info *info);
 struct cached_silo *cached_silo_ref(struct cached_silo *silo);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "client/lib/cache/cache.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/watch.h"
@@ -40,8 +41,10 @@ static struct mirror *new_mirror(const struct cache *cache, const struct table *
     if (mirror == NULL) {
         return NULL;
     }
+
     mirror_init(mirror);
     mirror->is_local = qvt_client_is_local(cache->client);
+
     /* The types come in the order of their hashes. In a smaller table, many of them would collide. */
     (void)!table_reserve(&mirror->types, types->count);
     const void *type;
@@ -86,6 +89,7 @@ static void keep_lost_silos(struct feed *feed)
         cache->loss_us = now_us;
         cache->lost_until_us = now_us + (int64_t)ttl_ms(cache) * 1000;
     }
+
     if (cache->mirror != NULL && now_us < cache->lost_until_us) {
         mirror_take_lost(feed->mirror, cache->mirror);
     }
@@ -100,14 +104,17 @@ static void keep_ticking(struct cache *cache)
 {
     bool is_aging = cache->is_interrupted || cache->lost_until_us != 0;
     if (is_aging != cache->ticks_fast || !uv_is_active((uv_handle_t *)&cache->tick)) {
-        uint64_t period_ms = is_aging && TICK_FAST_MS < cache->tick_ms ? TICK_FAST_MS : cache->tick_ms;
+        uint64_t period_ms = cache->tick_ms;
+        if (is_aging) {
+            period_ms = min_u64(period_ms, TICK_FAST_MS);
+        }
         cache->ticks_fast = is_aging;
         uv_timer_start(&cache->tick, on_tick, period_ms, period_ms);
     }
 }
 
-/* Notes a message of the tracker. The snapshot is then only as old as the tracker's own records. */
-static void note_heard(struct feed *feed)
+/* Records that the tracker has sent a message. The snapshot is then only as old as the tracker's own records. */
+static void update_age(struct feed *feed)
 {
     struct cache *cache = feed->cache;
     const uint32_t age_ms = feed->watch->age_ms;
@@ -132,6 +139,7 @@ static void on_reset(void *data, const qvt_watch_reset *reset)
         walk_again(feed);
         return;
     }
+
     if (feed->mirror != cache->mirror) {
         mirror_free(feed->mirror);
     }
@@ -142,13 +150,17 @@ static void on_reset(void *data, const qvt_watch_reset *reset)
 static void on_record(void *data, const qvt_record *record)
 {
     struct feed *feed = data;
-    break_on_error(feed, feed->is_broken ? QVT_OK : mirror_put(feed->mirror, record));
+    if (!feed->is_broken) {
+        break_on_error(feed, mirror_put(feed->mirror, record));
+    }
 }
 
 static void on_state(void *data, const struct told_state *state)
 {
     struct feed *feed = data;
-    break_on_error(feed, feed->is_broken ? QVT_OK : mirror_put_state(feed->mirror, state));
+    if (!feed->is_broken) {
+        break_on_error(feed, mirror_put_state(feed->mirror, state));
+    }
 }
 
 static void on_removed(void *data, const qvt_record_key *key)
@@ -173,6 +185,7 @@ static void show(struct feed *feed)
     if (feed->mirror != cache->mirror) {
         keep_lost_silos(feed);
     }
+
     if (feed == cache->next) {
         cache->next = NULL;
         if (cache->shown != NULL) {
@@ -183,6 +196,7 @@ static void show(struct feed *feed)
         cache->heard_us = monotonic_us();
         cache_start(cache);
     }
+
     cache_show(cache, feed->mirror);
     keep_ticking(cache);
 }
@@ -193,16 +207,17 @@ static void on_walk_end(void *data, const qvt_position *position)
     if (feed->is_broken) {
         return;
     }
+
     feed->position = *position;
     version_pool_trim(&feed->mirror->pool);
-    note_heard(feed);
+    update_age(feed);
     show(feed);
 }
 
-static void move_on(struct feed *feed, const qvt_position *position)
+static void advance_position(struct feed *feed, const qvt_position *position)
 {
     feed->position = *position;
-    note_heard(feed);
+    update_age(feed);
     if (feed->mirror == feed->cache->mirror) {
         cache_publish(feed->cache);
     }
@@ -218,14 +233,15 @@ static void on_change(void *data, const qvt_change *change)
     for (size_t i = 0; i < change->delete_count; i++) {
         mirror_remove(feed->mirror, &change->deletes[i]);
     }
+
     if (!feed->is_broken) {
-        move_on(feed, &change->position);
+        advance_position(feed, &change->position);
     }
 }
 
 static void on_progress(void *data, const qvt_position *position)
 {
-    move_on(data, position);
+    advance_position(data, position);
 }
 
 static void on_interrupted(void *data, const qvt_error *why)
@@ -250,12 +266,14 @@ static void on_closed(void *data, const qvt_error *error)
         cache->is_refused = true;
         qvt_watch_close(feed->watch);
     }
+
     if (cache->shown == feed) {
         cache->shown = NULL;
     }
     if (cache->next == feed) {
         cache->next = NULL;
     }
+
     free_feed(feed);
     if (is_refused && cache->shown == NULL) {
         cache_unpublish(cache);
@@ -270,11 +288,17 @@ static void on_tick(uv_timer_t *timer)
         cache->reported_us = now;
         cache_report(cache);
     }
-    cache->is_interrupted = cache->is_interrupted || (cache->shown != NULL && now - cache->heard_us > SILENCE_US);
+
+    if (cache->shown != NULL && now - cache->heard_us > SILENCE_US) {
+        cache->is_interrupted = true;
+    }
+
+    /* The lost silos have had a lease time to register again. A new walk removes those that have not. */
     if (cache->lost_until_us != 0 && cache->lost_until_us <= now && cache->shown != NULL && !cache->is_interrupted) {
         cache->lost_until_us = 0;
         walk_again(cache->shown);
     }
+
     if (cache->is_interrupted || cache->lost_until_us != 0) {
         cache_publish(cache);
     }
@@ -289,16 +313,19 @@ static qvt_status open_watch(struct feed *feed)
     if (names == NULL) {
         return QVT_NO_MEMORY;
     }
+
     struct mirror_type *type;
     for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
         names[options.actor_type_count++] = type->name;
     }
     options.actor_types = names;
+
     /* With its own id in the filter, a silo learns of its drain at once, even if it does not watch its own types. */
     const struct silo_copy *silo = feed->cache->client->registration.silo;
     const char *const own_id = silo == NULL ? NULL : silo->options.silo_id;
     options.silo_ids = &own_id;
     options.silo_id_count = own_id != NULL;
+
     options.silence_ms = SILENCE_US / 1000;
     options.acknowledges_by_hand = true;
     options.on_reset = on_reset;
@@ -310,6 +337,7 @@ static qvt_status open_watch(struct feed *feed)
     options.on_interrupted = on_interrupted;
     options.on_closed = on_closed;
     options.data = feed;
+
     qvt_status status = watch_open_for_finds(&feed->watch, feed->cache->client, &options, on_state);
     free(names);
     return status;
@@ -323,10 +351,12 @@ void cache_start(struct cache *cache)
         cache->client->is_leaving) {
         return;
     }
+
     struct feed *feed = calloc(1, sizeof *feed);
     if (feed == NULL) {
         return;
     }
+
     feed->cache = cache;
     feed->type_count = cache->wanted.count;
     feed->mirror = new_mirror(cache, &cache->wanted, cache_wanted_name);
@@ -334,5 +364,6 @@ void cache_start(struct cache *cache)
         free_feed(feed);
         return;
     }
+
     cache->next = feed;
 }

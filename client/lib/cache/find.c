@@ -15,6 +15,7 @@
 #include "base/backoff.h"
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "client/lib/cache/lookup.h"
 #include "client/lib/codec/decode.h"
 #include "client/lib/codec/pack.h"
@@ -29,14 +30,14 @@
 /* ---- asking the tracker ---- */
 
 /* A find that was sent to the tracker. */
-struct finding {
+struct remote_find {
     struct query query;
     struct found *found; /* filled from the tracker's answer */
     qvt_answer answer;
     bool has_home;
     qvt_home home;
-    const qvt_find_request *request; /* while it is being encoded */
-    uint32_t limit;                  /* of the request */
+    const qvt_find_request *request; /* valid until the request is encoded */
+    uint32_t limit;                  /* the limit that the application asked for */
     qvt_find_done *on_done;
     void *data;
 };
@@ -57,44 +58,53 @@ static bool read_dropped(pb_istream_t *stream, const pb_field_t *field, void **a
 
 static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error)
 {
-    struct finding *finding = LIST_ENTRY(query, struct finding, query);
-    struct found *found = finding->found;
+    struct remote_find *remote_find = LIST_ENTRY(query, struct remote_find, query);
+    struct found *found = remote_find->found;
     struct decode_list silos = {.count = 0}, dropped = {.count = 0};
     const char *store_id = "";
     void *array;
+
     quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
     response.position.store_id = decode_text(&store_id);
     response.silos = decode_each(read_silo, &silos);
     response.dropped = decode_each(read_dropped, &dropped);
     QVT_TRY(
         decode_message(answer, &found->arena, quark_version_v1_FindCompatibleSilosResponse_fields, &response, error));
+
     QVT_TRY(decode_list_flatten(&silos, &found->arena, sizeof(qvt_found_silo), &array));
     found->silos = array;
     found->count = silos.count;
     QVT_TRY(decode_list_flatten(&dropped, &found->arena, sizeof(qvt_dropped_silo), &array));
     found->dropped = array;
     found->dropped_count = dropped.count;
+
     int reason = decode_enum((int)response.empty_reason, QVT_EMPTY_NO_HOME);
-    found->empty_reason = silos.count > 0 ? QVT_EMPTY_NOT
-                          : reason > 0    ? (qvt_empty_reason)reason
-                                          : QVT_EMPTY_NONE_ELIGIBLE;
+    if (silos.count > 0) {
+        found->empty_reason = QVT_EMPTY_NOT;
+    } else if (reason > 0) {
+        found->empty_reason = (qvt_empty_reason)reason;
+    } else {
+        found->empty_reason = QVT_EMPTY_NONE_ELIGIBLE;
+    }
     found->is_other_version = response.other_version;
+
     const bool is_here = silos.count > 0 && found->silos[0].incarnation == query->client->registration.held.incarnation;
     query->is_aged = response.has_age;
-    finding->has_home = response.has_home;
-    finding->home = (qvt_home){response.home.term, response.home.slot, response.home.moving, is_here};
+    remote_find->has_home = response.has_home;
+    remote_find->home = (qvt_home){response.home.term, response.home.slot, response.home.moving, is_here};
     decode_answer(&response.position, store_id, &response.cache_ttl, response.has_age ? &response.age : NULL,
-                  &finding->answer);
+                  &remote_find->answer);
     return QVT_OK;
 }
 
 static qvt_status encode(struct query *query, struct buf *out)
 {
-    const qvt_find_request *find = LIST_ENTRY(query, struct finding, query)->request;
+    const qvt_find_request *find = LIST_ENTRY(query, struct remote_find, query)->request;
     char silo_id[FACTS_SILO_ID_MAX + 1];
     char version[SEMVER_TEXT_MAX + 1];
     quark_version_v1_FindCompatibleSilosRequest request = quark_version_v1_FindCompatibleSilosRequest_init_zero;
     facts_read_silo_id(&query->client->facts, silo_id);
+
     request.cluster = pack_text(query->client->cluster);
     request.actor_type = pack_text(find->actor_type);
     request.version = pack_text(pack_plain_version(find->version, version));
@@ -114,69 +124,75 @@ static qvt_status encode(struct query *query, struct buf *out)
         request.has_min_position = true;
         request.min_position = pack_position(find->min_position);
     }
+
     return pack_message(out, quark_version_v1_FindCompatibleSilosRequest_fields, &request);
 }
 
-static void free_finding(struct finding *finding)
+static void free_remote_find(struct remote_find *remote_find)
 {
-    query_deinit(&finding->query);
-    found_unref(finding->found);
-    free(finding);
+    query_deinit(&remote_find->query);
+    found_unref(remote_find->found);
+    free(remote_find);
+}
+
+/* NO_MEMORY: *out stays NULL. */
+static qvt_status make_result(qvt_find_result **out, const struct remote_find *remote_find)
+{
+    QVT_TRY(result_new(out, found_ref(remote_find->found), &remote_find->answer));
+    (*out)->has_home = remote_find->has_home;
+    (*out)->home = remote_find->home;
+    return silence_order(&remote_find->query.client->silences, remote_find->limit, out);
 }
 
 static void on_answered(struct query *query, const qvt_error *error)
 {
-    struct finding *finding = LIST_ENTRY(query, struct finding, query);
+    struct remote_find *remote_find = LIST_ENTRY(query, struct remote_find, query);
     qvt_find_result *result = NULL;
     qvt_error end = *error;
-    if (end.status == QVT_OK && result_new(&result, found_ref(finding->found), &finding->answer) != QVT_OK) {
+    if (end.status == QVT_OK && make_result(&result, remote_find) != QVT_OK) {
         qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
-    if (result != NULL) {
-        result->has_home = finding->has_home;
-        result->home = finding->home;
-    }
-    if (result != NULL && silence_order(&query->client->silences, finding->limit, &result) != QVT_OK) {
-        qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
-    }
-    finding->on_done(finding->data, result, &end);
-    free_finding(finding);
+
+    remote_find->on_done(remote_find->data, result, &end);
+    free_remote_find(remote_find);
 }
 
 /* NULL: out of memory. */
-static struct finding *new_finding(void)
+static struct remote_find *new_remote_find(void)
 {
-    struct finding *finding = calloc(1, sizeof *finding);
+    struct remote_find *remote_find = calloc(1, sizeof *remote_find);
     struct found *found = calloc(1, sizeof *found);
-    if (finding == NULL || found == NULL) {
-        free(finding);
+    if (remote_find == NULL || found == NULL) {
+        free(remote_find);
         free(found);
         return NULL;
     }
+
     atomic_init(&found->refs, 1);
     arena_init(&found->arena, DECODE_MEMORY_MAX);
-    finding->found = found;
-    finding->query.method = METHOD(FIND_COMPATIBLE_SILOS);
-    finding->query.encode = encode;
-    finding->query.decode = decode;
-    finding->query.on_done = on_answered;
-    return finding;
+    remote_find->found = found;
+    remote_find->query.method = METHOD(FIND_COMPATIBLE_SILOS);
+    remote_find->query.encode = encode;
+    remote_find->query.decode = decode;
+    remote_find->query.on_done = on_answered;
+    return remote_find;
 }
 
-/* Asks the tracker. */
-static qvt_status ask(struct call *call, const qvt_find_request *request, qvt_find_done *on_done, void *data)
+static qvt_status ask_tracker(struct call *call, const qvt_find_request *request, qvt_find_done *on_done, void *data)
 {
-    struct finding *finding = new_finding();
-    if (finding == NULL) {
+    struct remote_find *remote_find = new_remote_find();
+    if (remote_find == NULL) {
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
-    finding->request = request;
-    finding->limit = request->limit;
-    finding->on_done = on_done;
-    finding->data = data;
-    qvt_status status = query_start(&finding->query, call);
+
+    remote_find->request = request;
+    remote_find->limit = request->limit;
+    remote_find->on_done = on_done;
+    remote_find->data = data;
+
+    qvt_status status = query_start(&remote_find->query, call);
     if (status != QVT_OK) {
-        free_finding(finding);
+        free_remote_find(remote_find);
     }
     return status;
 }
@@ -220,12 +236,14 @@ static struct pursuit *new_pursuit(const struct call *call, const qvt_find_reque
     if (pursuit == NULL) {
         return NULL;
     }
+
     *pursuit =
         (struct pursuit){.client = call->client, .request = *request, .pause_ms = 1, .on_done = on_done, .data = data};
     pursuit->end_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
     pursuit->trace = trace_read(qvt_slice_text(call->traceparent));
     list_init(&pursuit->node);
     arena_init(&pursuit->arena, SIZE_MAX / 2);
+
     qvt_find_request *copy = &pursuit->request;
     const char **const texts[] = {&copy->actor_type, &copy->version, &copy->range, &copy->actor_id, &copy->caller};
     copy->size = sizeof *copy;
@@ -254,6 +272,7 @@ static void end_with_last(struct pursuit *pursuit)
         qvt_find_result_free(pursuit->last);
         pursuit->last = NULL;
     }
+
     list_remove(&pursuit->node);
     uv_close((uv_handle_t *)&pursuit->timer, on_timer_closed);
     pursuit->on_done(pursuit->data, pursuit->last, &error);
@@ -272,6 +291,7 @@ static void on_pause_over(uv_timer_t *timer)
     call.timeout_ms = left_ms(pursuit);
     call.fail_fast = true;
     call.traceparent = pursuit->trace.parent;
+
     list_remove(&pursuit->node);
     if (call.timeout_ms == 0 ||
         qvt_client_find_async(pursuit->client, &pursuit->request, &call, on_pursuit_result, pursuit) != QVT_OK) {
@@ -283,7 +303,7 @@ static void begin_pause(struct pursuit *pursuit)
 {
     const uint32_t most_ms = left_ms(pursuit);
     list_push_back(&pursuit->client->pursuits, &pursuit->node);
-    uv_timer_start(&pursuit->timer, on_pause_over, pursuit->pause_ms < most_ms ? pursuit->pause_ms : most_ms, 0);
+    uv_timer_start(&pursuit->timer, on_pause_over, min_u32(pursuit->pause_ms, most_ms), 0);
     pursuit->pause_ms = backoff_next_ms(pursuit->pause_ms, 1, PAUSE_MAX_MS);
 }
 
@@ -300,10 +320,13 @@ static void on_pursuit_result(void *data, qvt_find_result *result, const qvt_err
         uv_timer_init(&pursuit->client->loop.uv, &pursuit->timer);
         pursuit->timer.data = pursuit;
     }
+
+    /* If an attempt fails, the result of the previous one stays. */
     if (result != NULL) {
         qvt_find_result_free(pursuit->last);
         pursuit->last = result;
     }
+
     if (result_is_moving(pursuit->last) && !pursuit->client->is_leaving) {
         begin_pause(pursuit);
     } else {
@@ -325,15 +348,19 @@ static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt
 {
     qvt_find_request wider;
     const uint32_t limit = request->limit;
+
+    /* Silent silos go to the end of the result, so more silos are needed to fill the limit. */
     if (silence_is_known(&client->silences)) {
         wider = *request;
         wider.limit = silence_limit(&client->silences, request);
         request = &wider;
     }
+
     *out = prepared_find(&client->cache, request, find_has_text(request->actor_id));
     if (*out == NULL && !cache_find(&client->cache, request, out, error)) {
         return false;
     }
+
     if (request == &wider && *out != NULL && silence_order(&client->silences, limit, out) != QVT_OK) {
         qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
@@ -364,25 +391,42 @@ static qvt_status deliver(struct call *call, qvt_find_result *result, qvt_find_d
         qvt_find_result_free(result);
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
+
     *delivery = (struct delivery){{.run = on_deliver}, result, on_done, data};
     loop_post(&call->client->loop, &delivery->job);
     return QVT_OK;
 }
 
+/* Without a result from the snapshot, any actor may turn out to be moving. */
+static bool may_be_moving(const qvt_find_request *request, const qvt_find_result *result)
+{
+    if (result == NULL) {
+        return request->actor_id != NULL;
+    }
+    return result_is_moving(result);
+}
+
 /* Takes over the snapshot's result and passes it to on_done. If the result is NULL, asks the tracker instead. */
-static qvt_status begin(struct call *call, const qvt_find_request *request, qvt_find_result *result,
-                        qvt_find_done *on_done, void *data)
+static qvt_status begin_find(struct call *call, const qvt_find_request *request, qvt_find_result *result,
+                             qvt_find_done *on_done, void *data)
 {
     struct pursuit *pursuit = NULL;
-    if (!call->fail_fast && (result == NULL ? request->actor_id != NULL : result_is_moving(result))) {
-        data = pursuit = new_pursuit(call, request, on_done, data);
-        on_done = on_pursuit_result;
+    if (!call->fail_fast && may_be_moving(request, result)) {
+        pursuit = new_pursuit(call, request, on_done, data);
         if (pursuit == NULL) {
             qvt_find_result_free(result);
             return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
         }
+        on_done = on_pursuit_result;
+        data = pursuit;
     }
-    const qvt_status status = result == NULL ? ask(call, request, on_done, data) : deliver(call, result, on_done, data);
+
+    qvt_status status;
+    if (result == NULL) {
+        status = ask_tracker(call, request, on_done, data);
+    } else {
+        status = deliver(call, result, on_done, data);
+    }
     if (status != QVT_OK) {
         free_pursuit(pursuit);
     }
@@ -411,15 +455,18 @@ __attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_clie
     struct call call;
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     QVT_TRY(read_find(&call, client, options, &request, given));
+
     if (find_cached(client, &request, out, call.error) &&
         (*out == NULL || !result_is_moving(*out) || call.fail_fast || loop_is_current(&client->loop))) {
         return call_finish(&call);
     }
+
+    /* The caller waits, either for the tracker or for the end of the actor's move. */
     qvt_find_result *moving = *out;
     *out = NULL;
     QVT_TRY(call_allow(&call, true));
     call_prepare(&call);
-    QVT_TRY(call_wait(&call, begin(&call, &request, moving, on_waited, &call)));
+    QVT_TRY(call_wait(&call, begin_find(&call, &request, moving, on_waited, &call)));
     *out = call.result;
     return QVT_OK;
 }
@@ -428,12 +475,15 @@ __attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_clie
 __attribute__((always_inline)) static inline qvt_status find_quickly(qvt_find_result **out, qvt_client *client,
                                                                      const qvt_find_request *request, bool has_actor)
 {
-    const bool is_plain = !client_is_foreign(client) && !silence_is_known(&client->silences);
-    qvt_find_result *result = is_plain ? prepared_find(&client->cache, request, has_actor) : NULL;
+    qvt_find_result *result = NULL;
+    if (!client_is_foreign(client) && !silence_is_known(&client->silences)) {
+        result = prepared_find(&client->cache, request, has_actor);
+    }
     if (result == NULL || result_is_moving(result)) {
         qvt_find_result_free(result);
         return find(out, client, request, NULL);
     }
+
     *out = result;
     return QVT_OK;
 }
@@ -453,14 +503,17 @@ __attribute__((noinline, flatten)) static qvt_status find_silos(qvt_find_result 
 
 static qvt_status find_without_options(qvt_find_result **out, qvt_client *client, const qvt_find_request *request)
 {
-    return find_has_text(request->actor_id) ? find_actor(out, client, request) : find_silos(out, client, request);
+    if (find_has_text(request->actor_id)) {
+        return find_actor(out, client, request);
+    }
+    return find_silos(out, client, request);
 }
 
 /* The size of qvt_find_request in programs that were compiled with the first headers. */
 #define FIRST_REQUEST_SIZE offsetof(qvt_find_request, caller)
 
-__attribute__((noinline)) static qvt_status find_for_first(qvt_find_result **out, qvt_client *client,
-                                                           const qvt_find_request *given)
+__attribute__((noinline)) static qvt_status find_with_first_size(qvt_find_result **out, qvt_client *client,
+                                                                 const qvt_find_request *given)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     memcpy(&request, given, FIRST_REQUEST_SIZE);
@@ -474,7 +527,10 @@ qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client, const qvt_
     if (size == sizeof *request) {
         return find_without_options(out, client, request);
     }
-    return size == FIRST_REQUEST_SIZE ? find_for_first(out, client, request) : find(out, client, request, call);
+    if (size == FIRST_REQUEST_SIZE) {
+        return find_with_first_size(out, client, request);
+    }
+    return find(out, client, request, call);
 }
 
 qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *given, const qvt_call_options *options,
@@ -485,8 +541,10 @@ qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *giv
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     QVT_TRY(read_find(&call, client, options, &request, given));
     QVT_TRY(call_allow(&call, false));
-    if (!find_cached(client, &request, &result, call.error) || call.error->status == QVT_OK) {
-        (void)!begin(&call, &request, result, on_done, data);
+
+    const bool is_cached = find_cached(client, &request, &result, call.error);
+    if (!is_cached || call.error->status == QVT_OK) {
+        (void)!begin_find(&call, &request, result, on_done, data);
     }
     return call_finish(&call);
 }

@@ -72,6 +72,7 @@ static qvt_status build(struct found **out, struct type_table *table, const stru
     if (found == NULL) {
         return QVT_NO_MEMORY;
     }
+
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
     qvt_dropped_silo *dropped_silos = (qvt_dropped_silo *)(void *)(silos + sorting->chosen);
     for (uint32_t i = 0; i < sorting->chosen; i++) {
@@ -80,6 +81,7 @@ static qvt_status build(struct found **out, struct type_table *table, const stru
     if (explain) {
         fill_dropped(dropped_silos, table, sorting);
     }
+
     *found = (struct found){
         .silos = silos,
         .count = sorting->chosen,
@@ -91,6 +93,7 @@ static qvt_status build(struct found **out, struct type_table *table, const stru
     };
     atomic_init(&found->refs, 1);
     arena_init(&found->arena, 0);
+
     *out = found;
     return QVT_OK;
 }
@@ -103,14 +106,20 @@ static qvt_status judge_holders(struct found **out, struct type_table *table, co
     if (found == NULL) {
         return QVT_NO_MEMORY;
     }
+
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
     qvt_empty_reason *verdicts = (qvt_empty_reason *)(void *)(silos + table->count + 1);
     for (uint32_t i = 0; i < table->count; i++) {
         verdicts[i] = (qvt_empty_reason)home_judge(question, &table->candidates[i]);
-        silos[i] = verdicts[i] == QVT_EMPTY_NOT ? type_host_show(&table->hosts[i]) : (qvt_found_silo){.incarnation = 0};
+        if (verdicts[i] == QVT_EMPTY_NOT) {
+            silos[i] = type_host_show(&table->hosts[i]);
+        } else {
+            silos[i] = (qvt_found_silo){.incarnation = 0};
+        }
     }
     silos[table->count] = (qvt_found_silo){.incarnation = 0};
     verdicts[table->count] = (qvt_empty_reason)home_judge(question, NULL);
+
     *found = (struct found){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
     atomic_init(&found->refs, 1);
     arena_init(&found->arena, 0);
@@ -124,15 +133,18 @@ static qvt_status place(struct found **out, struct type_table *table, const stru
     if (table->slots != NULL && request->actor_id != NULL && request->actor_id[0] != '\0') {
         return judge_holders(out, table, question);
     }
+
     struct sorting sorting = {.chosen = 0};
     sorting.order = malloc((table->count + (size_t)1) * (sizeof *sorting.order + sizeof *sorting.drops));
     if (sorting.order == NULL) {
         return QVT_NO_MEMORY;
     }
     sorting.drops = (enum proto_drop_reason *)(void *)(sorting.order + table->count + 1);
+
     placement_answer(question, table->candidates, table->count, sorting.order, sorting.drops, &sorting.chosen,
                      &sorting.empty);
     sorting.is_other_version = placement_is_other_version(question, table->candidates, sorting.order, sorting.chosen);
+
     qvt_status status = build(out, table, &sorting, request->explain);
     free(sorting.order);
     return status;
@@ -143,7 +155,10 @@ qvt_status found_answer(struct found **out, struct type_table *table, const qvt_
     struct placement_asked asked;
     QVT_TRY(found_read_question(&asked, table, request, error));
     qvt_status status = place(out, table, &asked.question, request);
-    return status == QVT_OK ? QVT_OK : qvt_error_set(error, status, NULL, "no memory for the result");
+    if (status != QVT_OK) {
+        return qvt_error_set(error, status, NULL, "no memory for the result");
+    }
+    return QVT_OK;
 }
 
 qvt_status found_answer_for(struct found **out, struct type_table *table, const qvt_find_request *request,

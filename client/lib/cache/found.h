@@ -20,20 +20,21 @@ struct found {
     size_t dropped_count;
     qvt_empty_reason empty_reason;
     bool is_other_version;
-    /* Only for the actors of a type with homes. verdicts and silos then have an entry for each host of the table, and one for
-     * no host. A verdict says why the caller does not get that host as a holder; its silo is then zeroed. found_locate picks one. */
+    /* Set only for the actors of a type with homes. verdicts and silos then have an entry for each host of the table,
+     * and one for no host. A verdict says why the caller does not get that host as a holder; its silo is then zeroed.
+     * found_locate picks one entry. */
     const qvt_empty_reason *verdicts;
     struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
     struct arena arena;       /* unused with a table */
-    struct found *base;       /* from which silos and texts are borrowed; NULL: from none */
+    struct found *base;       /* the found that this one borrows from; may be NULL */
 };
 
 /* Makes the placement_question from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be NULL. */
 QVT_MUST_CHECK qvt_status found_read_question(struct placement_asked *out, const struct type_table *table,
                                               const qvt_find_request *request, qvt_error *error);
 
-/* Answers the request from the table by the rules of docs/reference/versions.md, as the tracker would; keeps its own reference to
- * the table. INVALID_ARGUMENT, NO_MEMORY, in the error too, which may be NULL. */
+/* Answers the request from the table by the rules of docs/reference/versions.md, as the tracker would. The found keeps
+ * its own reference to the table. INVALID_ARGUMENT or NO_MEMORY, which *error gets too; error may be NULL. */
 QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *table, const qvt_find_request *request,
                                        qvt_error *error);
 

@@ -14,7 +14,7 @@
 #include "rules/placement_request.h"
 #include "rules/rollouts/rollout.h"
 
-enum { TELLING_MAX = 256 };
+enum { POSTED_QUERIES_MAX = 256 };
 
 /* ---- prepared answers: the less usual cases ---- */
 
@@ -43,7 +43,10 @@ struct found *prepared_choose(const struct snapshot_query *slot, qvt_slice actor
 qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found *found)
 {
     qvt_find_result *result;
-    return result_new(&result, found_ref(found), &snapshot->answer) == QVT_OK ? result : NULL;
+    if (result_new(&result, found_ref(found), &snapshot->answer) != QVT_OK) {
+        return NULL;
+    }
+    return result;
 }
 
 /* ---- answers from the table of a type ---- */
@@ -68,6 +71,7 @@ struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_reques
     if (reader == NULL) {
         return NULL;
     }
+
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
     if (snapshot != NULL && snapshot_reaches(snapshot, request->min_position)) {
@@ -81,25 +85,28 @@ struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_reques
     return table;
 }
 
-static void on_noting(struct job *job)
+static void on_query_posted(struct job *job)
 {
-    struct cached_query *query = LIST_ENTRY(job, struct cached_query, noting);
-    atomic_fetch_sub_explicit(&query->cache->telling, 1, memory_order_relaxed);
+    struct cached_query *query = LIST_ENTRY(job, struct cached_query, posting);
+    atomic_fetch_sub_explicit(&query->cache->posted_queries, 1, memory_order_relaxed);
     cache_note(query);
 }
 
 void cache_tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered)
 {
-    bool may_tell = atomic_fetch_add_explicit(&cache->telling, 1, memory_order_relaxed) < TELLING_MAX;
-    struct cached_query *query = may_tell ? cached_query_new(request) : NULL;
-    if (query == NULL) {
-        atomic_fetch_sub_explicit(&cache->telling, 1, memory_order_relaxed);
-    } else {
-        query->noting.run = on_noting;
-        query->cache = cache;
-        query->extra = is_answered ? 1 : 0;
-        loop_post(&cache->client->loop, &query->noting);
+    struct cached_query *query = NULL;
+    if (atomic_fetch_add_explicit(&cache->posted_queries, 1, memory_order_relaxed) < POSTED_QUERIES_MAX) {
+        query = cached_query_new(request);
     }
+    if (query == NULL) {
+        atomic_fetch_sub_explicit(&cache->posted_queries, 1, memory_order_relaxed);
+        return;
+    }
+
+    query->posting.run = on_query_posted;
+    query->cache = cache;
+    query->extra = is_answered ? 1 : 0;
+    loop_post(&cache->client->loop, &query->posting);
 }
 
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
@@ -110,11 +117,13 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
         !find_has_valid_caller(request)) {
         return false;
     }
+
     struct type_table *table = cache_borrow_table(cache, request, &answer);
     if (table == NULL) {
         cache_tell_loop(cache, request, false);
         return false;
     }
+
     qvt_status status = found_answer(&found, table, request, error);
     type_table_unref(table);
     if (status == QVT_OK) {
@@ -125,6 +134,7 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
         const uint32_t index = rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
         found_locate(found, index, atomic_load(&cache->incarnation), *out);
     }
+
     if (status == QVT_NO_MEMORY) {
         qvt_error_set(error, status, NULL, "no memory for the result");
     }
@@ -144,8 +154,11 @@ static struct cached_silo *find_host(const struct type_table *table, const char 
         if (order == 0) {
             return table->hosts[middle].silo;
         }
-        low = order < 0 ? middle + 1 : low;
-        high = order < 0 ? high : middle;
+        if (order < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
     return NULL;
 }
@@ -155,7 +168,11 @@ static struct cached_silo *find_silo(const struct snapshot *snapshot, const char
 {
     for (size_t i = 0; i < snapshot->type_slots; i++) {
         const struct type_table *table = snapshot->types[i].table;
-        struct cached_silo *silo = table == NULL ? NULL : find_host(table, silo_id);
+        if (table == NULL) {
+            continue;
+        }
+
+        struct cached_silo *silo = find_host(table, silo_id);
         if (silo != NULL) {
             return silo;
         }
@@ -165,11 +182,15 @@ static struct cached_silo *find_silo(const struct snapshot *snapshot, const char
 
 struct cached_silo *cache_silo(struct cache *cache, const char *silo_id, qvt_answer *answer)
 {
-    struct cached_silo *silo = NULL;
-    struct reader *reader = cache->is_on ? reader_of_thread() : NULL;
+    if (!cache->is_on) {
+        return NULL;
+    }
+    struct reader *reader = reader_of_thread();
     if (reader == NULL) {
         return NULL;
     }
+
+    struct cached_silo *silo = NULL;
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
     if (snapshot != NULL) {

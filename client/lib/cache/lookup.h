@@ -23,7 +23,7 @@ static inline bool snapshot_reaches(const struct snapshot *snapshot, const qvt_p
 
 /* ---- the less usual cases, in lookup.c ---- */
 
-/* Finds the query by its hash, and notes its slot as the reader's guess. NULL: it was not asked before. */
+/* Finds the query by its hash, and stores its slot as the reader's guess. NULL: it was not asked before. */
 const struct snapshot_query *prepared_search(struct reader *reader, const struct snapshot *snapshot,
                                              const qvt_find_request *request);
 
@@ -70,10 +70,16 @@ static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct re
     if (!actor_id_is_valid(actor_id)) {
         return NULL;
     }
+
     struct found *found = slot->found;
     if (found->verdicts == NULL) {
-        return prepared_hold(reader, snapshot, slot->choice == NULL ? found : prepared_choose(slot, actor_id));
+        if (slot->choice != NULL) {
+            found = prepared_choose(slot, actor_id);
+        }
+        return prepared_hold(reader, snapshot, found);
     }
+
+    /* The type has homes, so the answer is the holder of the actor's slot. */
     const uint32_t index = slot_hash(&slot->query->key, actor_id) % ROLLOUT_SLOTS;
     qvt_find_result *result = prepared_hold(reader, snapshot, found);
     if (result != NULL) {
@@ -100,14 +106,23 @@ static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find
     if (reader == NULL) {
         return NULL;
     }
+
     qvt_find_result *result = NULL;
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
-    const struct snapshot_query *slot = snapshot == NULL ? NULL : prepared_query(reader, snapshot, request, has_actor);
-    if (slot != NULL && slot->found != NULL && snapshot_reaches(snapshot, request->min_position)) {
-        result = has_actor ? prepared_for_actor(cache, reader, snapshot, slot, request->actor_id)
-                           : prepared_hold(reader, snapshot, slot->found);
+    const struct snapshot_query *slot = NULL;
+    if (snapshot != NULL) {
+        slot = prepared_query(reader, snapshot, request, has_actor);
     }
+
+    if (slot != NULL && slot->found != NULL && snapshot_reaches(snapshot, request->min_position)) {
+        if (has_actor) {
+            result = prepared_for_actor(cache, reader, snapshot, slot, request->actor_id);
+        } else {
+            result = prepared_hold(reader, snapshot, slot->found);
+        }
+    }
+
     if (result != NULL) {
         prepared_count(reader, slot->query);
     }

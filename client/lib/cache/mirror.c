@@ -103,12 +103,14 @@ qvt_status mirror_add_type(struct mirror *mirror, const char *actor_type)
     if (mirror_type(mirror, actor_type) != NULL) {
         return QVT_OK;
     }
+
     struct mirror_type *type = calloc(1, sizeof *type + size);
     if (type == NULL) {
         return QVT_NO_MEMORY;
     }
     memcpy(type->name, actor_type, size);
     list_init(&type->dirty);
+
     if (table_add_named(&mirror->types, type->name, type) != QVT_OK) {
         free(type);
         return QVT_NO_MEMORY;
@@ -124,9 +126,11 @@ static uint32_t index_of(const struct mirror_type *type, const char *silo_id)
     uint32_t high = type->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        bool is_before = strcmp(type->members[middle].silo->silo_id, silo_id) < 0;
-        low = is_before ? middle + 1 : low;
-        high = is_before ? high : middle;
+        if (strcmp(type->members[middle].silo->silo_id, silo_id) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
     return low;
 }
@@ -138,6 +142,7 @@ static qvt_status join(struct mirror_type *type, const struct type_member *membe
         return QVT_NO_MEMORY;
     }
     type->members = members;
+
     uint32_t index = index_of(type, member->silo->silo_id);
     memmove(&type->members[index + 1], &type->members[index], (type->count - index) * sizeof *member);
     type->members[index] = *member;
@@ -211,6 +216,7 @@ static void set_governed_dirty(struct mirror *mirror, const char *actor_type)
         }
         return;
     }
+
     struct mirror_type *type;
     for (size_t cursor = 0; (type = table_next(&mirror->types, &cursor)) != NULL;) {
         set_dirty(mirror, type);
@@ -236,6 +242,7 @@ static qvt_status put_policy(struct mirror *mirror, const qvt_policy *policy)
     if (copy == NULL) {
         return QVT_NO_MEMORY;
     }
+
     memcpy(copy->texts, policy->actor_type, type_size);
     copy->rules = (struct placement_rules){
         .mode = (enum proto_compatibility_mode)policy->mode,
@@ -248,6 +255,7 @@ static qvt_status put_policy(struct mirror *mirror, const qvt_policy *policy)
     };
     copy->max_load = policy->max_load;
     rules_copy_texts(&copy->rules, copy->texts + type_size);
+
     remove_policy(mirror, policy->actor_type);
     if (table_add_named(&mirror->policies, copy->texts, copy) != QVT_OK) {
         free(copy);
@@ -276,9 +284,14 @@ static qvt_status put_homes(struct mirror *mirror, const struct told_state *told
     if (type == NULL) {
         return QVT_OK;
     }
-    if (type->slots == NULL && (type->slots = calloc(HOME_SLOTS, sizeof *type->slots)) == NULL) {
-        return QVT_NO_MEMORY;
+
+    if (type->slots == NULL) {
+        type->slots = calloc(HOME_SLOTS, sizeof *type->slots);
+        if (type->slots == NULL) {
+            return QVT_NO_MEMORY;
+        }
     }
+
     memcpy(&type->slots[(size_t)told->block * HOME_BLOCK_SLOTS], told->slots, HOME_BLOCK_SLOTS * sizeof *told->slots);
     set_dirty(mirror, type);
     return QVT_OK;
@@ -289,8 +302,11 @@ static void remove_homes(struct mirror *mirror, const char *key)
 {
     qvt_slice name;
     uint32_t block;
-    const bool is_key = home_key_read(qvt_slice_text(key), &name, &block);
-    struct mirror_type *type = is_key ? mirror_type(mirror, (const char *)name.data) : NULL;
+    if (!home_key_read(qvt_slice_text(key), &name, &block)) {
+        return;
+    }
+
+    struct mirror_type *type = mirror_type(mirror, (const char *)name.data);
     if (type != NULL) {
         free(type->slots);
         type->slots = NULL;
@@ -307,8 +323,10 @@ static struct cached_service *find_service(const struct mirror *mirror, const ch
 
 static bool has_silo(const struct cached_service *service, const struct cached_silo *silo)
 {
-    return silo->service[0] != '\0' ? strcmp(silo->service, service->name) == 0
-                                    : service->unnamed != NULL && service->unnamed->key == silo->build_key;
+    if (silo->service[0] != '\0') {
+        return strcmp(silo->service, service->name) == 0;
+    }
+    return service->unnamed != NULL && service->unnamed->key == silo->build_key;
 }
 
 /* NULL: the silo belongs to no service. The name of a service without a record has no effect. */
@@ -317,8 +335,12 @@ static const struct placement_build *find_build(const struct mirror *mirror, con
     static const struct placement_build local = {.slots = ROLLOUT_SLOTS, .standing = STANDING_PROVEN};
     if (silo->service[0] != '\0') {
         const struct cached_service *service = find_service(mirror, silo->service);
-        return service != NULL ? cached_service_build(service, silo->build_key) : mirror->is_local ? &local : NULL;
+        if (service != NULL) {
+            return cached_service_build(service, silo->build_key);
+        }
+        return mirror->is_local ? &local : NULL;
     }
+
     for (struct list *node = mirror->adopters.next; node != &mirror->adopters; node = node->next) {
         const struct cached_service *service = LIST_ENTRY(node, struct cached_service, adopting);
         if (has_silo(service, silo)) {
@@ -360,6 +382,7 @@ static qvt_status put_service(struct mirror *mirror, const struct told_state *to
         free_service(service);
         return QVT_NO_MEMORY;
     }
+
     if (service->unnamed != NULL) {
         list_push_back(&mirror->adopters, &service->adopting);
     }
@@ -379,23 +402,36 @@ static struct told_rollout *find_rollout(const struct mirror *mirror, uint64_t n
     return table_find(&mirror->rollouts, number, has_number, &number);
 }
 
+/* The mirror keeps only open rollouts, so kept is NULL for the others. */
+static bool is_rollout_unchanged(const struct told_rollout *kept, const struct told_rollout *told)
+{
+    if (kept == NULL) {
+        return !told->is_open;
+    }
+    return told->is_open && told->is_one_way == kept->is_one_way && told->is_for_testers == kept->is_for_testers &&
+           strcmp(told->tester_token, kept->tester_token) == 0;
+}
+
 /* Most changes of a rollout are notes, which need no new tables. */
 static qvt_status put_rollout(struct mirror *mirror, const struct told_rollout *told)
 {
     struct told_rollout *kept = find_rollout(mirror, told->number);
-    if (kept == NULL
-            ? !told->is_open
-            : told->is_open && told->is_one_way == kept->is_one_way && told->is_for_testers == kept->is_for_testers &&
-                  strcmp(told->tester_token, kept->tester_token) == 0) {
+    if (is_rollout_unchanged(kept, told)) {
         return QVT_OK;
     }
+
     set_governed_dirty(mirror, "");
     if (kept != NULL) {
         table_remove(&mirror->rollouts, kept->number, kept);
         free(kept);
     }
+
     if (told->is_open) {
-        if (table_reserve(&mirror->rollouts, 1) != QVT_OK || (kept = malloc(sizeof *kept)) == NULL) {
+        if (table_reserve(&mirror->rollouts, 1) != QVT_OK) {
+            return QVT_NO_MEMORY;
+        }
+        kept = malloc(sizeof *kept);
+        if (kept == NULL) {
             return QVT_NO_MEMORY;
         }
         *kept = *told;
@@ -414,19 +450,34 @@ static void add_rollouts(const struct mirror *mirror, struct type_table *table)
 {
     const struct placement_state *state = rollout_state_placement(table->state);
     const double own = max_load_of(mirror, table->actor_type);
-    table->max_load = own > 0 ? own : max_load_of(mirror, "");
-    const struct told_rollout *open = placement_has_rollout(state) ? find_rollout(mirror, state->rollout) : NULL;
+    if (own > 0) {
+        table->max_load = own;
+    } else {
+        table->max_load = max_load_of(mirror, "");
+    }
+
+    const struct told_rollout *open = NULL;
+    if (placement_has_rollout(state)) {
+        open = find_rollout(mirror, state->rollout);
+    }
     table->is_one_way = open != NULL && open->is_one_way;
+
     for (uint32_t i = 0; mirror->rollouts.count > 0 && i < table->count; i++) {
         const struct placement_build *build = table->candidates[i].build;
-        const struct cached_service *service = build == NULL ? NULL : build->service;
-        open = service == NULL ? NULL : find_rollout(mirror, service->rollout);
+        if (build == NULL || build->service == NULL) {
+            continue;
+        }
+
+        const struct cached_service *service = build->service;
+        open = find_rollout(mirror, service->rollout);
         table->is_one_way |= open != NULL && open->is_one_way;
+
         /* If several services offer the type, the newest rollout counts. A type with homes has no testers. */
         if (open != NULL && open->number > table->rollout.number) {
             table->rollout = (struct type_rollout){open->number, service->target, open->is_for_testers, ""};
-            memcpy(table->rollout.tester_token, open->tester_token,
-                   table->slots == NULL ? sizeof open->tester_token : 0);
+            if (table->slots == NULL) {
+                memcpy(table->rollout.tester_token, open->tester_token, sizeof open->tester_token);
+            }
         }
     }
 }
@@ -478,8 +529,11 @@ static void take_type(struct mirror_type *type, struct mirror_type *earlier)
         type->slots = earlier->slots;
         earlier->slots = NULL;
     }
+
     for (uint32_t i = 0; earlier->slots != NULL && i < HOME_SLOTS; i++) {
-        type->slots[i] = type->slots[i].term == 0 ? earlier->slots[i] : type->slots[i];
+        if (type->slots[i].term == 0) {
+            type->slots[i] = earlier->slots[i];
+        }
     }
 }
 
@@ -490,8 +544,10 @@ void mirror_take_lost(struct mirror *mirror, struct mirror *earlier)
     if (!mirror->has_lost_records) {
         return;
     }
+
     take_missing(mirror, &mirror->policies, &earlier->policies, policy_name, NULL);
     take_missing(mirror, &mirror->services, &earlier->services, service_name, take_service);
+
     struct mirror_type *before;
     for (size_t cursor = 0; (before = table_next(&earlier->types, &cursor)) != NULL;) {
         struct mirror_type *type = mirror_type(mirror, before->name);
@@ -515,6 +571,7 @@ qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told
     if (told->slots != NULL) {
         return put_homes(mirror, told);
     }
+
     QVT_TRY(rollout_state_new(&state, told));
     set_state(mirror, told->actor_type, state);
     return QVT_OK;
@@ -525,7 +582,10 @@ qvt_status mirror_put(struct mirror *mirror, const qvt_record *record)
     if (record->silo != NULL) {
         return put_silo(mirror, record->silo);
     }
-    return record->policy != NULL ? put_policy(mirror, record->policy) : QVT_OK;
+    if (record->policy != NULL) {
+        return put_policy(mirror, record->policy);
+    }
+    return QVT_OK;
 }
 
 void mirror_remove(struct mirror *mirror, const qvt_record_key *key)
@@ -557,13 +617,22 @@ qvt_status mirror_refresh(struct mirror *mirror, struct mirror_type *type, struc
     for (uint32_t i = 0; i < type->count; i++) {
         type->members[i].build = find_build(mirror, type->members[i].silo);
     }
+
     QVT_TRY(type_table_new(&table, type->name, type->members, type->count, &rules));
     table->state = rollout_state_ref(type->state);
-    if ((type->slots != NULL ? type_table_add_homes(table, type->slots) : type_table_add_groups(table)) != QVT_OK) {
+
+    qvt_status status;
+    if (type->slots != NULL) {
+        status = type_table_add_homes(table, type->slots);
+    } else {
+        status = type_table_add_groups(table);
+    }
+    if (status != QVT_OK) {
         type_table_unref(table);
         return QVT_NO_MEMORY;
     }
     add_rollouts(mirror, table);
+
     *old = type->table;
     type->table = table;
     list_remove(&type->dirty);

@@ -1,5 +1,5 @@
-/* What a watch has told so far, kept by the loop thread: silos, policies, services, and for each watched actor type its
- * state and its members.
+/* The records that a watch has delivered so far: silos, policies, services, and for each watched actor type its state
+ * and its members. The loop thread keeps them.
  *
  * Invariants: a silo is a member of each watched type that it has; members are in byte order of silo ids; a type is dirty
  * while its table does not show its members, their builds, its rules and its state. */
@@ -32,8 +32,8 @@ struct mirror {
     struct list dirty;
     struct version_pool pool;
     bool is_damaged;       /* a record was lost, so the mirror must not be published */
-    bool has_lost_records; /* of mirror_take_lost */
-    bool is_local;         /* of the local tracker, which has no rollouts, so each build counts as proven */
+    bool has_lost_records; /* mirror_take_lost has added silos that the store lacks */
+    bool is_local;         /* it mirrors the local tracker, which has no rollouts, so each build counts as proven */
 };
 
 void mirror_init(struct mirror *mirror);
@@ -49,7 +49,7 @@ struct mirror_type *mirror_type(const struct mirror *mirror, const char *actor_t
 const char *mirror_type_name(const void *item);
 
 /* Copies a record into the mirror. Ignores kinds that finds do not need. NO_MEMORY: the mirror may have lost the
- * record, and must be filled anew. */
+ * record, and must be filled again. */
 QVT_MUST_CHECK qvt_status mirror_put(struct mirror *mirror, const qvt_record *record);
 void mirror_remove(struct mirror *mirror, const qvt_record_key *key);
 

@@ -83,13 +83,14 @@ static struct reader *take_idle(void)
     return NULL;
 }
 
-static struct reader *make(void)
+static struct reader *new_reader(void)
 {
     size_t size = (sizeof(struct reader) + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
     struct reader *reader = aligned_alloc(LINE_BYTES, size);
     if (reader == NULL) {
         return NULL;
     }
+
     atomic_init(&reader->entered, 0);
     atomic_init(&reader->is_taken, true);
     for (size_t i = 0; i < READER_HOLDS; i++) {
@@ -101,6 +102,7 @@ static struct reader *make(void)
         atomic_init(&reader->counters[i], 0);
     }
     memset(reader->guesses, 0, sizeof reader->guesses);
+
     pthread_mutex_lock(&lock);
     reader->next = atomic_load(&readers);
     atomic_store(&readers, reader);
@@ -112,8 +114,9 @@ struct reader *reader_join(void)
 {
     struct reader *reader = take_idle();
     if (reader == NULL) {
-        reader = make();
+        reader = new_reader();
     }
+
     /* Without the key, the reader stays taken when its thread ends. This only leaks one reader. */
     if (reader != NULL && has_thread_end) {
         (void)pthread_setspecific(thread_end, reader);
@@ -170,7 +173,9 @@ static uint64_t oldest_era(void)
     uint64_t oldest = UINT64_MAX;
     for (struct reader *reader = atomic_load(&readers); reader != NULL; reader = reader->next) {
         uint64_t entered = atomic_load(&reader->entered);
-        oldest = entered != 0 && entered < oldest ? entered : oldest;
+        if (entered != 0 && entered < oldest) {
+            oldest = entered;
+        }
     }
     return oldest;
 }
@@ -192,9 +197,13 @@ static bool is_held(const void *object)
 /* Unlinks and returns the objects that nobody uses any more. */
 static struct retired *take_unused(struct retire_list *list)
 {
+    if (list->first == NULL) {
+        return NULL;
+    }
+
     struct retired *unused = NULL;
     struct retired **link = &list->first;
-    uint64_t oldest = list->first == NULL ? 0 : oldest_era();
+    uint64_t oldest = oldest_era();
     while (*link != NULL) {
         struct retired *retired = *link;
         if (retired->era <= oldest && (retired->held_as == NULL || !is_held(retired->held_as))) {
@@ -223,7 +232,7 @@ void retire_sweep(struct retire_list *list)
     free_unused(take_unused(list));
 }
 
-/* With the lock held. */
+/* The caller holds the lock. */
 static struct retired *take_unused_abandoned(void)
 {
     struct retired *unused = take_unused(&abandoned);
@@ -237,10 +246,12 @@ void retire_abandon(struct retire_list *list)
     if (list->first == NULL) {
         return;
     }
+
     struct retired **end = &list->first;
     while (*end != NULL) {
         end = &(*end)->next;
     }
+
     pthread_mutex_lock(&lock);
     *end = abandoned.first;
     abandoned.first = list->first;
@@ -249,6 +260,7 @@ void retire_abandon(struct retire_list *list)
     atomic_store(&retire_has_abandoned, true);
     struct retired *unused = take_unused_abandoned();
     pthread_mutex_unlock(&lock);
+
     free_unused(unused);
 }
 

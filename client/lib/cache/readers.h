@@ -23,10 +23,10 @@
 struct reader {
     _Atomic(uint64_t) entered; /* the era in which its thread entered; 0: it is outside */
     qvt_find_result holds[READER_HOLDS];
-    _Atomic(uint32_t) counters[READER_COUNTERS]; /* of reader_counter_take */
+    _Atomic(uint32_t) counters[READER_COUNTERS]; /* reader_counter_take hands out their indexes */
     struct reader_guess {
         uint16_t slot;  /* where the thread last found a query in a snapshot; any value is harmless */
-        bool is_steady; /* it found the query before that one there too */
+        bool is_steady; /* the last two searches ended at this slot */
     } guesses[1u << READER_GUESS_BITS];
     struct reader *next;
     _Atomic(bool) is_taken;
@@ -40,11 +40,15 @@ struct reader *reader_join(void);
 /* The reader of this thread; the first call of a thread may allocate. NULL: out of memory. */
 static inline struct reader *reader_of_thread(void)
 {
-    return reader_mine != NULL ? reader_mine : reader_join();
+    if (reader_mine != NULL) {
+        return reader_mine;
+    }
+    return reader_join();
 }
 
-/* Not nested. Entering is sequentially consistent, and so are the loads of what is published and the sweep's loads of
- * `entered`. So either the sweep sees that this thread is inside, or the thread sees what was published before. */
+/* Calls must not be nested. Entering is sequentially consistent, and so are the loads of what is published and the
+ * sweep's loads of `entered`. So either the sweep sees that this thread is inside, or the thread sees what was
+ * published before. */
 static inline void reader_enter(struct reader *reader)
 {
     atomic_store(&reader->entered, atomic_load_explicit(&reader_era, memory_order_acquire));
@@ -55,7 +59,7 @@ static inline void reader_leave(struct reader *reader)
     atomic_store_explicit(&reader->entered, 0, memory_order_release);
 }
 
-/* A hold that keeps nothing, or NULL when all do. This reader's thread only. */
+/* Returns a free hold, or NULL if all are in use. This reader's thread only. */
 static inline qvt_find_result *reader_free_hold(struct reader *reader)
 {
     for (size_t i = 0; i < READER_HOLDS; i++) {
@@ -107,7 +111,7 @@ void retire_push(struct retire_list *list, struct retired *retired, const void *
 /* Frees what nobody uses any more. */
 void retire_sweep(struct retire_list *list);
 
-/* For an owner that ends. Objects that are still in use are freed when their last hold is given back. */
+/* An owner calls this when it ends. Objects that are still in use are freed when their last hold is given back. */
 void retire_abandon(struct retire_list *list);
 
 /* Private to readers.c and the function below. */

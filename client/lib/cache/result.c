@@ -18,6 +18,7 @@ qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answ
         found_unref(found);
         return QVT_NO_MEMORY;
     }
+
     own->answer = *answer;
     own->result.is_hold = false;
     own->result.has_home = false;

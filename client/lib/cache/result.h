@@ -17,11 +17,11 @@ struct qvt_find_result {
     _Atomic(const qvt_answer *) answer;
     bool is_hold; /* it is part of a reader; constant */
     bool has_home;
-    uint32_t holder; /* if the found has verdicts: which of its silos */
+    uint32_t holder; /* the index among the found's silos, if it has verdicts */
     qvt_home home;
 };
 
-/* A result with memory of its own: takes over one reference to the found, also when it fails. NO_MEMORY. */
+/* Makes a result with memory of its own. Takes over one reference to the found, even if it fails. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answer *answer);
 
 /* Points the hold to the found and the answer, which keeps them from being freed. Call it inside reader_enter. */

@@ -29,6 +29,7 @@ static qvt_status make_routes(qvt_routes **out, struct type_table *table, const 
     struct routes *routes = NULL;
     qvt_routes *made = NULL;
     QVT_TRY(found_read_question(&asked, table, request, error));
+
     if (route_table(&routes, table, &asked.question) == QVT_OK) {
         made = malloc(sizeof *made + routes->silo_count * sizeof made->silos[0]);
     }
@@ -36,10 +37,12 @@ static qvt_status make_routes(qvt_routes **out, struct type_table *table, const 
         free(routes);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the routes");
     }
+
     *made = (qvt_routes){*answer, type_table_ref(table), routes};
     for (uint32_t i = 0; i < routes->silo_count; i++) {
         made->silos[i] = type_host_show(&table->hosts[routes->silos[i]]);
     }
+
     *out = made;
     return QVT_OK;
 }
@@ -57,12 +60,17 @@ static qvt_status answer_routes(qvt_routes **out, struct cache *cache, const qvt
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
                              "routes come from the snapshot, so without_cache and linearizable must be false");
     }
+
     request.actor_id = NULL;
     struct type_table *table = cache_borrow_table(cache, &request, &answer);
-    const qvt_status status = table == NULL
-                                  ? qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the routes are not known yet")
-                                  : make_routes(out, table, &request, &answer, error);
+    qvt_status status;
+    if (table == NULL) {
+        status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the routes are not known yet");
+    } else {
+        status = make_routes(out, table, &request, &answer, error);
+    }
     type_table_unref(table);
+
     if (status != QVT_INVALID_ARGUMENT) {
         cache_tell_loop(cache, &request, status == QVT_OK);
     }
@@ -72,17 +80,21 @@ static qvt_status answer_routes(qvt_routes **out, struct cache *cache, const qvt
 qvt_status qvt_client_routes(qvt_routes **out, qvt_client *client, const qvt_find_request *request, qvt_error *error)
 {
     struct call call;
-    qvt_call_options terms = QVT_CALL_OPTIONS_INIT;
-    terms.error = error;
-    QVT_TRY(call_begin(&call, client, &terms, false));
+    qvt_call_options call_options = QVT_CALL_OPTIONS_INIT;
+    call_options.error = error;
+    QVT_TRY(call_begin(&call, client, &call_options, false));
     (void)!answer_routes(out, &client->cache, request, call.error);
     return call_finish(&call);
 }
 
 const qvt_found_silo *qvt_routes_silo(const qvt_routes *routes, uint32_t slot, size_t place)
 {
-    const struct route *route = slot < ROLLOUT_SLOTS ? &routes->routes->slots[slot] : NULL;
-    return route != NULL && place < route->count ? &routes->silos[route->silos[place]] : NULL;
+    if (slot >= ROLLOUT_SLOTS) {
+        return NULL;
+    }
+
+    const struct route *route = &routes->routes->slots[slot];
+    return place < route->count ? &routes->silos[route->silos[place]] : NULL;
 }
 
 uint64_t qvt_routes_move(const qvt_routes *routes, uint32_t slot)

@@ -10,7 +10,7 @@ struct qvt_routes {
     qvt_answer answer;
     struct type_table *table; /* with one reference; the silos borrow its texts */
     struct routes *routes;
-    qvt_found_silo silos[]; /* as routes->silos */
+    qvt_found_silo silos[]; /* in the order of routes->silos */
 };
 
 #endif

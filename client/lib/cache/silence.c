@@ -9,7 +9,7 @@
 /* How long a silence counts. */
 #define LASTS_US 10000000
 
-/* ---- noting ---- */
+/* ---- recording ---- */
 
 /* The entry of this silo, or else the oldest entry. */
 static struct silence *entry_for(struct silences *silences, uint64_t incarnation)
@@ -36,6 +36,7 @@ void silence_note(struct silences *silences, uint64_t incarnation)
         before_us = atomic_load(&silence->until_us);
     } while (!atomic_compare_exchange_weak(&silence->until_us, &before_us, until_us));
     atomic_store(&silence->incarnation, incarnation);
+
     before_us = atomic_load(&silences->until_us);
     while (before_us < until_us && !atomic_compare_exchange_weak(&silences->until_us, &before_us, until_us)) {}
 }
@@ -62,12 +63,14 @@ static struct silent read_silent(struct silences *silences)
     if (last_us == 0) {
         return silent;
     }
+
     const int64_t now_us = monotonic_us();
     if (last_us <= now_us) {
-        /* Fails if somebody has noted another silence meanwhile. */
+        /* The exchange fails if another thread has recorded a silence meanwhile. */
         (void)atomic_compare_exchange_strong(&silences->until_us, &last_us, 0);
         return silent;
     }
+
     for (size_t i = 0; i < SILENCES_MAX; i++) {
         if (atomic_load(&silences->list[i].until_us) > now_us) {
             silent.incarnations[silent.count++] = atomic_load(&silences->list[i].incarnation);
@@ -105,7 +108,9 @@ static struct found *reorder(struct found *base, const struct silent *silent, si
     if (found == NULL) {
         return NULL;
     }
+
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
+    /* The first pass copies the silos that answer, and the second one the silent silos. */
     for (int wanted = 0; wanted <= 1; wanted++) {
         for (size_t i = 0; i < base->count; i++) {
             if (is_silent(silent, &base->silos[i]) == wanted) {
@@ -113,6 +118,7 @@ static struct found *reorder(struct found *base, const struct silent *silent, si
             }
         }
     }
+
     *found = (struct found){
         .silos = silos,
         .count = limit > 0 && limit < count ? limit : count,
@@ -147,11 +153,14 @@ qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_res
     if (before->has_home || has_order(found, &silent, limit)) {
         return QVT_OK;
     }
+
     found = reorder(found, &silent, limit);
-    qvt_status status = found == NULL
-                            ? QVT_NO_MEMORY
-                            : result_new(result, found, atomic_load_explicit(&before->answer, memory_order_relaxed));
+    qvt_status status = QVT_NO_MEMORY;
+    if (found != NULL) {
+        status = result_new(result, found, atomic_load_explicit(&before->answer, memory_order_relaxed));
+    }
     qvt_find_result_free(before);
+
     if (status != QVT_OK) {
         *result = NULL;
     }

@@ -43,10 +43,12 @@ qvt_status rollout_state_new(struct rollout_state **out, const struct told_state
     for (size_t i = 0; i < told->rolled_back_count; i++) {
         texts_size += told->rolled_back[i].len;
     }
+
     struct rollout_state *state = calloc(1, sizeof *state + versions * sizeof state->versions[0] + texts_size);
     if (state == NULL) {
         return QVT_NO_MEMORY;
     }
+
     struct state_room room = {state->versions, (char *)(state->versions + versions)};
     atomic_init(&state->refs, 1);
     state->placement = (struct placement_state){
@@ -57,10 +59,14 @@ qvt_status rollout_state_new(struct rollout_state **out, const struct told_state
         .rollout = told->rollout,
         .overflows = told->overflows,
     };
+
     state->placement.rolled_back = room.next;
     for (size_t i = 0; i < told->rolled_back_count; i++) {
-        state->placement.rolled_back_count += keep_version(&room, told->rolled_back[i]) != NULL;
+        if (keep_version(&room, told->rolled_back[i]) != NULL) {
+            state->placement.rolled_back_count++;
+        }
     }
+
     *out = state;
     return QVT_OK;
 }
@@ -139,19 +145,23 @@ qvt_status type_table_new(struct type_table **out, const char *actor_type, const
     if (table == NULL) {
         return QVT_NO_MEMORY;
     }
+
     *table = (struct type_table){.rules = *rules};
     atomic_init(&table->refs, 1);
     table->candidates = (struct placement_candidate *)(void *)(table + 1);
     table->hosts = (struct type_host *)(void *)(table->candidates + count);
+
     char *texts = (char *)(table->hosts + count);
     memcpy(texts, actor_type, name_size);
     table->actor_type = texts;
     rules_copy_texts(&table->rules, texts + name_size);
+
     for (uint32_t i = 0; i < count; i++) {
         if (members[i].silo->versions->is_parsed[members[i].version]) {
             add_member(table, &members[i]);
         }
     }
+
     *out = table;
     return QVT_OK;
 }
@@ -173,6 +183,7 @@ qvt_status type_table_add_homes(struct type_table *table, const struct home_slot
     if (table->slots == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         if (i == 0 || slots[i].holder != slots[i - 1].holder) {
             host = find_incarnation(table, slots[i].holder);
@@ -190,6 +201,7 @@ qvt_status type_table_add_groups(struct type_table *table)
     if (groups.count == 1) {
         return QVT_OK;
     }
+
     table->groups = malloc(sizeof groups);
     if (table->groups == NULL) {
         return QVT_NO_MEMORY;
@@ -209,6 +221,7 @@ void type_table_unref(struct type_table *table)
     if (table == NULL || atomic_fetch_sub_explicit(&table->refs, 1, memory_order_acq_rel) != 1) {
         return;
     }
+
     for (uint32_t i = 0; i < table->count; i++) {
         cached_silo_unref(table->hosts[i].silo);
         cached_build_unref(table->candidates[i].build);

@@ -19,7 +19,7 @@
 struct rollout_state {
     _Atomic(uint32_t) refs;
     struct placement_state placement;
-    struct semver versions[]; /* to which placement points; then their texts */
+    struct semver versions[]; /* placement points to these; their texts follow them */
 };
 
 /* A copy with one reference. Versions that cannot be parsed are left out. NO_MEMORY. */
@@ -39,7 +39,7 @@ struct type_host {
     const qvt_actor_version *version;
 };
 
-/* Its texts are borrowed from the host. */
+/* Describes the host as a result of a find shows it. The texts are borrowed from the host. */
 qvt_found_silo type_host_show(const struct type_host *host);
 
 struct type_slot {
@@ -62,7 +62,7 @@ struct type_table {
     struct placement_groups *groups; /* NULL: the type has homes, or all its actors get the same answer */
     double max_load;                 /* the maxLoad in force, or 0 if no policy sets it */
     bool is_one_way;                 /* a one-way rollout is open. Only a client with on_snapshot learns this */
-    struct type_rollout rollout;     /* only such a client learns this too */
+    struct type_rollout rollout;     /* only a client with on_snapshot learns this */
 };
 
 /* A silo of the type, and the index of the type in the silo's versions. */

@@ -17,7 +17,7 @@
 
 static const struct {
     uint8_t wire_type;
-    uint8_t size; /* of the member */
+    uint8_t size; /* the size of the member */
 } kinds[] = {
     [BIND_TEXT] = {PB_WT_STRING, sizeof(char *)},
     [BIND_NULLABLE_TEXT] = {PB_WT_STRING, sizeof(char *)},
@@ -170,19 +170,22 @@ static int compare_items(const void *left, const void *right)
 
 qvt_status binder_sort_map(struct arena *arena, size_t item_size, struct bind_array *map)
 {
-    if (is_sorted(map, item_size)) { /* as trackers send it */
+    if (is_sorted(map, item_size)) { /* trackers send maps sorted */
         return QVT_OK;
     }
+
     const char **order = arena_alloc(arena, map->count * sizeof *order);
     char *kept = arena_alloc(arena, map->count * item_size);
     size_t kept_count = 0;
     if (order == NULL || kept == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < map->count; i++) {
         order[i] = const_member(map->items, i * item_size);
     }
     qsort(order, map->count, sizeof *order, compare_items);
+
     for (size_t i = 0; i < map->count; i++) {
         if (i + 1 == map->count || strcmp(load_text(order[i], 0), load_text(order[i + 1], 0)) != 0) {
             memcpy(kept + kept_count++ * item_size, order[i], item_size);
@@ -242,6 +245,7 @@ static bool read_item(pb_istream_t *stream, const struct bind_row *row, void *ob
             memcpy(items, array.items, array.count * size);
         }
     }
+
     void *item = member(items, array.count * size);
     store_array(object, row, (struct bind_array){items, array.count + 1});
     return binder_decode(stream, row->nested, item);
@@ -269,12 +273,14 @@ static bool read_field(pb_istream_t *stream, pb_wire_type_t wire_type, const str
     if (row->flag != 0) {
         *(bool *)member(object, row->flag) = true;
     }
+
     if (wire_type == PB_WT_VARINT) {
         return read_varint(stream, row, object);
     }
     if (wire_type == PB_WT_64BIT) {
         return pb_decode_fixed64(stream, member(object, row->offset));
     }
+
     if (!pb_make_string_substream(stream, &content)) {
         return false;
     }
@@ -307,27 +313,41 @@ static qvt_status sort_maps(struct arena *arena, const struct bind_table *table,
     return QVT_OK;
 }
 
+static bool read_or_skip_field(pb_istream_t *stream, const struct bind_table *table, void *object)
+{
+    pb_wire_type_t wire_type;
+    uint32_t number;
+    bool is_end;
+    if (!pb_decode_tag(stream, &wire_type, &number, &is_end)) {
+        return false;
+    }
+    if (number == 0) {
+        PB_RETURN_ERROR(stream, "zero tag");
+    }
+
+    const struct bind_row *row = find_row(table, number);
+    if (row == NULL) {
+        return pb_skip_field(stream, wire_type);
+    }
+    return read_field(stream, wire_type, row, object);
+}
+
 bool binder_merge(pb_istream_t *stream, const struct bind_table *table, void *object)
 {
     if (!decode_check_stream(stream)) {
         return false;
     }
+
     while (stream->bytes_left > 0) {
-        pb_wire_type_t wire_type;
-        uint32_t number;
-        bool is_end;
-        if (!pb_decode_tag(stream, &wire_type, &number, &is_end)) {
-            return false;
-        }
-        if (number == 0) {
-            PB_RETURN_ERROR(stream, "zero tag");
-        }
-        const struct bind_row *row = find_row(table, number);
-        if (row == NULL ? !pb_skip_field(stream, wire_type) : !read_field(stream, wire_type, row, object)) {
+        if (!read_or_skip_field(stream, table, object)) {
             return false;
         }
     }
-    return sort_maps(decode_arena(stream), table, object) == QVT_OK || decode_out_of_memory(stream);
+
+    if (sort_maps(decode_arena(stream), table, object) != QVT_OK) {
+        return decode_out_of_memory(stream);
+    }
+    return true;
 }
 
 bool binder_decode(pb_istream_t *stream, const struct bind_table *table, void *object)
@@ -343,7 +363,11 @@ qvt_status binder_decode_field(qvt_slice wire, uint32_t number, const struct bin
     const struct bind_table outer = {.rows = &row, .row_count = 1, .size = table->size};
     struct decode_source source = {wire.data, arena};
     pb_istream_t stream = decode_stream(&source, wire.len);
-    return binder_decode(&stream, &outer, object) ? QVT_OK : decode_error(&stream, error);
+
+    if (!binder_decode(&stream, &outer, object)) {
+        return decode_error(&stream, error);
+    }
+    return QVT_OK;
 }
 
 /* ---- encoding ---- */
@@ -364,6 +388,7 @@ static bool write_text(pb_ostream_t *stream, const struct bind_row *row, const c
     } else if (row->kind == BIND_TYPED_VERSION && pack_plain_version(text, room) == text) {
         return true;
     }
+
     if (text == NULL || (text[0] == '\0' && row->kind != BIND_OPTIONAL_TEXT)) {
         return true;
     }
@@ -378,6 +403,7 @@ static bool write_number(pb_ostream_t *stream, const struct bind_row *row, uint6
     if (!write_tag(stream, row)) {
         return false;
     }
+
     if (row->kind == BIND_DURATION_MS) {
         const google_protobuf_Duration duration = {(int64_t)(value / 1000), (int32_t)(value % 1000) * 1000000};
         return pb_encode_submessage(stream, google_protobuf_Duration_fields, &duration);
@@ -386,8 +412,10 @@ static bool write_number(pb_ostream_t *stream, const struct bind_row *row, uint6
         const google_protobuf_Timestamp time = pack_time((int64_t)value);
         return pb_encode_submessage(stream, google_protobuf_Timestamp_fields, &time);
     }
-    return kinds[row->kind].wire_type == PB_WT_64BIT ? pb_encode_fixed64(stream, &value)
-                                                     : pb_encode_varint(stream, value);
+    if (kinds[row->kind].wire_type == PB_WT_64BIT) {
+        return pb_encode_fixed64(stream, &value);
+    }
+    return pb_encode_varint(stream, value);
 }
 
 bool binder_write_array(pb_ostream_t *stream, uint32_t number, const struct bind_table *table, struct bind_array array,
@@ -406,14 +434,17 @@ static bool write_field(pb_ostream_t *stream, const struct bind_row *row, const 
     if (row->kind == BIND_SKIPPED || (row->flag != 0 && !load_bool(object, row->flag))) {
         return true;
     }
+
     if (row->kind == BIND_MESSAGE) {
         return write_message(stream, row->number, row->nested, object, context);
     }
     if (is_array(row)) {
         return binder_write_array(stream, row->number, row->nested, load_array(object, row), context);
     }
-    return is_text(row) ? write_text(stream, row, load_text(object, row->offset))
-                        : write_number(stream, row, load_number(object, row));
+    if (is_text(row)) {
+        return write_text(stream, row, load_text(object, row->offset));
+    }
+    return write_number(stream, row, load_number(object, row));
 }
 
 static bool write_fields(pb_ostream_t *stream, const struct bind_table *table, const void *object, const void *context)
@@ -424,7 +455,11 @@ static bool write_fields(pb_ostream_t *stream, const struct bind_table *table, c
             return false;
         }
     }
-    return table->write_more == NULL || table->write_more(stream, object, context);
+
+    if (table->write_more == NULL) {
+        return true;
+    }
+    return table->write_more(stream, object, context);
 }
 
 static bool write_message(pb_ostream_t *stream, uint32_t number, const struct bind_table *table, const void *object,
@@ -435,8 +470,12 @@ static bool write_message(pb_ostream_t *stream, uint32_t number, const struct bi
         !pb_encode_varint(stream, measure.bytes_written)) {
         return false;
     }
+
     const bool only_measures = stream->callback == NULL;
-    return only_measures ? pb_write(stream, NULL, measure.bytes_written) : write_fields(stream, table, object, context);
+    if (only_measures) {
+        return pb_write(stream, NULL, measure.bytes_written);
+    }
+    return write_fields(stream, table, object, context);
 }
 
 qvt_status binder_append(struct buf *out, uint32_t number, const struct bind_table *table, const void *object,
@@ -454,6 +493,7 @@ qvt_status binder_copy_array(struct arena *arena, const struct bind_table *table
     if (items == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t at = 0; at < array->count * table->size; at += table->size) {
         QVT_TRY(binder_copy(arena, table, memcpy(member(items, at), const_member(array->items, at), table->size)));
     }
@@ -514,14 +554,17 @@ static bool are_members_equal(const struct bind_row *row, const void *a, const v
     if (row->flag != 0 && load_bool(a, row->flag) != load_bool(b, row->flag)) {
         return false;
     }
+
     if (row->kind == BIND_MESSAGE) {
         return binder_equal(row->nested, a, b);
     }
     if (is_array(row)) {
         return are_arrays_equal(row->nested, load_array(a, row), load_array(b, row));
     }
-    return is_text(row) ? are_texts_equal(load_text(a, row->offset), load_text(b, row->offset))
-                        : load_number(a, row) == load_number(b, row);
+    if (is_text(row)) {
+        return are_texts_equal(load_text(a, row->offset), load_text(b, row->offset));
+    }
+    return load_number(a, row) == load_number(b, row);
 }
 
 bool binder_equal(const struct bind_table *table, const void *a, const void *b)

@@ -39,7 +39,7 @@ struct bind_row {
     uint32_t number;
     uint8_t kind;                    /* enum bind_kind */
     uint8_t last;                    /* ENUM: the highest value that the library knows */
-    uint16_t offset;                 /* of the member; LIST and MAP: of a struct bind_array */
+    uint16_t offset;                 /* the member's offset; for LIST and MAP, the member is a struct bind_array */
     uint16_t flag;                   /* the offset of a bool that says whether the field is there; 0: none */
     uint16_t option;                 /* the offset of the same member in a struct of options; 0: none */
     const struct bind_table *nested; /* MESSAGE, LIST, MAP */
@@ -48,7 +48,7 @@ struct bind_row {
 struct bind_table {
     const struct bind_row *rows;
     size_t row_count;
-    size_t size; /* of the struct */
+    size_t size; /* the size of the struct */
     /* Writes fields that are not members of the struct. Gets the context that the encoder was given. May be NULL. */
     bool (*write_more)(pb_ostream_t *stream, const void *object, const void *context);
 };

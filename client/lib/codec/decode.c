@@ -40,7 +40,10 @@ qvt_status decode_message(qvt_slice wire, struct arena *arena, const pb_msgdesc_
 {
     struct decode_source source = {wire.data, arena};
     pb_istream_t stream = decode_stream(&source, wire.len);
-    return pb_decode(&stream, type, message) ? QVT_OK : decode_error(&stream, error);
+    if (!pb_decode(&stream, type, message)) {
+        return decode_error(&stream, error);
+    }
+    return QVT_OK;
 }
 
 pb_callback_t decode_each(bool (*element)(pb_istream_t *stream, const pb_field_t *field, void **arg), void *data)
@@ -93,6 +96,7 @@ bool decode_read_text(pb_istream_t *stream, const char **target)
         return false;
     }
     text[len] = '\0';
+
     if (memchr(text, '\0', len) != NULL || !utf8_is_valid(qvt_slice_make(text, len))) {
         PB_RETURN_ERROR(stream, "a string is not UTF-8 without NUL");
     }
@@ -119,6 +123,7 @@ bool decode_push(pb_istream_t *stream, struct decode_list *list, const void *ite
     }
     node->next = NULL;
     memcpy(node->item, item, size);
+
     if (list->last != NULL) {
         list->last->next = node;
     } else {
@@ -151,10 +156,12 @@ qvt_status decode_list_flatten(const struct decode_list *list, struct arena *are
     if (list->count == 0) {
         return QVT_OK;
     }
+
     unsigned char *array = arena_alloc(arena, list->count * size);
     if (array == NULL) {
         return QVT_NO_MEMORY;
     }
+
     *out = array;
     for (const struct decode_node *node = list->first; node != NULL; node = node->next) {
         memcpy(array, node->item, size);

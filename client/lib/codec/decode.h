@@ -38,19 +38,19 @@ pb_callback_t decode_text(const char **target);
 /* A repeated field: the function decodes each element from a stream that ends with it. */
 pb_callback_t decode_each(bool (*element)(pb_istream_t *stream, const pb_field_t *field, void **arg), void *data);
 
-/* For such a function: false if the field came as a number instead of bytes. The stream then has this error. */
+/* For a callback: returns false if the field came as a number instead of bytes. The stream then has this error. */
 bool decode_check_stream(pb_istream_t *stream);
 
-/* For such a function: the arena of the message. The stream must have passed decode_check_stream. */
+/* For a callback: returns the arena of the message. The stream must have passed decode_check_stream. */
 struct arena *decode_arena(const pb_istream_t *stream);
 
-/* For such a function: copies the rest of the stream to the arena, as a text. False: the stream has the error. */
+/* For a callback: copies the rest of the stream to the arena, as a text. False: the stream has the error. */
 bool decode_read_text(pb_istream_t *stream, const char **target);
 
-/* For such a function: memory in the arena. NULL: the stream has the error. */
+/* For a callback: allocates memory in the arena. NULL: the stream has the error. */
 void *decode_alloc(pb_istream_t *stream, size_t size);
 
-/* For such a function: sets the stream's error to "out of memory", and returns false. */
+/* For a callback: sets the stream's error to "out of memory", and returns false. */
 bool decode_out_of_memory(pb_istream_t *stream);
 
 /* A list that grows while a repeated field is decoded. Starts zeroed. */

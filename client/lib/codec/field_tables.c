@@ -7,7 +7,7 @@
  *   {SILO_INFO_FIELD_RANK, SKIPPED},                       if the library does not show it
  *
  * A row does not compile if its member has another type than its kind needs. field_tables_test.c fails if a field of SiloInfo
- * has no row, or if a kind does not fit the type in the contract. */
+ * has no row, or if a kind does not match the type in the contract. */
 #include "client/lib/codec/field_tables.h"
 
 #include <stddef.h>
@@ -75,8 +75,11 @@ static bool write_homed(pb_ostream_t *stream, const void *object, const void *ho
 {
     const qvt_actor_version *version = object;
     const qvt_homed_type *homed = homed_type_find(homes, version->actor_type);
-    return homed == NULL || (pb_encode_tag(stream, PB_WT_VARINT, ASSEMBLY_VERSION_INFO_FIELD_HOMED) &&
-                             pb_encode_varint(stream, homed->without_lease));
+    if (homed == NULL) {
+        return true;
+    }
+    return pb_encode_tag(stream, PB_WT_VARINT, ASSEMBLY_VERSION_INFO_FIELD_HOMED) &&
+           pb_encode_varint(stream, homed->without_lease);
 }
 
 static const struct bind_row state_schema_rows[] = {

@@ -39,8 +39,10 @@ pb_callback_t pack_with(bool (*function)(pb_ostream_t *, const pb_field_t *, voi
 static bool write_text(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
 {
     const char *text = *arg;
-    return text == NULL ||
-           (pb_encode_tag_for_field(stream, field) && pb_encode_string(stream, (const pb_byte_t *)text, strlen(text)));
+    if (text == NULL) {
+        return true;
+    }
+    return pb_encode_tag_for_field(stream, field) && pb_encode_string(stream, (const pb_byte_t *)text, strlen(text));
 }
 
 pb_callback_t pack_text(const char *text)
@@ -60,8 +62,10 @@ quark_version_v1_Position pack_position(const qvt_position *position)
 static bool write_bytes(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
 {
     const qvt_slice *bytes = *arg;
-    return bytes->len == 0 ||
-           (pb_encode_tag_for_field(stream, field) && pb_encode_string(stream, bytes->data, bytes->len));
+    if (bytes->len == 0) {
+        return true;
+    }
+    return pb_encode_tag_for_field(stream, field) && pb_encode_string(stream, bytes->data, bytes->len);
 }
 
 pb_callback_t pack_bytes(const qvt_slice *bytes)
@@ -82,6 +86,7 @@ const char *pack_plain_version(const char *version, char room[SEMVER_TEXT_MAX + 
     if (!semver_read(&parsed, text)) {
         return version; /* the tracker says what is wrong with it */
     }
+
     semver_texts(&texts, text, qvt_slice_make(NULL, 0));
     if (texts.plain.data == text.data && texts.plain.len == text.len) {
         return version;

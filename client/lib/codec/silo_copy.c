@@ -24,12 +24,14 @@ qvt_status version_set_new(struct version_set **out, const qvt_actor_version *ve
     if (set == NULL) {
         return QVT_NO_MEMORY;
     }
+
     struct bind_array array = {versions, count};
     arena_init(&set->arena, SIZE_MAX / 2);
     if (binder_copy_array(&set->arena, &actor_version_fields, &array) != QVT_OK) {
         version_set_free(set);
         return QVT_NO_MEMORY;
     }
+
     set->versions = array.items;
     set->count = count;
     *out = set;
@@ -52,6 +54,7 @@ static qvt_status copy_silo(struct silo_copy *silo, const qvt_silo_options *from
     info.version_count = 0;
     QVT_TRY(binder_copy(&silo->arena, &silo_fields, &info));
     info.versions = NULL;
+
     silo->options = *from;
     binder_to_options(&silo_fields, &info, &silo->options);
     return version_set_new(&silo->versions, from->versions, from->version_count);
@@ -63,11 +66,13 @@ qvt_status silo_copy_new(struct silo_copy **out, const qvt_silo_options *options
     if (silo == NULL) {
         return QVT_NO_MEMORY;
     }
+
     arena_init(&silo->arena, SIZE_MAX / 2);
     if (copy_silo(silo, options) != QVT_OK) {
         silo_copy_free(silo);
         return QVT_NO_MEMORY;
     }
+
     *out = silo;
     return QVT_OK;
 }
@@ -89,8 +94,10 @@ static bool has_service(const struct silo_copy *silo)
 qvt_status silo_copy_read_variables(struct silo_copy *silo)
 {
     QVT_TRY(environment_read_service(&silo->arena, &silo->options.service));
-    return has_service(silo) ? environment_append_build(&silo->arena, &silo->options.build_id, BUILD_ID_SEPARATOR)
-                             : QVT_OK;
+    if (!has_service(silo)) {
+        return QVT_OK;
+    }
+    return environment_append_build(&silo->arena, &silo->options.build_id, BUILD_ID_SEPARATOR);
 }
 
 void version_set_complete(struct version_set *set, const struct silo_copy *silo)

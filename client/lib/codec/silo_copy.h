@@ -19,7 +19,7 @@ struct silo_copy {
     bool are_declared; /* the versions are those that actor types declared */
 };
 
-/* NO_MEMORY. */
+/* Makes a deep copy of the versions. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status version_set_new(struct version_set **out, const qvt_actor_version *versions, size_t count);
 void version_set_free(struct version_set *set); /* NULL is fine */
 

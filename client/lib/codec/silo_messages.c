@@ -51,6 +51,7 @@ qvt_status silo_encode_register(struct buf *out, const struct silo_name *name, c
     request.held.incarnation = held->incarnation;
     request.held.lapsed = name->homes.has_lapsed;
     request.held.store_id = pack_text(held->store_id);
+
     QVT_TRY(pack_message(out, quark_version_v1_RegisterSiloRequest_fields, &request));
     return binder_append(out, quark_version_v1_RegisterSiloRequest_silo_tag, &silo_fields, &info, name->homes.options);
 }
@@ -76,6 +77,7 @@ qvt_status silo_encode_phase(struct buf *out, const struct silo_name *name, qvt_
     request.incarnation = name->incarnation;
     request.has_update_mask = true;
     request.update_mask.paths = pack_text(phase == QVT_PHASE_DRAINING ? "scheduling" : "status");
+
     QVT_TRY(pack_message(out, quark_version_v1_UpdateSiloRequest_fields, &request));
     return binder_append(out, quark_version_v1_UpdateSiloRequest_silo_tag, &silo_fields, &info, NULL);
 }
@@ -88,6 +90,7 @@ qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, 
     request.cluster = pack_text(name->cluster);
     request.silo_id = pack_text(name->silo_id);
     request.incarnation = name->incarnation;
+
     if (health != NULL) {
         request.has_health = true;
         request.health.cpu_percent = health->cpu_percent;
@@ -102,6 +105,7 @@ qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, 
         request.activity.calls_in_flight = activity->calls_in_flight;
         request.activity.streams = activity->streams;
     }
+
     request.empty = pulse->is_empty;
     request.report = pulse->report;
     return pack_message(out, quark_version_v1_HeartbeatRequest_fields, &request);
@@ -136,6 +140,7 @@ qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_er
     arena_init(&arena, DECODE_MEMORY_MAX);
     response.position.store_id = decode_text(&store_id);
     qvt_status status = decode_message(answer, &arena, quark_version_v1_RegisterSiloResponse_fields, &response, error);
+
     uint32_t lease_ttl_ms = decode_duration_ms(&response.silo.lease_ttl);
     if (status == QVT_OK && (response.silo.incarnation == 0 || lease_ttl_ms == 0)) {
         status = qvt_error_set(error, QVT_INTERNAL, NULL, "the tracker granted no incarnation or no lease");
@@ -145,6 +150,7 @@ qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_er
         out->has_homes = response.silo.peer_port != 0;
         snprintf(out->store_id, sizeof out->store_id, "%s", store_id);
     }
+
     arena_deinit(&arena);
     return status;
 }
@@ -162,6 +168,7 @@ qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out
     char store_id[sizeof out->store_id] = "";
     response.position.store_id = decode_each(read_store_id, store_id);
     QVT_TRY(decode_message(answer, NULL, quark_version_v1_HeartbeatResponse_fields, &response, NULL));
+
     *out = (struct silo_pulse_answer){
         .lease_remaining_ms = response.lease_remaining_ms,
         .drain_phase = (qvt_drain_phase)decode_enum((int)response.drain_phase, QVT_DRAIN_CANCELLED),
@@ -189,11 +196,13 @@ qvt_status silo_decode_get(qvt_slice answer, struct id_owner *out, qvt_error *er
     response.silo.address = decode_text(&address);
     response.silo.instance_id = decode_each(read_instance_id, out->instance_id);
     qvt_status status = decode_message(answer, &arena, quark_version_v1_GetSiloResponse_fields, &response, error);
+
     if (status == QVT_OK && response.has_silo) {
         out->lives = response.silo.status != quark_version_v1_SiloStatus_SILO_STATUS_DEAD;
         out->lease_ttl_ms = decode_duration_ms(&response.silo.lease_ttl);
         silo_address_write(out->address, address, response.silo.port);
     }
+
     arena_deinit(&arena);
     return status;
 }

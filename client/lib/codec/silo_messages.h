@@ -50,7 +50,7 @@ struct id_owner {
 /* Writes HOST:PORT, or [HOST]:PORT for an IPv6 address. */
 void silo_address_write(char out[SILO_ADDRESS_BYTES], const char *host, uint32_t port);
 
-/* All append one encoded request; health and activity may be NULL. NO_MEMORY. */
+/* Each silo_encode function appends one request. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_encode_register(struct buf *out, const struct silo_name *name,
                                                const struct silo_copy *silo,
                                                const uint8_t instance_id[INSTANCE_ID_BYTES],
@@ -64,14 +64,14 @@ struct silo_pulse {
     const qvt_health *health;            /* NULL: nothing */
     const qvt_activity_totals *activity; /* NULL: nothing */
     bool is_empty;
-    uint64_t report; /* its number */
+    uint64_t report; /* the number of the report of calls */
 };
 QVT_MUST_CHECK qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name,
                                                 const struct silo_pulse *pulse);
 QVT_MUST_CHECK qvt_status silo_encode_unregister(struct buf *out, const struct silo_name *name);
 QVT_MUST_CHECK qvt_status silo_encode_get(struct buf *out, const char *cluster, const char *silo_id);
 
-/* INTERNAL: no such answer, or one without incarnation or lease. NO_MEMORY. */
+/* INTERNAL: the answer is malformed, or has no incarnation or no lease. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_error *error);
 
 struct silo_pulse_answer {
@@ -84,7 +84,7 @@ struct silo_pulse_answer {
 };
 QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out);
 
-/* INTERNAL: no such answer. NO_MEMORY. */
+/* INTERNAL: the answer is malformed. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_decode_get(qvt_slice answer, struct id_owner *out, qvt_error *error);
 
 #endif

@@ -35,10 +35,14 @@ static double read_max_load(qvt_slice encoded)
         !wire_read_fields(policy[POLICY_FIELD_ROLLOUT].bytes, rollout, ROLLOUT_POLICY_FIELD_ZERO_KEYS + 1)) {
         return 0;
     }
+
     bool inherits = policy[POLICY_FIELD_INHERITS].value != 0;
     while (wire_next(&rollout[ROLLOUT_POLICY_FIELD_ZERO_KEYS].bytes, &key)) {
-        inherits = inherits && !qvt_slice_equal(key.bytes, qvt_slice_text("max_load"));
+        if (qvt_slice_equal(key.bytes, qvt_slice_text("max_load"))) {
+            inherits = false;
+        }
     }
+
     memcpy(&max_load, &rollout[ROLLOUT_POLICY_FIELD_MAX_LOAD].value, sizeof max_load);
     return max_load > 0 || inherits ? max_load : ROUTES_MAX_LOAD_DEFAULT;
 }
@@ -63,9 +67,11 @@ static bool decode_state(pb_istream_t *stream, struct told_state *out)
     if (!pb_decode(stream, quark_version_v1_ActorTypeState_fields, &state)) {
         return false;
     }
+
     if (decode_list_flatten(&rolled_back, decode_arena(stream), sizeof(qvt_slice), &array) != QVT_OK) {
         return decode_out_of_memory(stream);
     }
+
     out->rolled_back = array;
     out->rolled_back_count = rolled_back.count;
     out->rollout = state.rollout;
@@ -112,6 +118,7 @@ static bool read_rollout(qvt_slice record, struct told_rollout *out)
     if (!wire_read_fields(encoded, rollout, ROLLOUT_FIELD_TESTER_TOKEN + 1)) {
         return false;
     }
+
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout[ROLLOUT_FIELD_STATE].value;
     *out = (struct told_rollout){
         .number = rollout[ROLLOUT_FIELD_NUMBER].value,
@@ -121,6 +128,7 @@ static bool read_rollout(qvt_slice record, struct told_rollout *out)
             rollout[ROLLOUT_FIELD_STEP].value == 0 &&
             first_field(first_step, ROLLOUT_STEP_FIELD_BASIS_POINTS).value == 0 &&
             first_field(rollout[ROLLOUT_FIELD_STEP_STATE].bytes, STEP_STATE_FIELD_BASIS_POINTS).value == 0};
+
     if (!rollout_bars_target(state, rollout[ROLLOUT_FIELD_DECISION].number != 0) &&
         hex_read(token, sizeof token, rollout[ROLLOUT_FIELD_TESTER_TOKEN].bytes)) {
         (void)hex_write(out->tester_token, token, sizeof token);
@@ -141,6 +149,7 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
     record->silo = NULL;
     record->policy = NULL;
     record->setting = NULL;
+
     if (field->tag == quark_version_v1_Record_silo_tag) {
         qvt_silo_info *silo = decode_alloc(stream, sizeof *silo);
         record->silo = silo;
@@ -156,6 +165,7 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
         record->setting = setting;
         return setting != NULL && binder_decode(stream, &setting_fields, setting);
     }
+
     if (field->tag == quark_version_v1_Record_homes_tag) {
         reader->has_state = true;
         return decode_homes(stream, &reader->state);
@@ -165,7 +175,10 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
         return decode_service(stream, &reader->state);
     }
     reader->has_state = field->tag == quark_version_v1_Record_actor_type_tag;
-    return !reader->has_state || decode_state(stream, &reader->state);
+    if (!reader->has_state) {
+        return true;
+    }
+    return decode_state(stream, &reader->state);
 }
 
 /* Appends to `states` if the record is a service, a rollout, or the state or the homes of an actor type. */
@@ -180,14 +193,22 @@ static bool decode_record(pb_istream_t *stream, qvt_record *out, struct decode_l
     if (!pb_decode(stream, quark_version_v1_Record_fields, &record)) {
         return false;
     }
+
     out->kind = (qvt_record_kind)decode_enum((int)record.kind, QVT_RECORD_SERVICE);
-    reader.has_state |= out->kind == QVT_RECORD_ROLLOUT && read_rollout(encoded, &reader.state.of_rollout);
+    if (out->kind == QVT_RECORD_ROLLOUT && read_rollout(encoded, &reader.state.of_rollout)) {
+        reader.has_state = true;
+    }
+
     qvt_slice actor_type = qvt_slice_text(out->key);
     if (reader.state.slots != NULL && !home_key_read(actor_type, &actor_type, &reader.state.block)) {
         return false;
     }
     reader.state.actor_type = (const char *)actor_type.data;
-    return !reader.has_state || decode_push(stream, states, &reader.state, sizeof reader.state);
+
+    if (!reader.has_state) {
+        return true;
+    }
+    return decode_push(stream, states, &reader.state, sizeof reader.state);
 }
 
 struct put_reader {
@@ -217,6 +238,7 @@ bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *st
     const char *store_id = "";
     void *put_array, *delete_array;
     quark_version_v1_Change change = quark_version_v1_Change_init_zero;
+
     *out = (qvt_change){.who = "", .why = "", .request_id = ""};
     change.position.store_id = decode_text(&store_id);
     change.who = decode_text(&out->who);
@@ -227,10 +249,12 @@ bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *st
     if (!pb_decode(stream, quark_version_v1_Change_fields, &change)) {
         return false;
     }
+
     if (decode_list_flatten(&reader.puts, decode_arena(stream), sizeof(qvt_record), &put_array) != QVT_OK ||
         decode_list_flatten(&deletes, decode_arena(stream), sizeof(qvt_record_key), &delete_array) != QVT_OK) {
         return decode_out_of_memory(stream);
     }
+
     decode_position(&change.position, store_id, &out->position);
     out->previous_token = change.previous_token;
     out->event = (qvt_change_event)decode_enum((int)change.event, QVT_CHANGE_SERVICE_DELETED);
@@ -305,6 +329,7 @@ qvt_status watch_message_decode(struct watch_message *out, qvt_slice wire, struc
     response.position.store_id = decode_text(&store_id);
     response.cb_event = decode_each(read_event, &reader);
     QVT_TRY(decode_message(wire, arena, quark_version_v1_WatchResponse_fields, &response, error));
+
     if (decode_list_flatten(&reader.states, arena, sizeof(struct told_state), &states) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a message");
     }
@@ -341,6 +366,7 @@ qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_w
     struct texts silos = {options->silo_ids, options->silo_id_count};
     struct texts type_prefixes = {options->actor_type_prefixes, options->actor_type_prefix_count};
     struct texts silo_prefixes = {options->silo_id_prefixes, options->silo_id_prefix_count};
+
     quark_version_v1_WatchRequest request = quark_version_v1_WatchRequest_init_zero;
     request.cluster = pack_text(cluster);
     request.actor_types = pack_with(write_texts, &types);

@@ -40,7 +40,7 @@ struct told_rollout {
 struct told_state {
     const char *actor_type;             /* or the name of the service */
     const struct told_service *service; /* NULL: the record is about an actor type */
-    const struct home_slot *slots;      /* of the HomeBlock; NULL: the record is no HomeBlock */
+    const struct home_slot *slots;      /* the HomeBlock's slots; NULL: the record is no HomeBlock */
     qvt_slice encoded;                  /* the HomeBlock; may be empty if it has no links */
     uint32_t block;
     const char *current_version; /* "": not set */
@@ -76,7 +76,7 @@ struct watch_message {
     size_t state_count;
 };
 
-/* INTERNAL: no such message, NO_MEMORY. */
+/* INTERNAL: the message is malformed. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watch_message_decode(struct watch_message *out, qvt_slice wire, struct arena *arena,
                                                qvt_error *error);
 

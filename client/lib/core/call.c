@@ -10,10 +10,12 @@ static qvt_status read_options(struct call *call, const qvt_call_options *given)
     call->error = &call->own;
     qvt_error_clear(&call->own);
     QVT_TRY(options_read(&options, sizeof options, given, "qvt_call_options", &call->own));
+
     if (options.error != NULL) {
         call->error = options.error;
         qvt_error_clear(call->error);
     }
+
     call->timeout_ms = options.timeout_ms > 0 ? options.timeout_ms : call->client->options.default_timeout_ms;
     call->traceparent = options.traceparent;
     call->fail_fast = options.fail_fast;
@@ -78,5 +80,8 @@ qvt_status call_wait(struct call *call, qvt_status started)
         uv_sem_wait(&call->done);
     }
     uv_sem_destroy(&call->done);
-    return started == QVT_OK ? call->error->status : call_finish(call);
+    if (started != QVT_OK) {
+        return call_finish(call);
+    }
+    return call->error->status;
 }

@@ -14,8 +14,8 @@ struct call {
     const char *traceparent; /* the caller's, not checked; may be NULL */
     qvt_error *error;        /* never NULL: the caller's, or `own` */
     qvt_error own;
-    uv_sem_t done; /* while a thread waits */
-    void *result;  /* likewise */
+    uv_sem_t done; /* exists only while a thread waits */
+    void *result;  /* what call_end passes to that thread */
 };
 
 /* Reads the options, which may be NULL. INVALID_ARGUMENT for their size; FAILED_PRECONDITION, reason FORKED, in a process

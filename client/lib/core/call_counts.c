@@ -38,6 +38,7 @@ void call_counts_deinit(struct call_counts *counts)
     if (methods != NULL) {
         methods->destroy(methods);
     }
+
     for (size_t i = 0; i < CALL_TYPE_CHAINS; i++) {
         struct call_type *type = atomic_load(&counts->chains[i]);
         while (type != NULL) {
@@ -70,7 +71,6 @@ static struct call_type *new_type(const char *name, size_t size, uint64_t hash)
     return type;
 }
 
-/* If another thread has changed the chain meanwhile, it may have added the same type. */
 struct call_type *call_counts_type(struct call_counts *counts, const char *actor_type)
 {
     const size_t len = strlen(actor_type);
@@ -81,15 +81,19 @@ struct call_type *call_counts_type(struct call_counts *counts, const char *actor
     if (found != NULL) {
         return found;
     }
+
     if (atomic_load_explicit(&counts->type_count, memory_order_relaxed) >= CALL_TYPES_MAX) {
         return &others;
     }
+
     struct call_type *type = new_type(actor_type, len + 1, hash);
     if (type == NULL) {
         return NULL;
     }
+
     type->owner = counts;
     type->next = first;
+    /* If another thread has changed the chain meanwhile, it may have added the same type. */
     while (!atomic_compare_exchange_strong(chain, &first, type)) {
         found = find_between(first, type->next, hash, actor_type);
         if (found != NULL) {
@@ -98,6 +102,7 @@ struct call_type *call_counts_type(struct call_counts *counts, const char *actor
         }
         type->next = first;
     }
+
     atomic_fetch_add_explicit(&counts->type_count, 1, memory_order_relaxed);
     return type;
 }
@@ -124,6 +129,7 @@ void call_type_note(struct call_type *type, uint64_t latency_us, bool failed)
     if (mine.stripe == 0) {
         mine.stripe = 1 + atomic_fetch_add(&callers, 1) % CALL_STRIPES;
     }
+
     struct call_stripe *stripe = &type->stripes[mine.stripe - 1];
     _Atomic(uint64_t) *lists = failed ? stripe->failed : stripe->ok;
     if (call_is_overdue(type->owner, latency_us)) {
@@ -165,14 +171,22 @@ int64_t call_clock_begin(int64_t now_ms)
     if (now_ms - mine.window_ms >= WINDOW_MS) {
         begin_window(&mine, now_ms);
     }
+
     mine.calls++;
     mine.random = mine.random * 1664525u + 1013904223u;
-    return (uint64_t)mine.random >> (32 - mine.shift) == 0 ? monotonic_us() : 0;
+    const bool is_measured = (uint64_t)mine.random >> (32 - mine.shift) == 0;
+    if (!is_measured) {
+        return 0;
+    }
+    return monotonic_us();
 }
 
 uint64_t call_clock_latency_us(int64_t began_us)
 {
-    return began_us == 0 ? CALL_LATENCY_UNKNOWN : (uint64_t)(monotonic_us() - began_us);
+    if (began_us == 0) {
+        return CALL_LATENCY_UNKNOWN;
+    }
+    return (uint64_t)(monotonic_us() - began_us);
 }
 
 /* ---- taking ---- */
@@ -180,7 +194,10 @@ uint64_t call_clock_latency_us(int64_t began_us)
 /* Most counters are 0, and reading one leaves its cache line with the thread that counts. */
 static uint64_t take_counter(_Atomic(uint64_t) *counter)
 {
-    return atomic_load_explicit(counter, memory_order_relaxed) == 0 ? 0 : atomic_exchange(counter, 0);
+    if (atomic_load_explicit(counter, memory_order_relaxed) == 0) {
+        return 0;
+    }
+    return atomic_exchange(counter, 0);
 }
 
 void call_type_take(struct call_type *type, struct call_sums *sums)

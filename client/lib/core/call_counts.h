@@ -75,7 +75,7 @@ static inline uint64_t call_counts_hang_ms(const struct call_counts *counts)
     return hang_ms == 0 ? CALL_HANG_DEFAULT_MS : hang_ms;
 }
 
-/* After the last call of anything below. */
+/* No function below may run during or after this call. */
 void call_counts_deinit(struct call_counts *counts);
 
 /* The counts of the type, made by the first call. Types beyond the limit share counts that nobody reports. NULL: out of
@@ -85,7 +85,7 @@ struct call_type *call_counts_type(struct call_counts *counts, const char *actor
 /* The same, but NULL for a type beyond the limit. */
 struct call_type *call_counts_own_type(struct call_counts *counts, const char *actor_type);
 
-/* The type after this one, in no particular order. NULL: the first one, and after the last one. */
+/* Returns the next type, in no particular order, or NULL after the last one. Pass NULL to get the first one. */
 struct call_type *call_counts_next(struct call_counts *counts, const struct call_type *type);
 
 #define CALL_LATENCY_UNKNOWN UINT64_MAX

@@ -78,15 +78,18 @@ static qvt_status encode_type(struct call_report *report, struct call_type *type
     count.ok = type->sums.ok;
     count.failed = type->sums.failed;
     count.actors = census_estimate(&type->census);
+
     if (count.ok + count.failed == 0 && count.actors == 0) {
         return QVT_OK;
     }
+
     report->has_calls |= count.ok + count.failed > 0;
     count.actor_type = pack_text(type->name);
     count.version = pack_text(pack_plain_version(version, room));
     count.latency_buckets = call_report_pack_buckets(type->sums.buckets);
     const struct method_hooks *methods = atomic_load(&type->owner->methods);
     count.methods = pack_with(methods == NULL ? NULL : methods->write, type);
+
     return pack_field(&report->calls, quark_version_v1_HeartbeatRequest_calls_tag, quark_version_v1_CallCount_fields,
                       &count);
 }
@@ -96,6 +99,7 @@ qvt_status call_report_open(struct call_report *report, struct call_counts *coun
 {
     QVT_ASSERT(!report->is_open);
     gather(counts, now_ms);
+
     buf_clear(&report->calls);
     report->has_calls = false;
     for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
@@ -104,9 +108,11 @@ qvt_status call_report_open(struct call_report *report, struct call_counts *coun
             QVT_TRY(encode_type(report, type, served->version));
         }
     }
+
     for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
         type->sums = (struct call_sums){.ok = 0};
     }
+
     report->number++;
     report->is_open = true;
     return QVT_OK;
@@ -114,7 +120,9 @@ qvt_status call_report_open(struct call_report *report, struct call_counts *coun
 
 void call_report_answered(struct call_report *report, uint64_t number)
 {
-    report->is_open = report->is_open && number != report->number;
+    if (number == report->number) {
+        report->is_open = false;
+    }
 }
 
 void call_report_deinit(struct call_report *report)

@@ -14,7 +14,7 @@
 struct call_report {
     uint64_t number;  /* 0: there was no report yet */
     struct buf calls; /* the encoded field `calls` of a HeartbeatRequest */
-    bool has_calls;   /* it may also name only numbers of actors */
+    bool has_calls;   /* false if the report has only numbers of actors */
     bool is_open;     /* no tracker has answered it */
 };
 

@@ -18,20 +18,20 @@
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
 
 struct qvt_capabilities {
-    struct arena arena; /* everything below */
+    struct arena arena; /* holds the memory of the members below */
     qvt_answer answer;
-    struct decode_list list; /* of qvt_silo_versions, over all pages */
+    struct decode_list list; /* the qvt_silo_versions of all pages */
     const qvt_silo_versions *silos;
     const char *next_page;      /* empty on the last page */
-    struct cached_silo *cached; /* of a silo from the snapshot; NULL: from the tracker */
-    qvt_silo_versions single;   /* of the cached silo */
+    struct cached_silo *cached; /* the silo from the snapshot; NULL: the tracker answered */
+    qvt_silo_versions single;   /* points into the cached silo */
 };
 
 /* A question under way. */
-struct asking {
+struct question {
     struct query query;
     qvt_capabilities *result;
-    const char *silo_id; /* while it is being encoded; NULL: all silos */
+    const char *silo_id; /* valid until the request is encoded; NULL: all silos */
     qvt_capabilities_done *on_done;
     void *data;
 };
@@ -43,11 +43,13 @@ static bool read_silo(pb_istream_t *stream, const pb_field_t *field, void **arg)
     struct decode_list versions = {.count = 0};
     quark_version_v1_SiloCapabilities message = quark_version_v1_SiloCapabilities_init_zero;
     (void)field;
+
     message.silo_id = decode_text(&silo.silo_id);
     message.actor_type_versions = decode_version_map(&versions);
     if (!pb_decode(stream, quark_version_v1_SiloCapabilities_fields, &message)) {
         return false;
     }
+
     silo.incarnation = message.incarnation;
     if (decode_versions_finish(&versions, &result->arena, &silo.versions, &silo.version_count) != QVT_OK) {
         return decode_out_of_memory(stream);
@@ -55,18 +57,20 @@ static bool read_silo(pb_istream_t *stream, const pb_field_t *field, void **arg)
     return decode_push(stream, &result->list, &silo, sizeof silo);
 }
 
-/* One page. The answer about a single silo has the same fields. */
+/* Decodes one page. The answer about a single silo has the same fields. */
 static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error)
 {
-    qvt_capabilities *result = LIST_ENTRY(query, struct asking, query)->result;
+    qvt_capabilities *result = LIST_ENTRY(query, struct question, query)->result;
     const char *store_id = "";
     quark_version_v1_ListSiloCapabilitiesResponse response = quark_version_v1_ListSiloCapabilitiesResponse_init_zero;
+
     result->next_page = "";
     response.position.store_id = decode_text(&store_id);
     response.capabilities = decode_each(read_silo, result);
     response.next_page_token = decode_text(&result->next_page);
     QVT_TRY(
         decode_message(answer, &result->arena, quark_version_v1_ListSiloCapabilitiesResponse_fields, &response, error));
+
     decode_answer(&response.position, store_id, &response.cache_ttl, response.has_age ? &response.age : NULL,
                   &result->answer);
     query->is_aged = response.has_age;
@@ -76,33 +80,34 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
 
 static qvt_status encode(struct query *query, struct buf *out)
 {
-    const struct asking *asking = LIST_ENTRY(query, struct asking, query);
-    if (asking->query.method == METHOD(GET_SILO_CAPABILITIES)) {
+    const struct question *question = LIST_ENTRY(query, struct question, query);
+    if (question->query.method == METHOD(GET_SILO_CAPABILITIES)) {
         quark_version_v1_GetSiloCapabilitiesRequest request = quark_version_v1_GetSiloCapabilitiesRequest_init_zero;
         request.cluster = pack_text(query->client->cluster);
-        request.silo_id = pack_text(asking->silo_id);
+        request.silo_id = pack_text(question->silo_id);
         return pack_message(out, quark_version_v1_GetSiloCapabilitiesRequest_fields, &request);
     }
+
     quark_version_v1_ListSiloCapabilitiesRequest request = quark_version_v1_ListSiloCapabilitiesRequest_init_zero;
     request.cluster = pack_text(query->client->cluster);
-    request.page_token = pack_text(asking->result->next_page);
+    request.page_token = pack_text(question->result->next_page);
     return pack_message(out, quark_version_v1_ListSiloCapabilitiesRequest_fields, &request);
 }
 
-static void free_asking(struct asking *asking)
+static void free_question(struct question *question)
 {
-    query_deinit(&asking->query);
-    free(asking);
+    query_deinit(&question->query);
+    free(question);
 }
 
 /* Makes the list an array. */
-static void complete(struct asking *asking, qvt_error *error)
+static void complete(struct question *question, qvt_error *error)
 {
     void *array;
-    qvt_capabilities *result = asking->result;
+    qvt_capabilities *result = question->result;
     if (decode_list_flatten(&result->list, &result->arena, sizeof(qvt_silo_versions), &array) != QVT_OK) {
         qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the capabilities");
-    } else if (array == NULL && asking->query.method == METHOD(GET_SILO_CAPABILITIES)) {
+    } else if (array == NULL && question->query.method == METHOD(GET_SILO_CAPABILITIES)) {
         qvt_error_set(error, QVT_INTERNAL, NULL, "the tracker's answer has no silo");
     }
     result->silos = array;
@@ -110,52 +115,55 @@ static void complete(struct asking *asking, qvt_error *error)
 
 static void on_answered(struct query *query, const qvt_error *error)
 {
-    struct asking *asking = LIST_ENTRY(query, struct asking, query);
+    struct question *question = LIST_ENTRY(query, struct question, query);
     qvt_error end = *error;
     if (end.status == QVT_OK) {
-        complete(asking, &end);
+        complete(question, &end);
     }
     if (end.status != QVT_OK) {
-        qvt_capabilities_free(asking->result);
-        asking->result = NULL;
+        qvt_capabilities_free(question->result);
+        question->result = NULL;
     }
-    asking->on_done(asking->data, asking->result, &end);
-    free_asking(asking);
+
+    question->on_done(question->data, question->result, &end);
+    free_question(question);
 }
 
-/* silo_id NULL: all silos. NULL out of memory. */
-static struct asking *new_asking(const char *silo_id)
+/* Asks for all silos if silo_id is NULL. Returns NULL if memory is out. */
+static struct question *new_question(const char *silo_id)
 {
-    struct asking *asking = calloc(1, sizeof *asking);
+    struct question *question = calloc(1, sizeof *question);
     qvt_capabilities *result = calloc(1, sizeof *result);
-    if (asking == NULL || result == NULL) {
-        free(asking);
+    if (question == NULL || result == NULL) {
+        free(question);
         free(result);
         return NULL;
     }
+
     arena_init(&result->arena, DECODE_MEMORY_MAX);
     result->next_page = "";
-    asking->result = result;
-    asking->silo_id = silo_id;
-    asking->query.method = silo_id != NULL ? METHOD(GET_SILO_CAPABILITIES) : METHOD(LIST_SILO_CAPABILITIES);
-    asking->query.encode = encode;
-    asking->query.decode = decode;
-    asking->query.on_done = on_answered;
-    return asking;
+    question->result = result;
+    question->silo_id = silo_id;
+    question->query.method = silo_id != NULL ? METHOD(GET_SILO_CAPABILITIES) : METHOD(LIST_SILO_CAPABILITIES);
+    question->query.encode = encode;
+    question->query.decode = decode;
+    question->query.on_done = on_answered;
+    return question;
 }
 
 static qvt_status ask(struct call *call, const char *silo_id, qvt_capabilities_done *on_done, void *data)
 {
-    struct asking *asking = new_asking(silo_id);
-    if (asking == NULL) {
+    struct question *question = new_question(silo_id);
+    if (question == NULL) {
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the capabilities");
     }
-    asking->on_done = on_done;
-    asking->data = data;
-    qvt_status status = query_start(&asking->query, call);
+
+    question->on_done = on_done;
+    question->data = data;
+    qvt_status status = query_start(&question->query, call);
     if (status != QVT_OK) {
-        qvt_capabilities_free(asking->result);
-        free_asking(asking);
+        qvt_capabilities_free(question->result);
+        free_question(question);
     }
     return status;
 }
@@ -171,11 +179,16 @@ static bool find_in_snapshot(qvt_capabilities **out, qvt_client *client, const c
 {
     qvt_answer answer;
     struct cached_silo *cached = cache_silo(&client->cache, silo_id, &answer);
-    qvt_capabilities *result = cached == NULL ? NULL : calloc(1, sizeof *result);
+    if (cached == NULL) {
+        return false;
+    }
+
+    qvt_capabilities *result = calloc(1, sizeof *result);
     if (result == NULL) {
         cached_silo_unref(cached);
         return false;
     }
+
     const struct version_set *set = cached->versions->set;
     arena_init(&result->arena, 0);
     result->answer = answer;
@@ -183,6 +196,7 @@ static bool find_in_snapshot(qvt_capabilities **out, qvt_client *client, const c
     result->single = (qvt_silo_versions){cached->silo_id, cached->incarnation, set->versions, set->count};
     result->silos = &result->single;
     result->list.count = 1;
+
     *out = result;
     return true;
 }
@@ -193,14 +207,17 @@ static qvt_status read_capabilities(qvt_capabilities **out, qvt_client *client, 
 {
     struct call call;
     QVT_TRY(call_read(&call, client, options));
+
     if (on_done == NULL && silo_id != NULL && find_in_snapshot(out, client, silo_id)) {
         return QVT_OK;
     }
+
     QVT_TRY(call_allow(&call, on_done == NULL));
     if (on_done != NULL) {
         (void)!ask(&call, silo_id, on_done, data);
         return call_finish(&call);
     }
+
     call_prepare(&call);
     QVT_TRY(call_wait(&call, ask(&call, silo_id, on_waited, &call)));
     *out = call.result;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/remote_call.h"
@@ -49,6 +50,7 @@ static qvt_status open_stream(struct stream *stream, const qvt_rpc_method *metho
     if (call == NULL) {
         return QVT_NO_MEMORY;
     }
+
     options.wait_for_ready = true;
     options.metadata = headers_for_call(stream->link->headers, NULL);
     qvt_status status =
@@ -57,6 +59,7 @@ static qvt_status open_stream(struct stream *stream, const qvt_rpc_method *metho
         free(call);
         return status;
     }
+
     call->stream = stream;
     stream->call = call;
     stream->connection = client_of_link(stream->link)->reconnect.connection;
@@ -118,19 +121,24 @@ static const char *either(const char *option, const char *variable)
     return option != NULL ? option : variable;
 }
 
-/* *out is NULL: cleartext. */
+/* Sets *out to NULL if the client uses cleartext. */
 static qvt_status read_tls(qvt_rpc_tls **out, const qvt_client_options *options, const struct environment *environment,
                            qvt_error *error)
 {
     qvt_rpc_tls_client_options tls = QVT_RPC_TLS_CLIENT_OPTIONS_INIT;
     *out = NULL;
+
     tls.authority_file = either(options->tls_authority_file, environment->tls_ca);
     tls.certificate_file = either(options->tls_certificate_file, environment->tls_cert);
     tls.key_file = either(options->tls_key_file, environment->tls_key);
     tls.server_name = either(options->tls_server_name, environment->tls_server_name);
+
     bool is_wanted = options->tls || environment->tls || tls.authority_file != NULL || tls.certificate_file != NULL ||
                      tls.key_file != NULL || tls.server_name != NULL;
-    return is_wanted ? qvt_rpc_tls_new_client(out, &tls, error) : QVT_OK;
+    if (!is_wanted) {
+        return QVT_OK;
+    }
+    return qvt_rpc_tls_new_client(out, &tls, error);
 }
 
 qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t count,
@@ -139,6 +147,7 @@ qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t
     const qvt_client_options *options = &client->options;
     qvt_rpc_runtime_options runtime = QVT_RPC_RUNTIME_OPTIONS_INIT;
     qvt_rpc_channel_options channel = QVT_RPC_CHANNEL_OPTIONS_INIT;
+
     runtime.uv_loop = &client->loop.uv;
     runtime.on_log = forward_log;
     runtime.data = client;
@@ -146,13 +155,14 @@ qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "the runtime cannot be made: %s", qvt_status_text(status));
     }
+
     channel.on_state = on_channel_state;
     channel.data = client;
     channel.user_agent = "libqvt";
     channel.connect_timeout_ms = options->connect_timeout_ms;
     channel.backoff_max_ms = options->reconnect_max_ms;
-    channel.backoff_first_ms =
-        options->reconnect_max_ms < RECONNECT_FIRST_MS ? options->reconnect_max_ms : RECONNECT_FIRST_MS;
+    channel.backoff_first_ms = min_u32(options->reconnect_max_ms, RECONNECT_FIRST_MS);
+
     QVT_TRY(read_tls(&channel.tls, options, environment, error));
     status =
         headers_init(&client->headers, environment, options->token, options->token_file, channel.tls != NULL, error);
@@ -161,6 +171,7 @@ qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t
     }
     qvt_rpc_tls_unref(channel.tls);
     QVT_TRY(status);
+
     client->link.transport = &transport;
     client->link.headers = &client->headers;
     return QVT_OK;

@@ -6,7 +6,7 @@
 #include "base/environment.h"
 
 /* Opens the client's link to these endpoints; count > 0. The environment gives what the client's options leave out of
- * TLS and the token. Before the loop's thread runs. */
+ * TLS and the token. Call it before the loop thread starts. */
 QVT_MUST_CHECK qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t count,
                                        const struct environment *environment, qvt_error *error);
 

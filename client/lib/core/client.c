@@ -37,6 +37,7 @@ static qvt_status want_types(qvt_client *client, qvt_error *error)
             return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a client");
         }
     }
+
     client->beginning.run = on_begin;
     if (options->cached_type_count > 0 || link_is_local(&client->link)) {
         loop_post(&client->loop, &client->beginning);
@@ -62,13 +63,14 @@ static void leave(qvt_client *client)
     }
 }
 
-/* After the thread has ended, or when there never was one. */
+/* Runs after the loop thread has ended, or if it never started. */
 static void destroy(qvt_client *client)
 {
     /* A channel that closes without the thread still needs its loop to turn. */
     while (client->link.channel != NULL && !uv_is_closing((uv_handle_t *)&client->loop.wake)) {
         uv_run(&client->loop.uv, UV_RUN_ONCE);
     }
+
     qvt_rpc_runtime_free(client->runtime);
     loop_deinit(&client->loop);
     cache_deinit(&client->cache);
@@ -99,17 +101,22 @@ qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_op
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     QVT_TRY(options_read(&options, sizeof options, given, "qvt_client_options", error));
     QVT_TRY(check_options(&options, error));
+
     qvt_client *client = calloc(1, sizeof *client);
     if (client == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a client");
     }
     client->cluster = strdup(options.cluster != NULL ? options.cluster : "");
-    qvt_status status = client->cluster == NULL ? QVT_NO_MEMORY : loop_init(&client->loop);
+    qvt_status status = QVT_NO_MEMORY;
+    if (client->cluster != NULL) {
+        status = loop_init(&client->loop);
+    }
     if (status != QVT_OK) {
         free(client->cluster);
         free(client);
         return qvt_error_set(error, status, NULL, "no memory or no file descriptor for a client");
     }
+
     client->options = options;
     client->forks = fork_count();
     list_init(&client->watches);
@@ -117,12 +124,14 @@ qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_op
     facts_init(&client->facts);
     registration_init(&client->registration, client);
     cache_init(&client->cache, client, !options.without_cache);
+
     client->link.loop = &client->loop;
     status = open_link(client, error);
     client->options.token = NULL;
     if (status == QVT_OK) {
         status = want_types(client, error);
     }
+
     if (status == QVT_OK) {
         status = loop_start(&client->loop);
         if (status != QVT_OK) {
@@ -136,6 +145,7 @@ qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_op
         destroy(client);
         return status;
     }
+
     *out = client;
     return QVT_OK;
 }
@@ -205,6 +215,7 @@ void client_free_within(qvt_client *client, uint32_t farewell_ms)
     if (client_is_foreign(client)) {
         return;
     }
+
     client->leaving.run = on_leave;
     client->farewell_ms = farewell_ms;
     if (loop_is_current(&client->loop)) {
@@ -212,6 +223,7 @@ void client_free_within(qvt_client *client, uint32_t farewell_ms)
         loop_post(&client->loop, &client->leaving);
         return;
     }
+
     loop_post(&client->loop, &client->leaving);
     uv_thread_join(&client->loop.thread);
     destroy(client);

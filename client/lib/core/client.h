@@ -18,7 +18,7 @@
 #include "base/list.h"
 #include "base/log.h"
 
-/* What was printed on stderr, because the application takes no log. Each line is printed once, until something changes. */
+/* The lines that went to stderr, because the application has no on_log. Each is printed once, until log_forget. */
 enum { PRINTED_LINES_MAX = 16 };
 struct printed_lines {
     char *lines[PRINTED_LINES_MAX];
@@ -44,7 +44,7 @@ struct qvt_client {
     struct cache cache;
     struct hooks *homes; /* NULL: its silo has no homed types */
     struct job beginning;
-    uint32_t forks; /* fork_count when it was made */
+    uint32_t forks; /* the fork_count when the client was made */
     struct silences silences;
     struct job leaving;
     struct write farewell;
@@ -70,7 +70,7 @@ QVT_MUST_CHECK qvt_status client_new(qvt_client **out, const qvt_client_options 
 /* As qvt_client_free, but waits at most farewell_ms for the silo to be unregistered. */
 void client_free_within(qvt_client *client, uint32_t farewell_ms);
 
-/* FAILED_PRECONDITION, reason FORKED. */
+/* Sets the error to FAILED_PRECONDITION, reason FORKED, and returns that status. */
 qvt_status client_foreign_error(qvt_error *error);
 
 /* Keeps an error as the client's last one. Does nothing for OK, or in a forked process. Any thread. */

@@ -22,6 +22,7 @@ void log_write_error(const struct log *log, const char *event, const qvt_error *
     if (retry_ms > 0) {
         fields[count++] = log_uint("retry_ms", retry_ms);
     }
+
     log_event(log, retry_ms > 0 ? LOG_WARN : LOG_ERROR, event, fields, count);
 }
 

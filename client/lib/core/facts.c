@@ -47,10 +47,15 @@ void facts_read(struct facts *facts, qvt_registration *out)
 
 static qvt_status copy_version(const struct version_set *set, const char *actor_type, char *out, size_t size)
 {
-    const qvt_actor_version *found = set == NULL ? NULL : version_find(set->versions, set->count, actor_type);
+    if (set == NULL) {
+        return QVT_NOT_FOUND;
+    }
+
+    const qvt_actor_version *found = version_find(set->versions, set->count, actor_type);
     if (found == NULL || found->version == NULL) {
         return QVT_NOT_FOUND;
     }
+
     size_t len = strlen(found->version);
     if (len >= size) {
         return QVT_INVALID_ARGUMENT;
@@ -88,7 +93,7 @@ bool facts_read_health(struct facts *facts, qvt_health *out)
     return has_health;
 }
 
-/* With activity_lock. */
+/* The caller holds activity_lock. */
 static void share_hang_time(struct facts *facts)
 {
     if (facts->activity != NULL) {
@@ -139,7 +144,7 @@ static bool save_hangs(const struct facts *facts, const struct running_save *sav
     return now_ms > save->began_ms && (uint64_t)(now_ms - save->began_ms) >= call_counts_hang_ms(&facts->counts);
 }
 
-/* With the lock. */
+/* The caller holds facts->lock. */
 static void fail_save(struct facts *facts, struct running_save *save)
 {
     list_remove(&save->node);
@@ -173,6 +178,7 @@ qvt_status facts_open_report(struct facts *facts, const struct version_set *vers
                              struct call_report *report)
 {
     fail_hanging_saves(facts, now_ms);
+
     uv_mutex_lock(&facts->activity_lock);
     if (facts->activity != NULL) {
         facts->activity->add_to_report(facts->activity, &facts->counts, now_ms);

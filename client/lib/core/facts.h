@@ -27,14 +27,14 @@ struct running_save {
 
 /* Written by the loop thread (last_error, health and activity: by any thread), read by all, under a lock. */
 struct facts {
-    struct call_counts counts; /* of qvt_client_note_call; locks itself */
+    struct call_counts counts; /* the calls from qvt_client_note_call; needs no lock */
     uv_mutex_t activity_lock;  /* guards activity; held while its hooks run or a report is made */
-    struct hooks *activity;    /* of the activity that is reported; NULL: none */
+    struct hooks *activity;    /* the activity that heartbeats report; NULL: none */
     uv_mutex_t lock;           /* guards what follows; held for a few instructions */
     qvt_registration registration;
-    const struct version_set *versions; /* of the registered silo; NULL: none is registered */
+    const struct version_set *versions; /* the registered silo's versions; NULL: no silo is registered */
     const char *silo_id;                /* NULL if versions is NULL */
-    qvt_health health;                  /* to report; while has_health */
+    qvt_health health;                  /* heartbeats report it if has_health is set */
     bool has_health;
     atomic_bool is_empty;    /* to report: the silo drains and has no actors left */
     atomic_bool has_crashed; /* to report when the silo unregisters */
@@ -45,7 +45,7 @@ struct facts {
 void facts_init(struct facts *facts);
 void facts_deinit(struct facts *facts);
 
-/* silo NULL: none is registered. */
+/* Shows the registration to other threads. silo is NULL if no silo is registered. */
 void facts_publish(struct facts *facts, const qvt_registration *registration, const struct silo_copy *silo);
 void facts_read(struct facts *facts, qvt_registration *out);
 
@@ -55,7 +55,7 @@ QVT_MUST_CHECK qvt_status facts_local_version(struct facts *facts, const char *a
 /* The id of the registered silo, or "" if no silo is registered. */
 void facts_read_silo_id(struct facts *facts, char out[FACTS_SILO_ID_MAX + 1]);
 
-/* NULL: none. */
+/* Sets the health that heartbeats report. With NULL, they report none. */
 void facts_set_health(struct facts *facts, const qvt_health *health);
 
 /* False: there is nothing to report. */

@@ -5,10 +5,10 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* Of fork_count.c. */
+/* Only fork_count.c writes it. */
 extern _Atomic(uint32_t) fork_counter;
 
-/* Without a system call. Any thread. */
+/* Makes no system call. Any thread. */
 static inline uint32_t fork_count(void)
 {
     return atomic_load_explicit(&fork_counter, memory_order_relaxed);

@@ -15,13 +15,16 @@ static uint64_t stamp_token_file(const struct headers *headers)
 qvt_status headers_init(struct headers *headers, const struct environment *environment, const char *token,
                         const char *file, bool has_tls, qvt_error *error)
 {
-    file = file != NULL ? file : environment->token_file;
+    if (file == NULL) {
+        file = environment->token_file;
+    }
     if (token == NULL && file != NULL) {
         headers->token_file = file_stamp_keep_path(file);
         if (headers->token_file == NULL) {
             return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a client");
         }
     }
+
     headers->stamp = stamp_token_file(headers);
     return environment_authorize(headers->authorization, environment, token, file, has_tls, error);
 }
@@ -32,6 +35,7 @@ static void renew_token(struct headers *headers)
     if (stamp == headers->stamp) {
         return;
     }
+
     const struct environment only_file = {.token_file = headers->token_file};
     char renewed[AUTHORIZATION_MAX] = "";
     if (environment_authorize(renewed, &only_file, NULL, NULL, false, NULL) == QVT_OK) {

@@ -10,11 +10,11 @@
 struct headers {
     char authorization[AUTHORIZATION_MAX]; /* "": no token */
     char *token_file;                      /* NULL: the token is not from a file */
-    uint64_t stamp;                        /* of that file when it was last read */
+    uint64_t stamp;                        /* the file_stamp of token_file when it was last read */
     qvt_rpc_metadata_entry entries[2];
 };
 
-/* Takes the token as environment_authorize does, with the same errors, and NO_MEMORY. */
+/* Chooses the token as environment_authorize does. Returns the same errors, or NO_MEMORY. */
 QVT_MUST_CHECK qvt_status headers_init(struct headers *headers, const struct environment *environment,
                                        const char *token, const char *file, bool has_tls, qvt_error *error);
 

@@ -66,10 +66,12 @@ qvt_status id_owner_find(struct id_owner *out, qvt_client *client, const char *s
         .error = error,
     };
     *out = (struct id_owner){.lives = false};
+
     QVT_ASSERT(uv_sem_init(&inquiry.is_answered, 0) == 0);
     loop_post(&client->loop, &inquiry.job);
     uv_sem_wait(&inquiry.is_answered);
     uv_sem_destroy(&inquiry.is_answered);
+
     return error->status == QVT_NOT_FOUND ? QVT_OK : error->status;
 }
 
@@ -94,6 +96,7 @@ void id_owner_notice_write(struct id_owner_notice *notice, qvt_client *client, c
     if (notice->is_asking) {
         return;
     }
+
     *notice = (struct id_owner_notice){.unary = {.decode = on_named, .on_done = on_asked}, .client = client};
     notice->is_asking = true;
     snprintf(notice->silo_id, sizeof notice->silo_id, "%s", silo->silo_id);

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/entropy.h"
 #include "base/list.h"
+#include "base/minmax.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "client/lib/core/client.h"
 
@@ -43,7 +44,7 @@ void lease_retry(struct lease *lease)
 {
     uint32_t sixth = ttl_ms(lease) / 6;
     lease->is_asking = false;
-    tick_in(lease, sixth < RETRY_MIN_MS ? RETRY_MIN_MS : sixth > RETRY_MAX_MS ? RETRY_MAX_MS : sixth);
+    tick_in(lease, min_u32(max_u32(sixth, RETRY_MIN_MS), RETRY_MAX_MS));
 }
 
 void lease_hurry(struct lease *lease)
@@ -107,9 +108,11 @@ static void set_held(struct lease *lease, bool is_held)
     lease->is_held = is_held;
     lease->registration->shown.is_lease_held = is_held;
     registration_publish(lease->registration);
+
     if (was_held && !is_held && lease_has_lapsed(lease)) {
         log_lease_lost(client_of(lease), lease->registration->silo->options.silo_id);
     }
+
     if (was_held && !is_held && options->on_lease_lost != NULL) {
         options->on_lease_lost(options->data);
     } else if (!was_held && is_held && options->on_lease_held != NULL) {
@@ -140,14 +143,15 @@ static void on_expiry(uv_timer_t *timer)
 
 /* The tracker confirmed remaining_ms of the lease. They count from when the request was sent, so the lease ends here no
  * later than at the tracker. */
-static void hold(struct lease *lease, int64_t sent_us, uint32_t remaining_ms)
+static void extend_lease(struct lease *lease, int64_t sent_us, uint32_t remaining_ms)
 {
     int64_t until_us = sent_us + (int64_t)remaining_ms * 1000;
     if (lease->is_held && lease_has_lapsed(lease)) {
         /* The loop was stalled, and the answer came before the timer fired. */
         set_held(lease, false);
     }
-    lease->held_until_us = until_us > lease->held_until_us ? until_us : lease->held_until_us;
+
+    lease->held_until_us = later_of(until_us, lease->held_until_us);
     atomic_store_explicit(&lease->lapses_us, lease->held_until_us, memory_order_relaxed);
     check_expiry(lease);
 }
@@ -171,6 +175,7 @@ qvt_status lease_encode_heartbeat(qvt_client *client, struct buf *out)
     if (!report->is_open) {
         QVT_TRY(open_report(client));
     }
+
     struct silo_name name = {.cluster = client->cluster,
                              .silo_id = registration->silo->options.silo_id,
                              .incarnation = registration->held.incarnation};
@@ -182,6 +187,7 @@ qvt_status lease_encode_heartbeat(qvt_client *client, struct buf *out)
         client->homes->add_to_heartbeat(client->homes, &load);
         has_load = true;
     }
+
     const struct silo_pulse pulse = {has_health ? &health : NULL, has_load ? &load.totals : NULL, load.is_empty,
                                      report->number};
     QVT_TRY(silo_encode_heartbeat(out, &name, &pulse));
@@ -197,22 +203,25 @@ static qvt_status send_heartbeat(struct lease *lease)
     struct buf request = BUF_INIT;
     qvt_status status = lease_encode_heartbeat(client, &request);
     lease->report = lease->registration->report.number;
+
     if (status == QVT_OK && !stream_is_open(&lease->stream)) {
         status = stream_open(&lease->stream, &client->link, METHOD(HEARTBEAT_STREAM));
     }
     if (status == QVT_OK) {
         status = stream_send(&lease->stream, buf_slice(&request));
     }
+
     buf_deinit(&request);
     return status;
 }
 
-static void ask(struct lease *lease)
+static void start_heartbeat(struct lease *lease)
 {
     if (send_heartbeat(lease) != QVT_OK) {
         lease_retry(lease);
         return;
     }
+
     lease->is_asking = true;
     lease->sent_us = monotonic_us();
     tick_in(lease, ttl_ms(lease) / 6);
@@ -229,7 +238,7 @@ static void on_silence(struct lease *lease)
     }
 
     stream_drop(&lease->stream);
-    ask(lease);
+    start_heartbeat(lease);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -241,20 +250,24 @@ static void on_tick(uv_timer_t *timer)
     } else if (lease->is_asking) {
         on_silence(lease);
     } else {
-        ask(lease);
+        start_heartbeat(lease);
     }
 }
 
 /* Waits until the next heartbeat is due: a third of the lease after the last one. The tracker's rules assume that period. */
-static void rest(struct lease *lease)
+static void rest_until_due(struct lease *lease)
 {
     const uint32_t third_ms = ttl_ms(lease) / 3;
-    const bool is_watched = lease->drain_phase != QVT_DRAIN_NONE && third_ms > DRAIN_PERIOD_MS;
-    int64_t left_us = lease->sent_us + (int64_t)(is_watched ? DRAIN_PERIOD_MS : third_ms) * 1000 - monotonic_us();
-    tick_in(lease, left_us > 0 ? (uint64_t)left_us / 1000 : 0);
+    uint32_t period_ms = third_ms;
+    if (lease->drain_phase != QVT_DRAIN_NONE) {
+        period_ms = min_u32(third_ms, DRAIN_PERIOD_MS);
+    }
+
+    const int64_t left_us = lease->sent_us + (int64_t)period_ms * 1000 - monotonic_us();
+    tick_in(lease, (uint64_t)longer_of(left_us, 0) / 1000);
 }
 
-static void note_drain(struct lease *lease, const struct silo_pulse_answer *answer)
+static void update_drain_phase(struct lease *lease, const struct silo_pulse_answer *answer)
 {
     const qvt_client_options *options = &client_of(lease)->options;
     if (lease->drain_phase != answer->drain_phase) {
@@ -272,7 +285,7 @@ static void plan_next_heartbeat(struct lease *lease, const struct silo_pulse_ans
     if (is_running_out) {
         lease_retry(lease);
     } else {
-        rest(lease);
+        rest_until_due(lease);
     }
 
     if ((is_running_out || answer->is_aged) && reconnect_after_fault(client_of(lease), lease->stream.connection)) {
@@ -287,26 +300,32 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     struct hooks *homes = client_of(lease)->homes;
     struct silo_pulse_answer answer;
     qvt_error error;
+
+    /* The tracker also sends new claims on this stream. Such a message answers no heartbeat. */
     const bool is_only_claim = registration_keep_claim(registration, wire, HEARTBEAT_RESPONSE_FIELD_CLAIM);
     if (is_only_claim || !lease->is_asking) {
         return;
     }
+
     if (silo_decode_heartbeat(wire, &answer) != QVT_OK) {
         stream_drop(stream);
         lease_retry(lease);
         return;
     }
+
     lease->is_asking = false;
     call_report_answered(&registration->report, lease->report);
     atomic_store(&client_of(lease)->facts.counts.skips_methods, !answer.wants_votes);
+
     if (homes != NULL && homes->renewed(homes, &answer, lease->sent_us, &error) != QVT_OK) {
         registration_refused(registration, &error);
         return;
     }
+
     registration->shown.renewals++;
     registration->shown.lease_remaining_ms = answer.lease_remaining_ms;
-    hold(lease, lease->sent_us, answer.lease_remaining_ms);
-    note_drain(lease, &answer);
+    extend_lease(lease, lease->sent_us, answer.lease_remaining_ms);
+    update_drain_phase(lease, &answer);
     plan_next_heartbeat(lease, &answer);
 }
 
@@ -319,7 +338,7 @@ static void on_end(struct stream *stream, const qvt_error *error)
         return;
     }
 
-    /* While nothing is asked, the next heartbeat opens another stream in time. */
+    /* If no heartbeat waits for an answer, the next one opens another stream in time. */
     if (!lease->is_asking) {
         return;
     }
@@ -338,6 +357,7 @@ void lease_init(struct lease *lease, struct registration *registration)
     lease->stream.on_message = on_answer;
     lease->stream.on_end = on_end;
     lease->hurry.run = on_hurry;
+
     uv_timer_init(&registration->client->loop.uv, &lease->timer);
     uv_timer_init(&registration->client->loop.uv, &lease->expiry);
     lease->timer.data = lease;
@@ -357,8 +377,9 @@ void lease_begin(struct lease *lease, int64_t sent_us)
 {
     stop(lease);
     lease->sent_us = sent_us;
-    hold(lease, sent_us, ttl_ms(lease));
-    rest(lease);
+    extend_lease(lease, sent_us, ttl_ms(lease));
+    rest_until_due(lease);
+
     if (registration_keeps_claims(lease->registration->silo)) {
         lease_hurry(lease); /* opens the stream on which the tracker sends new claims */
     }

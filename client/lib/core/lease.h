@@ -1,6 +1,6 @@
-/* Keeps the lease of a registered silo: a heartbeat every third of it on one long stream, and another endpoint
- * if this one is silent or cannot confirm the lease. While the silo drains, a heartbeat comes every
- * second, because the drain waits for what it says. Loop thread.
+/* Keeps the lease of a registered silo. The client sends three heartbeats per TTL on one long stream. It moves to
+ * another endpoint if the tracker is silent or cannot confirm the lease. While the silo drains, the client sends a
+ * heartbeat every second, because the drain waits for what the heartbeats report. Loop thread.
  *
  *   IDLE --begin--> RESTING --third of the TTL--> ASKING --answer--> RESTING
  *                                                 ASKING --sixth of the TTL--> ASKING, elsewhere
@@ -28,11 +28,11 @@ struct registration;
 struct lease {
     struct registration *registration;
     struct stream stream;
-    uv_timer_t timer;  /* of the states above */
-    uv_timer_t expiry; /* runs while held */
-    bool is_asking;
+    uv_timer_t timer;            /* drives the states above */
+    uv_timer_t expiry;           /* runs while the lease is held */
+    bool is_asking;              /* a heartbeat waits for its answer */
     int64_t sent_us;             /* when the heartbeat under way was sent, by the monotonic clock */
-    uint64_t report;             /* the number of its report */
+    uint64_t report;             /* the number of that heartbeat's report */
     qvt_drain_phase drain_phase; /* as the last answer said */
     bool is_held;
     int64_t held_until_us;
@@ -55,18 +55,19 @@ void lease_hurry(struct lease *lease);
 /* Has the loop thread call lease_hurry. Any thread. */
 void lease_post_hurry(struct lease *lease);
 
-/* The channel has gone to another tracker. If heartbeats still go to the one before, the next one goes to the new one
- * now. */
+/* The channel has moved to another tracker. If the stream to the previous one is still open, this drops it and sends
+ * the next heartbeat now. */
 void lease_follow_channel(struct lease *lease);
 
-/* A watch delivered this record, which may be NULL. If it says that the client's silo drains, the next heartbeat is due now,
- * because its answer says more. */
+/* A watch delivered this record, which may be NULL. If it says that the client's silo drains, the next heartbeat is due
+ * now, because its answer has the phase of the drain and the time left. */
 void lease_see(struct lease *lease, const qvt_silo_info *silo);
 
 /* As lease_retry, and logs the error of what failed. */
 void lease_retry_after(struct lease *lease, const char *event, const qvt_error *error);
 
-/* As lease_retry, at a random moment within a sixth, so that silos that a tracker lost together do not return at once. */
+/* As lease_retry, but at a random moment within a sixth of the lease. So the silos that a tracker lost together do not
+ * all return at once. */
 void lease_retry_spread(struct lease *lease);
 
 /* The tracker says that the lease is over. Tells the application, and sends no heartbeat until lease_begin. */

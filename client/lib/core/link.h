@@ -35,9 +35,9 @@ struct transport {
 struct link {
     const struct transport *transport; /* NULL: it is not open yet */
     struct loop *loop;                 /* where answers arrive */
-    void *tracker;                     /* of a local transport, which alone knows its type */
+    void *tracker;                     /* the local tracker; only the local transport knows its type */
     qvt_rpc_channel *channel;          /* NULL with a local transport */
-    struct headers *headers;           /* of calls over the channel */
+    struct headers *headers;           /* the headers for calls over the channel */
 };
 
 static inline bool link_is_local(const struct link *link)
@@ -64,13 +64,14 @@ static inline bool link_is_failing(const struct link *link)
 struct unary {
     /* Set by the owner before unary_start. */
     qvt_status (*decode)(struct unary *unary, qvt_slice answer, qvt_error *error);
-    /* Exactly once per start, last, possibly before unary_start returns; error->status OK when the answer was decoded. */
+    /* Called once per start, as the last step, possibly before unary_start returns. error->status is OK if the answer
+     * was decoded. */
     void (*on_done)(struct unary *unary, const qvt_error *error);
     struct trace trace; /* all zero: none */
 
     const struct link *link;
-    struct remote_call *call; /* under way; the local tracker answers at once */
-    qvt_error error;          /* of decode, or of the local tracker */
+    struct remote_call *call; /* the call under way; the local tracker answers at once */
+    qvt_error error;          /* set by decode, or by the local tracker */
     unsigned connection;      /* the number of the connection that brought the result; see reconnect.h */
 };
 

@@ -27,13 +27,16 @@ static bool was_printed(struct printed_lines *printed, const char *text)
             return true;
         }
     }
+
     if (printed->count == PRINTED_LINES_MAX) {
         free(printed->lines[0]);
         memmove(printed->lines, printed->lines + 1, --printed->count * sizeof printed->lines[0]);
     }
+
     char *line = strndup(text, len);
-    printed->lines[printed->count] = line;
-    printed->count += line != NULL ? 1 : 0;
+    if (line != NULL) {
+        printed->lines[printed->count++] = line;
+    }
     return false;
 }
 
@@ -68,9 +71,11 @@ static void post_line(void *data, enum log_level level, qvt_slice text)
     if (line == NULL) {
         return;
     }
+
     *line = (struct log_line){{.run = on_line}, client, (qvt_log_level)level};
     memcpy(line->text, text.data, text.len);
     line->text[text.len] = '\0';
+
     if (loop_is_current(&client->loop)) {
         on_line(&line->job);
     } else {
@@ -112,9 +117,9 @@ void log_odd_service(qvt_client *client, const char *service)
 
 void log_local_tracker(qvt_client *client)
 {
-    static atomic_flag was_told = ATOMIC_FLAG_INIT;
+    static atomic_flag was_logged = ATOMIC_FLAG_INIT;
     const struct log log = log_of(client);
-    if (client->options.on_log == NULL && atomic_flag_test_and_set(&was_told)) {
+    if (client->options.on_log == NULL && atomic_flag_test_and_set(&was_logged)) {
         return; /* tests make many clients: one line on stderr is enough */
     }
     log_write(&log, LOG_INFO, "local_tracker", log_text("reason", "no_endpoints"),

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/descriptors.h"
 
-static bool take(struct loop *loop, struct job **out)
+static bool pop_job(struct loop *loop, struct job **out)
 {
     bool found;
     uv_mutex_lock(&loop->lock);
@@ -21,7 +21,7 @@ static bool take(struct loop *loop, struct job **out)
 void loop_run_jobs(struct loop *loop)
 {
     struct job *job;
-    while (take(loop, &job)) {
+    while (pop_job(loop, &job)) {
         job->run(job);
     }
 }
@@ -35,6 +35,7 @@ qvt_status loop_init(struct loop *loop)
 {
     list_init(&loop->inbox);
     loop->on_orphan = NULL;
+
     QVT_TRY(descriptors_prepare());
     if (uv_loop_init(&loop->uv) != 0) {
         return QVT_UNAVAILABLE;
@@ -43,6 +44,7 @@ qvt_status loop_init(struct loop *loop)
         uv_loop_close(&loop->uv);
         return QVT_UNAVAILABLE;
     }
+
     QVT_ASSERT(uv_mutex_init(&loop->lock) == 0);
     loop->wake.data = loop;
     return QVT_OK;

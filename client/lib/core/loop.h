@@ -1,6 +1,6 @@
 /* The background thread: one libuv loop, and an inbox through which other threads hand it jobs.
  *
- * * The inbox has a lock, and so has what facts.h shares with other threads. No lock of the library is held while a
+ * The inbox has a lock, and so has what facts.h shares with other threads. No lock of the library is held while a
  * callback or a free function runs. Everything else of a client belongs to the loop thread alone. */
 #ifndef QVT_CLIENT_LIB_CORE_LOOP_H
 #define QVT_CLIENT_LIB_CORE_LOOP_H
@@ -40,7 +40,7 @@ struct loop {
     uv_thread_t thread;
     uv_mutex_t lock; /* guards inbox */
     struct list inbox;
-    void (*on_orphan)(struct loop *loop); /* of loop_orphan */
+    void (*on_orphan)(struct loop *loop); /* set by loop_orphan */
 };
 
 /* Prepares the loop; no thread yet. UNAVAILABLE when the system has no descriptors left. */
@@ -55,7 +55,7 @@ void loop_post(struct loop *loop, struct job *job);
 /* Runs the jobs that were posted. Loop thread, or the thread that made the loop if it does not start it. */
 void loop_run_jobs(struct loop *loop);
 
-/* Any thread. */
+/* Whether the caller runs on the loop thread. Any thread. */
 bool loop_is_current(const struct loop *loop);
 
 /* Detaches the thread. When it ends, it calls on_end last of all, which may free the loop. Loop thread. */
@@ -64,7 +64,7 @@ void loop_orphan(struct loop *loop, void (*on_end)(struct loop *loop));
 /* Makes the thread end. Loop thread, or before loop_start. */
 void loop_leave(struct loop *loop);
 
-/* Runs what is left until every handle on the loop is closed, then frees it. After loop_leave, without thread. */
+/* Runs the loop until all its handles are closed, then frees it. Call it after loop_leave, when no loop thread runs. */
 void loop_deinit(struct loop *loop);
 
 #endif

@@ -40,7 +40,7 @@ struct method {
 
 struct places {
     size_t count;
-    uint64_t hashes[METHOD_PLACES]; /* of the names */
+    uint64_t hashes[METHOD_PLACES]; /* the hash of each method's name */
     struct method *methods[METHOD_PLACES];
 };
 
@@ -76,10 +76,12 @@ static void take_methods(struct method_hooks *hooks)
 {
     struct method_counts *all = LIST_ENTRY(hooks, struct method_counts, hooks);
     clear_places(&all->taken);
+
     pthread_mutex_lock(&all->lock);
     all->taken = all->open;
     all->open.count = 0;
     pthread_mutex_unlock(&all->lock);
+
     for (size_t i = 0; i < all->taken.count; i++) {
         add_to_type(all->taken.methods[i]);
     }
@@ -108,6 +110,7 @@ static bool write_method(pb_ostream_t *stream, const pb_field_t *field, const st
         calls.calls += method->calls[i];
         calls.failed += method->failed[i];
     }
+
     return pb_encode_tag_for_field(stream, field) &&
            pb_encode_submessage(stream, quark_version_v1_EndpointCalls_fields, &calls);
 }
@@ -135,7 +138,7 @@ static void free_methods(struct method_hooks *hooks)
 
 /* ---- counting ---- */
 
-/* The first call makes them. NULL: out of memory. */
+/* Returns the counts of methods, which the first call makes. NULL: out of memory. */
 static struct method_counts *methods_of(struct call_counts *counts)
 {
     struct method_hooks *hooks = atomic_load(&counts->methods);
@@ -145,6 +148,7 @@ static struct method_counts *methods_of(struct call_counts *counts)
             free(all);
             return NULL;
         }
+
         all->hooks = (struct method_hooks){take_methods, write_methods, free_methods};
         if (atomic_compare_exchange_strong(&counts->methods, &hooks, &all->hooks)) {
             return all;
@@ -155,25 +159,32 @@ static struct method_counts *methods_of(struct call_counts *counts)
 }
 
 /* If all places are in use, their methods lose weight in turn. A method whose weight reaches 0 loses its place. */
-static struct method *take_place(struct method_counts *all, uint64_t hash)
+static struct method *allocate_place(struct method_counts *all, uint64_t hash)
 {
     struct places *open = &all->open;
-    const bool is_full = open->count == METHOD_PLACES;
-    const size_t place = is_full ? all->misses++ % METHOD_PLACES : open->count;
-    struct method *method = is_full ? open->methods[place] : malloc(sizeof *method);
-    if (method == NULL || (is_full && --method->weight > 0)) {
-        return NULL;
-    }
-    if (is_full) {
-        add_to_type(method);
+    size_t place = open->count;
+
+    if (open->count == METHOD_PLACES) {
+        place = all->misses++ % METHOD_PLACES;
+        struct method *occupant = open->methods[place];
+        occupant->weight--;
+        if (occupant->weight > 0) {
+            return NULL;
+        }
+        add_to_type(occupant);
     } else {
-        open->methods[open->count++] = method;
+        open->methods[place] = malloc(sizeof(struct method));
+        if (open->methods[place] == NULL) {
+            return NULL;
+        }
+        open->count++;
     }
+
     open->hashes[place] = hash;
-    return memset(method, 0, sizeof *method);
+    return memset(open->methods[place], 0, sizeof(struct method));
 }
 
-/* With the lock. NULL: the method gets no place. */
+/* The caller holds the lock. Returns NULL if the method gets no place. */
 static struct method *find_method(struct method_counts *all, struct call_type *type, const char *name)
 {
     const size_t len = strnlen(name, METHOD_NAME_MAX + 1);
@@ -184,8 +195,13 @@ static struct method *find_method(struct method_counts *all, struct call_type *t
             return method;
         }
     }
+
     const bool is_valid = len > 0 && len <= METHOD_NAME_MAX && utf8_is_printable(qvt_slice_make(name, len));
-    struct method *method = is_valid ? take_place(all, hash) : NULL;
+    if (!is_valid) {
+        return NULL;
+    }
+
+    struct method *method = allocate_place(all, hash);
     if (method != NULL) {
         method->type = type;
         memcpy(method->name, name, len + 1);
@@ -198,6 +214,7 @@ static void add_vote(struct method *method, const char *actor_id, uint64_t laten
     if (method->vote_count == METHOD_VOTES_MAX) {
         return;
     }
+
     const uint32_t slot = rollout_slot(qvt_slice_text(method->type->name), qvt_slice_text(actor_id));
     if (!method->has_voted[slot]) {
         const uint64_t time_ms = latency_us == 0 ? 1 : (latency_us - 1) / 1000 + 1;
@@ -217,6 +234,7 @@ void method_counts_note(struct call_counts *counts, const char *actor_type, cons
         call_counts_note(counts, actor_type, latency_us, failed);
         return;
     }
+
     const bool is_overdue = call_is_overdue(counts, latency_us);
     pthread_mutex_lock(&all->lock);
     struct method *method = find_method(all, type, name);
@@ -224,6 +242,7 @@ void method_counts_note(struct call_counts *counts, const char *actor_type, cons
         method->weight++;
         add_vote(method, actor_id, latency_us, failed || is_overdue);
     }
+
     if (method == NULL || is_overdue) {
         call_type_note(type, latency_us, failed);
     } else {

@@ -3,6 +3,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "qvt/init.h"
 #include "base/defaults.h"
 
@@ -18,7 +19,7 @@ qvt_status options_read(void *known, size_t known_size, const void *given, const
     }
 
     /* The copy comes first, so that the refusal below can reach the on_log of these options. */
-    memcpy(known, given, size < known_size ? size : known_size);
+    memcpy(known, given, min_size(size, known_size));
 
     const unsigned char *bytes = given;
     for (size_t i = known_size; i < size; i++) {
@@ -36,6 +37,7 @@ qvt_status options_write(void *out, const void *known, size_t known_size)
     if (size < sizeof size || size > known_size) {
         return QVT_INVALID_ARGUMENT;
     }
+
     memcpy(out, known, size);
     memcpy(out, &size, sizeof size);
     return QVT_OK;

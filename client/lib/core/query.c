@@ -26,8 +26,8 @@ static qvt_status on_answer(struct unary *unary, qvt_slice answer, qvt_error *er
     return query->decode(query, answer, error);
 }
 
-/* False: the time is over. */
-static bool has_time(struct query *query)
+/* Sets timeout_ms to the time that is left. Returns false if none is left. */
+static bool update_timeout(struct query *query)
 {
     int64_t left_us = query->end_us - monotonic_us();
     query->timeout_ms = left_us <= 0 ? 0 : (uint32_t)((left_us + 999) / 1000);
@@ -38,7 +38,7 @@ static void ask_again(struct query *query)
 {
     query->again = false;
     buf_clear(&query->request);
-    if (!has_time(query)) {
+    if (!update_timeout(query)) {
         fail(query, QVT_DEADLINE_EXCEEDED, "the answer was not complete in time");
     } else if (query->encode(query, &query->request) != QVT_OK) {
         fail(query, QVT_NO_MEMORY, "no memory for the request");
@@ -66,7 +66,7 @@ static void on_start(struct job *job)
     struct query *query = LIST_ENTRY(job, struct query, job);
     if (query->client->is_leaving) {
         fail(query, QVT_CANCELLED, "the client is being freed");
-    } else if (!has_time(query)) {
+    } else if (!update_timeout(query)) {
         fail(query, QVT_DEADLINE_EXCEEDED, "the time was over before the question could be sent");
     } else {
         send_round(query);
@@ -84,10 +84,12 @@ qvt_status query_start(struct query *query, struct call *call)
     query->unary.trace = trace_read(qvt_slice_text(call->traceparent));
     query->fail_fast = call->fail_fast;
     query->again = false;
+
     if (query->encode(query, &query->request) != QVT_OK) {
         query_deinit(query);
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
     }
+
     loop_post(&call->client->loop, &query->job);
     return QVT_OK;
 }

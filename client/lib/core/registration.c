@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "client/lib/core/client.h"
@@ -35,6 +36,7 @@ static bool must_send(const struct registration *registration, const struct writ
     if (homes != NULL && versions != NULL && homes->check_versions(homes, versions, error) != QVT_OK) {
         return false;
     }
+
     switch (write->kind) {
     case WRITE_REGISTER:
         if (is_other_silo(registration->silo, write->silo)) {
@@ -72,6 +74,7 @@ static qvt_status encode_write(struct registration *registration, const struct w
     if (homes != NULL) {
         homes->add_to_write(homes, &name.homes);
     }
+
     switch (write->kind) {
     case WRITE_VERSIONS:
         *method = METHOD(REGISTER_SILO_VERSIONS);
@@ -83,6 +86,7 @@ static qvt_status encode_write(struct registration *registration, const struct w
         return silo_encode_unregister(out, &name);
     case WRITE_REGISTER: break;
     }
+
     *method = METHOD(REGISTER_SILO);
     if (homes != NULL) {
         QVT_TRY(homes->add_to_registration(homes, &name.homes, out));
@@ -101,7 +105,9 @@ static void send_report(struct registration *registration);
 
 static qvt_status ignore_answer(struct unary *unary, qvt_slice answer, qvt_error *error)
 {
-    (void)unary, (void)answer, (void)error;
+    (void)unary;
+    (void)answer;
+    (void)error;
     return QVT_OK;
 }
 
@@ -113,6 +119,7 @@ static void on_reported(struct unary *unary, const qvt_error *error)
     if (error->status == QVT_OK) {
         call_report_answered(&registration->report, last->number);
     }
+
     if (error->status == QVT_OK && last->is_repeated) {
         send_report(registration);
     } else {
@@ -120,13 +127,15 @@ static void on_reported(struct unary *unary, const qvt_error *error)
     }
 }
 
-/* False: there is nothing to report, or no way to. An open report without calls is skipped, because no tracker misses it. */
+/* Returns false if there is nothing to report, or if no report can be sent. An open report without calls is skipped,
+ * because no tracker misses it. */
 static bool prepare_report(struct registration *registration, struct buf *request)
 {
     struct call_report *report = &registration->report;
     if (registration->shown.state != QVT_SILO_REGISTERED || !link_is_connected(&registration->client->link)) {
         return false;
     }
+
     if (!report->has_calls) {
         call_report_answered(report, report->number);
     }
@@ -139,6 +148,7 @@ static void send_report(struct registration *registration)
     struct last_reports *last = &registration->last_reports;
     struct buf request = BUF_INIT;
     const int64_t left_ms = (last->until_us - monotonic_us()) / 1000;
+
     if (left_ms > 0 && prepare_report(registration, &request)) {
         last->number = registration->report.number;
         last->is_asking = true;
@@ -149,6 +159,7 @@ static void send_report(struct registration *registration)
         qvt_error_clear(&none);
         last->on_done(registration, &none);
     }
+
     buf_deinit(&request);
 }
 
@@ -159,11 +170,12 @@ static void send_last_reports(struct registration *registration, uint32_t timeou
                               void (*on_done)(struct registration *registration, const qvt_error *error))
 {
     struct last_reports *last = &registration->last_reports;
-    const uint32_t time_ms = timeout_ms / 2 < LAST_REPORTS_MS ? timeout_ms / 2 : LAST_REPORTS_MS;
+    const uint32_t time_ms = min_u32(timeout_ms / 2, LAST_REPORTS_MS);
     last->call.decode = ignore_answer;
     last->call.on_done = on_reported;
     last->until_us = monotonic_us() + (int64_t)time_ms * 1000;
     last->on_done = on_done;
+
     send_report(registration);
 }
 
@@ -191,12 +203,13 @@ bool registration_keep_claim(struct registration *registration, qvt_slice messag
     return false;
 }
 
-static void enter(struct registration *registration, qvt_silo_state state, const qvt_error *why)
+static void enter_state(struct registration *registration, qvt_silo_state state, const qvt_error *why)
 {
     const qvt_client_options *options = &registration->client->options;
     bool is_new = registration->shown.state != state;
     registration->shown.state = state;
     registration_publish(registration);
+
     if (is_new && state == QVT_SILO_REGISTERED) {
         log_registered(registration->client, registration->silo->options.silo_id);
     }
@@ -233,16 +246,17 @@ void registration_refused(struct registration *registration, const qvt_error *er
     if (registration->shown.state == QVT_SILO_UNREGISTERED) {
         return;
     }
+
     if (error->status == QVT_ABORTED) {
         lease_lose(&registration->lease);
         if (registration->shown.state != QVT_SILO_SUPERSEDED) {
             id_owner_notice_write(&registration->client->notice, registration->client, &registration->silo->options);
         }
-        enter(registration, QVT_SILO_SUPERSEDED, error);
+        enter_state(registration, QVT_SILO_SUPERSEDED, error);
     } else if (error->status == QVT_NOT_FOUND) {
         bool was_held = registration->lease.is_held;
         lease_lose(&registration->lease);
-        enter(registration, QVT_SILO_LOST, error);
+        enter_state(registration, QVT_SILO_LOST, error);
         if (was_held) {
             recover(registration);
         } else {
@@ -256,6 +270,7 @@ static void adopt_silo(struct registration *registration, struct silo_copy *silo
 {
     struct silo_copy *before = registration->silo;
     registration->silo = silo;
+    /* Other threads may read the previous silo until the new one is published. */
     registration_publish(registration);
     silo_copy_free(before);
 }
@@ -268,12 +283,14 @@ static void on_registered(struct registration *registration, struct write *write
     registration->shown.lease_ttl_ms = registration->held.lease_ttl_ms;
     registration->shown.lease_remaining_ms = registration->held.lease_ttl_ms;
     registration->shown.registrations++;
+
     if (write->silo != NULL) {
         facts_set_hang_time(&registration->client->facts, write->silo->options.hang_ms);
         adopt_silo(registration, write->silo);
         write->silo = NULL;
     }
-    enter(registration, QVT_SILO_REGISTERED, NULL);
+
+    enter_state(registration, QVT_SILO_REGISTERED, NULL);
     if (registration->is_stopped) {
         return;
     }
@@ -294,10 +311,10 @@ static void on_unregistered(struct registration *registration)
     lease_end(&registration->lease);
     buf_clear(&registration->claim);
     adopt_silo(registration, NULL);
-    enter(registration, QVT_SILO_UNREGISTERED, NULL);
+    enter_state(registration, QVT_SILO_UNREGISTERED, NULL);
 }
 
-static void apply(struct registration *registration, struct write *write)
+static void apply_write(struct registration *registration, struct write *write)
 {
     switch (write->kind) {
     case WRITE_REGISTER: on_registered(registration, write); break;
@@ -308,15 +325,17 @@ static void apply(struct registration *registration, struct write *write)
 }
 
 /* The next write begins after on_done, so that writes end in the order in which they were called. */
-static void finish(struct registration *registration, const qvt_error *error)
+static void finish_write(struct registration *registration, const qvt_error *error)
 {
     struct write *write = registration->current;
     uv_timer_stop(&registration->patience);
+
     if (error->status == QVT_OK) {
-        apply(registration, write);
+        apply_write(registration, write);
     } else {
         registration_refused(registration, error);
     }
+
     write->on_done(write, error);
     registration->current = NULL;
     send_queued(registration);
@@ -338,8 +357,10 @@ static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_err
     if (registration->current->kind != WRITE_REGISTER) {
         return QVT_OK;
     }
+
     QVT_TRY(silo_decode_register(answer, &registration->granted, error));
     (void)registration_keep_claim(registration, answer, REGISTER_SILO_RESPONSE_FIELD_CLAIM);
+
     if (homes == NULL) {
         return QVT_OK;
     }
@@ -351,23 +372,25 @@ static qvt_status on_write_answer(struct unary *unary, qvt_slice answer, qvt_err
 static void on_write_done(struct unary *unary, const qvt_error *error)
 {
     struct registration *registration = LIST_ENTRY(unary, struct registration, write_call);
-    finish(registration, error);
+    finish_write(registration, error);
 }
 
 static void send_write(struct registration *registration, const struct write *write, uint32_t timeout_ms)
 {
     struct buf request = BUF_INIT;
     const qvt_rpc_method *method;
+
     if (encode_write(registration, write, &request, &method) != QVT_OK) {
         qvt_error error;
         qvt_error_set(&error, QVT_NO_MEMORY, NULL, "no memory for the request");
-        finish(registration, &error);
+        finish_write(registration, &error);
     } else {
         registration->write_sent_us = monotonic_us();
         registration->write_call.trace = write->trace;
         unary_start(&registration->write_call, &registration->client->link, method, buf_slice(&request), timeout_ms,
                     write->fail_fast);
     }
+
     buf_deinit(&request);
 }
 
@@ -376,7 +399,7 @@ static void send_current(struct registration *registration)
     qvt_error error;
     const uint32_t timeout_ms = write_time_left(registration->current, &error);
     if (timeout_ms == 0) {
-        finish(registration, &error);
+        finish_write(registration, &error);
     } else {
         send_write(registration, registration->current, timeout_ms);
     }
@@ -385,13 +408,13 @@ static void send_current(struct registration *registration)
 static void on_last_reports(struct registration *registration, const qvt_error *error)
 {
     if (error->status == QVT_CANCELLED) {
-        finish(registration, error);
+        finish_write(registration, error);
     } else {
         send_current(registration);
     }
 }
 
-static void begin(struct registration *registration, struct write *write)
+static void begin_write(struct registration *registration, struct write *write)
 {
     qvt_error error;
     qvt_error_clear(&error);
@@ -399,8 +422,9 @@ static void begin(struct registration *registration, struct write *write)
     if (write->versions != NULL && registration->silo != NULL) {
         version_set_complete(write->versions, registration->silo);
     }
+
     if (!must_send(registration, write, &error)) {
-        finish(registration, &error);
+        finish_write(registration, &error);
     } else if (write->kind == WRITE_UNREGISTER) {
         /* A silo that fails to unregister counts as crashed. So it may try all trackers, even if it has just done so. */
         registration->client->reconnect.pace = (struct reconnect_pace){0};
@@ -418,9 +442,10 @@ static void send_queued(struct registration *registration)
     if (registration->is_sending_queued) {
         return;
     }
+
     registration->is_sending_queued = true;
     while (registration->current == NULL && (next = write_queue_pop(&registration->queue)) != NULL) {
-        begin(registration, next);
+        begin_write(registration, next);
     }
     registration->is_sending_queued = false;
 }
@@ -438,6 +463,7 @@ void registration_write(struct registration *registration, struct write *write)
         write->on_done(write, &error);
         return;
     }
+
     write_queue_push(&registration->queue, write);
     send_queued(registration);
 }
@@ -453,14 +479,17 @@ void registration_init(struct registration *registration, qvt_client *client)
 {
     registration->client = client;
     registration->shown = (qvt_registration)QVT_REGISTRATION_INIT;
+
     registration->write_call.decode = on_write_answer;
     registration->write_call.on_done = on_write_done;
     registration->recovery.kind = WRITE_REGISTER;
     registration->recovery.timeout_ms = client->options.default_timeout_ms;
     registration->recovery.on_done = on_recovered;
+
     write_queue_init(&registration->queue, &client->loop.uv);
     uv_timer_init(&client->loop.uv, &registration->patience);
     registration->patience.data = registration;
+
     entropy_fill(entropy_system(), registration->instance_id, sizeof registration->instance_id);
     lease_init(&registration->lease, registration);
 }
@@ -488,6 +517,7 @@ void registration_stop(struct registration *registration)
     qvt_error_set(&error, QVT_CANCELLED, NULL, "the client is being freed");
     registration->is_stopped = true;
     lease_end(&registration->lease);
+
     write_queue_end(&registration->queue, false, &error);
     if (registration->current != NULL) {
         end_current(registration);

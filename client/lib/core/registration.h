@@ -25,7 +25,7 @@
 /* Before a silo unregisters, it reports the calls that no heartbeat has delivered yet. */
 struct last_reports {
     struct unary call;
-    uint64_t number;  /* of the report under way */
+    uint64_t number;  /* the number of the report under way */
     int64_t until_us; /* by the monotonic clock */
     bool is_repeated; /* the report under way was sent before, so newer calls may wait */
     bool is_asking;
@@ -37,9 +37,9 @@ struct registration {
     qvt_client *client;
     uint8_t instance_id[INSTANCE_ID_BYTES]; /* random; the tracker recognises a repeated registration by it */
     struct silo_copy *silo;
-    struct silo_grant held;
-    struct buf claim; /* the last BuildClaim from a tracker, encoded */
-    qvt_registration shown;
+    struct silo_grant held; /* what the tracker granted to the last registration */
+    struct buf claim;       /* the last BuildClaim from a tracker, encoded */
+    qvt_registration shown; /* what registration_publish shows to the application */
     struct lease lease;
     struct call_report report;
     struct last_reports last_reports;
@@ -49,11 +49,11 @@ struct registration {
     bool is_sending_queued; /* the loop that takes writes from the queue runs */
     struct unary write_call;
     int64_t write_sent_us;     /* by the monotonic clock */
-    struct silo_grant granted; /* by the answer to the write under way */
+    struct silo_grant granted; /* what the answer to the write under way grants */
 
     struct write recovery; /* registers a lost silo again */
     bool is_recovering;    /* recovery waits or is under way */
-    bool is_repeating;     /* it is for registration_repeat, so the silo need not be lost */
+    bool is_repeating;     /* registration_repeat began the recovery, so the silo need not be lost */
     bool is_stopped;
     uv_timer_t patience; /* limits the wait for a registration after registration_stop */
 };

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/tracker_error.h"
 
@@ -37,7 +38,7 @@ struct remote_call {
     struct attempt attempts[ATTEMPTS_MAX];
     size_t started, running;
     int64_t sent_us;               /* when the last attempt began */
-    const struct attempt *decider; /* its end is the end of the call; NULL: that is still open */
+    const struct attempt *decider; /* the attempt whose end ends the call; NULL: not chosen yet */
     uv_timer_t silence;
 
     size_t request_len;
@@ -100,7 +101,7 @@ static void explain_deadline(const struct attempt *attempt, qvt_error *error)
     }
 }
 
-static void tell_caller(const struct attempt *attempt, const qvt_error *received)
+static void deliver_result(const struct attempt *attempt, const qvt_error *received)
 {
     struct unary *unary = attempt->call->unary;
 
@@ -215,7 +216,7 @@ static void on_attempt_end(qvt_rpc_client_call *rpc, const qvt_rpc_result *resul
         judge_failure(attempt, result->error);
     }
     if (call->decider == attempt) {
-        tell_caller(attempt, result->error);
+        deliver_result(attempt, result->error);
     }
     free_if_unused(call);
 }

@@ -25,24 +25,24 @@ struct pending_write {
 
 static void on_written(struct write *write, const qvt_error *error)
 {
-    struct pending_write *asked = LIST_ENTRY(write, struct pending_write, write);
-    client_note_error(asked->client, error);
+    struct pending_write *pending = LIST_ENTRY(write, struct pending_write, write);
+    client_note_error(pending->client, error);
     silo_copy_free(write->silo);
     version_set_free(write->versions);
-    asked->on_done(asked->data, error);
-    free(asked);
+    pending->on_done(pending->data, error);
+    free(pending);
 }
 
 static void on_submit(struct job *job)
 {
-    struct pending_write *asked = LIST_ENTRY(job, struct pending_write, job);
-    if (asked->client->is_leaving) {
+    struct pending_write *pending = LIST_ENTRY(job, struct pending_write, job);
+    if (pending->client->is_leaving) {
         qvt_error error;
         qvt_error_set(&error, QVT_CANCELLED, NULL, "the client is being freed");
-        on_written(&asked->write, &error);
+        on_written(&pending->write, &error);
         return;
     }
-    registration_write(&asked->client->registration, &asked->write);
+    registration_write(&pending->client->registration, &pending->write);
 }
 
 static void on_waited(void *data, const qvt_error *error)
@@ -50,31 +50,34 @@ static void on_waited(void *data, const qvt_error *error)
     call_end(data, error, NULL);
 }
 
-/* Takes over what the write owns, also when it fails. NO_MEMORY, in the call. */
+/* Takes over what the write owns, even if it fails. NO_MEMORY, which call->error gets too. */
 static qvt_status submit(struct call *call, struct write write, qvt_silo_done *on_done, void *data)
 {
-    struct pending_write *asked = malloc(sizeof *asked);
-    if (asked == NULL) {
+    struct pending_write *pending = malloc(sizeof *pending);
+    if (pending == NULL) {
         silo_copy_free(write.silo);
         version_set_free(write.versions);
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
     }
-    *asked = (struct pending_write){.job.run = on_submit, .write = write, call->client, on_done, data};
-    asked->write.deadline_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
-    asked->write.trace = trace_read(qvt_slice_text(call->traceparent));
-    asked->write.fail_fast = call->fail_fast;
-    asked->write.on_done = on_written;
-    loop_post(&call->client->loop, &asked->job);
+
+    *pending = (struct pending_write){.job.run = on_submit, .write = write, call->client, on_done, data};
+    pending->write.deadline_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
+    pending->write.trace = trace_read(qvt_slice_text(call->traceparent));
+    pending->write.fail_fast = call->fail_fast;
+    pending->write.on_done = on_written;
+
+    loop_post(&call->client->loop, &pending->job);
     return QVT_OK;
 }
 
-/* Each write below has two forms: without on_done it waits for its end. */
+/* Submits the write. If on_done is NULL, this waits for its end. */
 static qvt_status carry_out(struct call *call, struct write write, qvt_silo_done *on_done, void *data)
 {
     if (on_done != NULL) {
         (void)!submit(call, write, on_done, data);
         return call_finish(call);
     }
+
     call_prepare(call);
     return call_wait(call, submit(call, write, on_waited, call));
 }
@@ -89,10 +92,12 @@ static qvt_status register_silo(qvt_client *client, const qvt_silo_options *silo
     if (options_read(&known, sizeof known, silo, "qvt_silo_options", call.error) != QVT_OK) {
         return call_finish(&call);
     }
+
     if (silo_copy_new(&write.silo, &known) != QVT_OK || silo_copy_read_variables(write.silo) != QVT_OK) {
         silo_copy_free(write.silo);
         return call_finish_without_memory(&call, "no memory for a copy of the silo");
     }
+
     log_odd_service(client, write.silo->options.service);
     version_set_complete(write.silo->versions, write.silo);
     return carry_out(&call, write, on_done, data);
@@ -220,8 +225,10 @@ void qvt_client_set_health(qvt_client *client, const qvt_health *health)
 
 qvt_status qvt_client_local_version(char *out, size_t size, const qvt_client *client, const char *actor_type)
 {
-    return client_is_foreign(client) ? QVT_FAILED_PRECONDITION
-                                     : facts_local_version(facts_of(client), actor_type, out, size);
+    if (client_is_foreign(client)) {
+        return QVT_FAILED_PRECONDITION;
+    }
+    return facts_local_version(facts_of(client), actor_type, out, size);
 }
 
 qvt_status qvt_client_read_registration(const qvt_client *client, qvt_registration *out)

@@ -70,6 +70,7 @@ void tracker_error_keep(qvt_error *out, const qvt_error *received)
     if (received->reason == NULL) {
         return;
     }
+
     out->reason = find(reasons, sizeof reasons / sizeof reasons[0], received->reason);
     size_t len = strlen(out->message);
     if (out->reason == NULL && len + strlen(received->reason) + sizeof " []" <= sizeof out->message) {
@@ -90,12 +91,13 @@ bool tracker_error_is_of_cut_tracker(const qvt_error *received)
 
 /* A proxy that has no tracker behind it answers 404, 500 or 503, and gRPC turns these into statuses such as UNIMPLEMENTED,
  * UNKNOWN and PERMISSION_DENIED. So a status alone proves nothing: only a tracker gives a reason with it. INVALID_ARGUMENT
- * needs no reason, because gRPC makes it of no HTTP status. */
+ * needs no reason, because gRPC maps no HTTP status to it. */
 enum refusal refusal_of(const qvt_error *error)
 {
     if (error->reason != NULL && strcmp(error->reason, "CREDENTIAL_REVOKED") == 0) {
         return REFUSAL_NONE; /* the stream began with an old token, and the next one may have the new token */
     }
+
     bool is_by_tracker = error->reason != NULL && error->retry_delay_ms == 0;
     switch (error->status) {
     case QVT_INVALID_ARGUMENT: return REFUSAL_OF_REQUEST;

@@ -13,11 +13,11 @@ void tracker_error_keep(qvt_error *out, const qvt_error *received);
 enum refusal {
     REFUSAL_NONE,        /* the same request may succeed later */
     REFUSAL_OF_ENDPOINT, /* it may also succeed at once at another endpoint */
-    REFUSAL_OF_CALLER,   /* final: the tracker does not accept who asks, until its operator changes that */
+    REFUSAL_OF_CALLER,   /* final: the tracker refuses this caller, until its operator changes that */
     REFUSAL_OF_REQUEST,  /* final: the request itself is wrong */
 };
 
-/* Reads an error of a call, or one that the library made. */
+/* Classifies the error of a call, or an error that the library made. */
 enum refusal refusal_of(const qvt_error *error);
 
 static inline bool refusal_is_final(const qvt_error *error)

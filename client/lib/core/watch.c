@@ -13,6 +13,7 @@
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "client/lib/codec/decode.h"
 #include "client/lib/codec/watch_message.h"
 #include "client/lib/core/call.h"
@@ -26,7 +27,7 @@
 #define PAUSE_FIRST_MS 100
 
 /* Calls the callback with the argument, if it is set. */
-#define WATCH_TELL(watch, callback, argument)                                                                          \
+#define WATCH_NOTIFY(watch, callback, argument)                                                                        \
     do {                                                                                                               \
         if ((watch)->options.callback != NULL) {                                                                       \
             (watch)->options.callback((watch)->options.data, (argument));                                              \
@@ -40,7 +41,7 @@ static void on_end(struct stream *stream, const qvt_error *error);
 static void back_off(struct qvt_watch *watch, uint32_t at_least_ms)
 {
     watch->pause_ms = backoff_next_ms(watch->pause_ms, PAUSE_FIRST_MS, watch->client->options.reconnect_max_ms);
-    uv_timer_start(&watch->timer, on_timer, watch->pause_ms > at_least_ms ? watch->pause_ms : at_least_ms, 0);
+    uv_timer_start(&watch->timer, on_timer, max_u32(watch->pause_ms, at_least_ms), 0);
 }
 
 static void await_message(struct qvt_watch *watch)
@@ -59,12 +60,14 @@ static qvt_status send_first(struct qvt_watch *watch)
     if (status == QVT_OK && watch->position.store_id[0] != '\0') {
         status = watch_encode_resume(&request, &watch->position);
     }
+
     if (status == QVT_OK) {
         status = stream_open(&watch->stream, &watch->client->link, METHOD(WATCH));
     }
     if (status == QVT_OK) {
         status = stream_send(&watch->stream, buf_slice(&request));
     }
+
     buf_deinit(&request);
     return status;
 }
@@ -72,10 +75,11 @@ static qvt_status send_first(struct qvt_watch *watch)
 /* Opens the stream; the timer must be ready. */
 static void start_stream(struct qvt_watch *watch)
 {
-    watch->is_heard = false;
+    watch->has_received = false;
     watch->stream.on_message = on_message;
     watch->stream.on_end = on_end;
     memset(&watch->acknowledged, 0, sizeof watch->acknowledged);
+
     if (send_first(watch) == QVT_OK) {
         await_message(watch);
     } else {
@@ -84,7 +88,7 @@ static void start_stream(struct qvt_watch *watch)
     }
 }
 
-static void tell_interrupted(struct qvt_watch *watch, const qvt_error *why)
+static void notify_interrupted(struct qvt_watch *watch, const qvt_error *why)
 {
     if (watch->options.on_interrupted != NULL && !watch->is_closing) {
         watch->options.on_interrupted(watch->options.data, why);
@@ -94,12 +98,13 @@ static void tell_interrupted(struct qvt_watch *watch, const qvt_error *why)
 static void restart(struct qvt_watch *watch, const char *why)
 {
     qvt_error error;
-    bool was_heard = watch->is_heard;
+    bool had_received = watch->has_received;
     stream_drop(&watch->stream);
     start_stream(watch);
-    if (was_heard) {
+
+    if (had_received) {
         qvt_error_set(&error, QVT_UNAVAILABLE, NULL, "%s", why);
-        tell_interrupted(watch, &error);
+        notify_interrupted(watch, &error);
     }
 }
 
@@ -114,7 +119,7 @@ void watch_restart_all(qvt_client *client)
 }
 
 /* After a GOAWAY, the stream stays on a connection that the channel has left. */
-static void follow_channel(struct qvt_watch *watch, const char *why)
+static void restart_if_left_behind(struct qvt_watch *watch, const char *why)
 {
     if (stream_is_open(&watch->stream) && watch->stream.connection != watch->client->reconnect.connection) {
         restart(watch, why);
@@ -124,7 +129,7 @@ static void follow_channel(struct qvt_watch *watch, const char *why)
 static void on_silence(struct qvt_watch *watch)
 {
     if (reconnect_after_silence(watch->client, watch->stream.connection, watch->options.silence_ms)) {
-        follow_channel(watch, "the tracker was silent");
+        restart_if_left_behind(watch, "the tracker was silent");
     } else {
         await_message(watch);
     }
@@ -133,7 +138,7 @@ static void on_silence(struct qvt_watch *watch)
 static void on_cut_tracker(struct qvt_watch *watch)
 {
     if (reconnect_after_fault(watch->client, watch->stream.connection)) {
-        follow_channel(watch, "the tracker is cut from its store");
+        restart_if_left_behind(watch, "the tracker is cut from its store");
     } else {
         uv_timer_start(&watch->timer, on_timer, reconnect_wait_ms(watch->client) + 1, 0);
     }
@@ -144,7 +149,7 @@ static void on_timer(uv_timer_t *timer)
     struct qvt_watch *watch = timer->data;
     if (!stream_is_open(&watch->stream)) {
         start_stream(watch);
-    } else if (watch->is_heard && watch->age_ms > 0) {
+    } else if (watch->has_received && watch->age_ms > 0) {
         on_cut_tracker(watch);
     } else {
         on_silence(watch);
@@ -170,6 +175,7 @@ void watch_stream_acknowledge(struct qvt_watch *watch, const qvt_position *posit
         strcmp(before->store_id, position->store_id) == 0) {
         return;
     }
+
     watch->acknowledged = *position;
     if (!watch->is_acknowledging) {
         watch->is_acknowledging = true;
@@ -189,9 +195,11 @@ static void on_reset(struct qvt_watch *watch, const qvt_position *position)
 {
     qvt_watch_reset reset = {*position, false};
     reset.is_new_store = watch->store_id[0] != '\0' && strcmp(watch->store_id, position->store_id) != 0;
+
     /* Until the walk is over, there is no position to resume from. */
     memset(&watch->position, 0, sizeof watch->position);
     memcpy(watch->store_id, position->store_id, sizeof watch->store_id);
+
     if (watch->options.on_reset != NULL) {
         watch->options.on_reset(watch->options.data, &reset);
     }
@@ -202,18 +210,19 @@ static void deliver(struct qvt_watch *watch, const struct watch_message *message
     for (size_t i = 0; watch->on_state != NULL && i < message->state_count; i++) {
         watch->on_state(watch->options.data, &message->states[i]);
     }
+
     switch (message->event) {
     case WATCH_RESET: on_reset(watch, &message->reset); break;
-    case WATCH_RECORD: WATCH_TELL(watch, on_record, &message->record); break;
-    case WATCH_REMOVED: WATCH_TELL(watch, on_removed, &message->removed); break;
-    case WATCH_WALK_END: WATCH_TELL(watch, on_walk_end, &message->position); break;
-    case WATCH_CHANGE: WATCH_TELL(watch, on_change, &message->change); break;
-    case WATCH_PROGRESS: WATCH_TELL(watch, on_progress, &message->position); break;
+    case WATCH_RECORD: WATCH_NOTIFY(watch, on_record, &message->record); break;
+    case WATCH_REMOVED: WATCH_NOTIFY(watch, on_removed, &message->removed); break;
+    case WATCH_WALK_END: WATCH_NOTIFY(watch, on_walk_end, &message->position); break;
+    case WATCH_CHANGE: WATCH_NOTIFY(watch, on_change, &message->change); break;
+    case WATCH_PROGRESS: WATCH_NOTIFY(watch, on_progress, &message->position); break;
     case WATCH_UNKNOWN: break;
     }
 }
 
-static void note_position(struct qvt_watch *watch, const qvt_position *position)
+static void record_position(struct qvt_watch *watch, const qvt_position *position)
 {
     watch->position = *position;
     memcpy(watch->store_id, position->store_id, sizeof watch->store_id);
@@ -230,20 +239,24 @@ static void on_message(struct stream *stream, qvt_slice wire)
     if (watch->is_closing) {
         return;
     }
+
     arena_reset(&watch->arena);
     if (watch_message_decode(&message, wire, &watch->arena, &error) != QVT_OK) {
         stream_drop(stream);
         back_off(watch, 0);
-        tell_interrupted(watch, &error);
+        notify_interrupted(watch, &error);
         return;
     }
-    watch->is_heard = true;
+
+    watch->has_received = true;
     watch->pause_ms = 0;
     watch->age_ms = message.age_ms;
     await_message(watch);
     deliver(watch, &message);
+
+    /* A callback may have closed the watch or dropped the stream. */
     if (message.has_position && !watch->is_closing && stream_is_open(stream)) {
-        note_position(watch, &message.position);
+        record_position(watch, &message.position);
         if (message.age_ms > 0) {
             on_cut_tracker(watch);
         }
@@ -256,7 +269,7 @@ static void close_refused(struct qvt_watch *watch, const qvt_error *error)
     watch->is_refused = true;
     client_note_error(watch->client, error);
     log_attempt(watch->client, "watch refused", error, 0);
-    WATCH_TELL(watch, on_closed, error);
+    WATCH_NOTIFY(watch, on_closed, error);
 }
 
 /* Every tracker has this method, so UNIMPLEMENTED comes from a proxy, and the watch tries again. A tracker reloads its
@@ -271,18 +284,21 @@ static void on_end(struct stream *stream, const qvt_error *error)
         error = &ended;
         qvt_error_set(&ended, QVT_UNAVAILABLE, NULL, "the tracker ended the watch");
     }
+
     enum refusal refusal = refusal_of(error);
     if (refusal == REFUSAL_OF_REQUEST) {
         close_refused(watch, error);
         return;
     }
+
     uint32_t least_ms = refusal == REFUSAL_OF_CALLER ? client->options.reconnect_max_ms : 0;
-    back_off(watch, error->retry_delay_ms > least_ms ? error->retry_delay_ms : least_ms);
+    back_off(watch, max_u32(error->retry_delay_ms, least_ms));
     log_attempt(client, "watch interrupted", error, (uint32_t)uv_timer_get_due_in(&watch->timer));
+
     if (refusal == REFUSAL_OF_ENDPOINT && watch->pause_ms > PAUSE_FIRST_MS) {
         (void)reconnect_after_fault(client, stream->connection);
     }
-    tell_interrupted(watch, error);
+    notify_interrupted(watch, error);
 }
 
 /* --- opening and closing --- */
@@ -291,7 +307,7 @@ static void on_timer_closed(uv_handle_t *handle)
 {
     struct qvt_watch *watch = handle->data;
     if (!watch->is_refused) {
-        WATCH_TELL(watch, on_closed, &watch->end);
+        WATCH_NOTIFY(watch, on_closed, &watch->end);
     }
     arena_deinit(&watch->arena);
     buf_deinit(&watch->filter);
@@ -329,6 +345,7 @@ static void on_starting(struct job *job)
         shut_with_client(watch);
         return;
     }
+
     list_push_back(&watch->client->watches, &watch->node);
     start_stream(watch);
 }
@@ -349,8 +366,10 @@ static void on_closing(struct job *job)
 static qvt_status encode_filter(struct qvt_watch *watch, const char *cluster)
 {
     QVT_TRY(watch_encode_filter(&watch->filter, cluster, &watch->options));
-    return watch->on_state == NULL ? QVT_OK
-                                   : watch_encode_finds(&watch->filter, watch->client->options.on_snapshot != NULL);
+    if (watch->on_state == NULL) {
+        return QVT_OK;
+    }
+    return watch_encode_finds(&watch->filter, watch->client->options.on_snapshot != NULL);
 }
 
 static struct qvt_watch *new_watch(qvt_client *client, const qvt_watch_options *options, watch_on_state *on_state)
@@ -359,6 +378,7 @@ static struct qvt_watch *new_watch(qvt_client *client, const qvt_watch_options *
     if (watch == NULL) {
         return NULL;
     }
+
     watch->options = *options;
     watch->client = client;
     watch->on_state = on_state;
@@ -367,12 +387,14 @@ static struct qvt_watch *new_watch(qvt_client *client, const qvt_watch_options *
         free(watch);
         return NULL;
     }
+
     arena_init(&watch->arena, DECODE_MEMORY_MAX);
     list_init(&watch->node);
     if (options->resume_after != NULL) {
         watch->position = *options->resume_after;
         memcpy(watch->store_id, watch->position.store_id, sizeof watch->store_id);
     }
+
     watch->starting.run = on_starting;
     watch->closing.run = on_closing;
     return watch;
@@ -383,16 +405,18 @@ static qvt_status open_watch(qvt_watch **out, qvt_client *client, const qvt_watc
 {
     struct call call;
     qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
-    qvt_call_options terms = QVT_CALL_OPTIONS_INIT;
-    terms.error = error;
-    QVT_TRY(call_begin(&call, client, &terms, false));
+    qvt_call_options call_options = QVT_CALL_OPTIONS_INIT;
+    call_options.error = error;
+    QVT_TRY(call_begin(&call, client, &call_options, false));
     if (options_read(&options, sizeof options, given, "qvt_watch_options", call.error) != QVT_OK) {
         return call_finish(&call);
     }
+
     struct qvt_watch *watch = new_watch(client, &options, on_state);
     if (watch == NULL) {
         return call_finish_without_memory(&call, "no memory for a watch");
     }
+
     *out = watch;
     loop_post(&client->loop, &watch->starting);
     return QVT_OK;
@@ -425,6 +449,7 @@ void qvt_watch_close(qvt_watch *watch)
     if (watch == NULL || client_is_foreign(watch->client)) {
         return;
     }
+
     if (loop_is_current(&watch->client->loop)) {
         watch->is_closing = true;
         if (is_shut(watch)) {
@@ -453,10 +478,12 @@ qvt_status qvt_watch_acknowledge(qvt_watch *watch, const qvt_position *position)
     if (client_is_foreign(watch->client)) {
         return QVT_FAILED_PRECONDITION;
     }
+
     struct applied *applied = malloc(sizeof *applied);
     if (applied == NULL) {
         return QVT_NO_MEMORY;
     }
+
     *applied = (struct applied){{.run = on_applied}, watch, *position};
     loop_post(&watch->client->loop, &applied->job);
     return QVT_OK;

@@ -19,6 +19,7 @@ static void on_alarm(uv_timer_t *timer)
     struct list *next;
     qvt_error error;
     qvt_error_set(&error, QVT_DEADLINE_EXCEEDED, NULL, "the time was over while an earlier write was under way");
+
     queue->alarm_us = 0;
     for (struct list *node = queue->waiting.next; node != &queue->waiting; node = next) {
         struct write *write = LIST_ENTRY(node, struct write, node);
@@ -63,6 +64,7 @@ uint32_t write_time_left(const struct write *write, qvt_error *error)
     if (write->deadline_us == 0) {
         return write->timeout_ms;
     }
+
     int64_t left_us = write->deadline_us - monotonic_us();
     if (left_us <= 0) {
         qvt_error_set(error, QVT_DEADLINE_EXCEEDED, NULL, "the time was over before the write could be sent");

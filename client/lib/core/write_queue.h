@@ -14,7 +14,7 @@
 #include "base/trace.h"
 #include "client/lib/codec/silo_copy.h"
 
-/* One write, of the application or the library's own. */
+/* One write that the application or the library itself has asked for. */
 struct write {
     struct list node;
     enum write_kind { WRITE_REGISTER, WRITE_VERSIONS, WRITE_PHASE, WRITE_UNREGISTER } kind;
@@ -22,10 +22,10 @@ struct write {
     struct silo_copy *silo;       /* REGISTER; on success the registration takes it. NULL: recovery */
     struct version_set *versions; /* VERSIONS; on success the registration takes it */
     int64_t deadline_us;          /* by the monotonic clock; 0: timeout_ms begins when the write is sent */
-    uint32_t timeout_ms;          /* without deadline_us */
+    uint32_t timeout_ms;          /* used if deadline_us is 0 */
     bool fail_fast;
     struct trace trace;
-    void (*on_done)(struct write *write, const qvt_error *error); /* exactly once, last */
+    void (*on_done)(struct write *write, const qvt_error *error); /* called once, as the last step */
 };
 
 struct write_queue {

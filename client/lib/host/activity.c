@@ -15,6 +15,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/list.h"
+#include "base/minmax.h"
 #include "base/text_hash.h"
 #include "client/lib/codec/silo_copy.h"
 #include "client/lib/core/client.h"
@@ -45,6 +46,7 @@ static void cut(_Atomic(qvt_actor *) *head, qvt_actor *actor)
     if (atomic_compare_exchange_strong(head, &first, atomic_load(&actor->next))) {
         return;
     }
+
     while (atomic_load(&first->next) != actor) {
         first = atomic_load(&first->next);
     }
@@ -113,6 +115,7 @@ static void remove_ended(qvt_activity *activity)
             retire(activity, LIST_ENTRY(ended, struct qvt_actor, retired));
             ended = next;
         }
+
         if (activity->unswept >= SWEEP_LEAST) {
             sweep(activity);
         }
@@ -139,11 +142,13 @@ size_t qvt_activity_clean(qvt_activity *activity, uint64_t idle_ms)
     if (activity == NULL || !begin_cleaning(activity)) {
         return 0;
     }
-    int64_t before_ms = coarse_now_ms() - (int64_t)(idle_ms > INT64_MAX ? INT64_MAX : idle_ms);
+
+    int64_t before_ms = coarse_now_ms() - (int64_t)min_u64(idle_ms, INT64_MAX);
     for (size_t i = 0; i < activity->bucket_count; i++) {
         count += clean_bucket(activity, i, before_ms);
     }
     sweep(activity);
+
     atomic_store(&activity->cleaner, 0);
     remove_ended(activity);
     return count;
@@ -153,7 +158,7 @@ size_t qvt_activity_clean(qvt_activity *activity, uint64_t idle_ms)
 
 struct qvt_activity_list {
     struct arena arena; /* texts */
-    struct buf actors;  /* of qvt_actor_activity */
+    struct buf actors;  /* an array of qvt_actor_activity */
     bool is_incomplete; /* memory was out */
 };
 
@@ -165,7 +170,7 @@ double qvt_activity_score(uint32_t queue_depth, uint32_t calls_in_flight, uint32
     double calls = calls_in_flight >= 2 ? 0.3 : calls_in_flight / 5.0;
     double recent = idle_ms >= 60000 ? 0 : 0.1 * (1 - (double)idle_ms / 60000.0);
     double score = queue + calls + (streams > 0 ? 0.2 : 0) + recent;
-    return score > 1 ? 1 : score;
+    return min_double(score, 1);
 }
 
 static void describe(const qvt_actor *actor, int64_t now_ms, qvt_actor_activity *out)
@@ -180,17 +185,19 @@ static void describe(const qvt_actor *actor, int64_t now_ms, qvt_actor_activity 
         .idle_ms = now_ms > active_ms ? (uint64_t)(now_ms - active_ms) : 0,
         .data = qvt_actor_data(actor),
     };
+
     out->score = qvt_activity_score(out->queue_depth, out->calls_in_flight, out->streams, out->idle_ms);
     out->is_hot = out->score > 0.5 || out->calls_in_flight > 0 || out->queue_depth > 0;
 }
 
-/* Visits every actor of the table, also one that has ended. False: out of memory. */
+/* Visits every actor of the table, even those that have ended. False: out of memory. */
 static bool visit_table(qvt_activity *activity, void (*visit)(void *data, const qvt_actor *actor), void *data)
 {
     struct reader *reader = reader_of_thread();
     if (reader == NULL) {
         return false;
     }
+
     reader_enter(reader);
     for (size_t i = 0; activity != NULL && i < activity->bucket_count; i++) {
         for (qvt_actor *actor = atomic_load(&activity->buckets[i]); actor != NULL; actor = atomic_load(&actor->next)) {
@@ -226,10 +233,15 @@ static bool visit_all(qvt_activity *activity, visit_actor *visit, void *data)
 static void add_to_list(void *data, const qvt_actor_activity *actor)
 {
     qvt_activity_list *list = data;
+    if (list->is_incomplete) {
+        return;
+    }
+
     qvt_actor_activity copy = *actor;
     const char **const texts[] = {&copy.actor_type, &copy.actor_id};
-    list->is_incomplete = list->is_incomplete || copy_texts(&list->arena, texts, 2) != QVT_OK ||
-                          buf_append(&list->actors, &copy, sizeof copy) != QVT_OK;
+    if (copy_texts(&list->arena, texts, 2) != QVT_OK || buf_append(&list->actors, &copy, sizeof copy) != QVT_OK) {
+        list->is_incomplete = true;
+    }
 }
 
 static int compare_actors(const void *left, const void *right)
@@ -244,8 +256,12 @@ static int compare_actors(const void *left, const void *right)
     if (a->calls_in_flight != b->calls_in_flight) {
         return a->calls_in_flight < b->calls_in_flight ? -1 : 1;
     }
+
     int order = strcmp(a->actor_type, b->actor_type);
-    return order != 0 ? order : strcmp(a->actor_id, b->actor_id);
+    if (order != 0) {
+        return order;
+    }
+    return strcmp(a->actor_id, b->actor_id);
 }
 
 qvt_status qvt_activity_list_new(qvt_activity_list **out, qvt_activity *activity)
@@ -254,11 +270,13 @@ qvt_status qvt_activity_list_new(qvt_activity_list **out, qvt_activity *activity
     if (list == NULL) {
         return QVT_NO_MEMORY;
     }
+
     arena_init(&list->arena, SIZE_MAX / 2);
     if (!visit_all(activity, add_to_list, list) || list->is_incomplete) {
         qvt_activity_list_free(list);
         return QVT_NO_MEMORY;
     }
+
     if (list->actors.len > 0) {
         qsort(list->actors.data, qvt_activity_list_count(list), sizeof(qvt_actor_activity), compare_actors);
     }
@@ -302,14 +320,14 @@ void qvt_activity_read_totals(qvt_activity *activity, qvt_activity_totals *out)
     (void)visit_all(activity, add_to_totals, out);
 }
 
-/* --- what the client reports of it --- */
+/* --- what the client reports of the activity --- */
 
 /* The application measures a call with another clock, and starts a little later. This margin makes sure that a call that was
  * seen hanging is also too long by the application's measure. */
 #define HANG_MARGIN_MS 50
 
 struct hang_search {
-    struct call_counts *counts; /* of the client */
+    struct call_counts *counts; /* the client's counts */
     int64_t before_ms;
     uint64_t hang_ms;
 };
@@ -370,10 +388,12 @@ qvt_status qvt_activity_new(qvt_activity **out, const qvt_activity_options *give
     while (buckets < options.expected_actors && buckets < BUCKETS_MAX) {
         buckets *= 2;
     }
+
     qvt_activity *activity = calloc(1, sizeof *activity + buckets * sizeof activity->buckets[0]);
     if (activity == NULL) {
         return QVT_NO_MEMORY;
     }
+
     activity->bucket_count = buckets;
     init_hooks(activity);
     *out = activity;
@@ -385,6 +405,7 @@ void qvt_activity_free(qvt_activity *activity)
     if (activity == NULL) {
         return;
     }
+
     for (size_t i = 0; i < activity->bucket_count; i++) {
         qvt_actor *actor = atomic_load(&activity->buckets[i]);
         while (actor != NULL) {
@@ -394,6 +415,7 @@ void qvt_activity_free(qvt_activity *activity)
             actor = next;
         }
     }
+
     retire_abandon(&activity->retired);
     call_counts_deinit(&activity->counts);
     free(activity);
@@ -441,6 +463,7 @@ static qvt_actor *new_actor(const struct actor_key *key)
         free(actor);
         return NULL;
     }
+
     memset(actor, 0, sizeof *actor);
     atomic_init(&actor->handles, ACTOR_TAKEN);
     atomic_init(&actor->active_ms, coarse_now_ms());
@@ -460,6 +483,7 @@ static qvt_status add_actor(qvt_actor **out, _Atomic(qvt_actor *) *head, qvt_act
     if (actor == NULL) {
         return QVT_NO_MEMORY;
     }
+
     qvt_actor *first = seen;
     atomic_store_explicit(&actor->next, first, memory_order_relaxed);
     while (!atomic_compare_exchange_strong(head, &first, actor)) {
@@ -472,6 +496,7 @@ static qvt_status add_actor(qvt_actor **out, _Atomic(qvt_actor *) *head, qvt_act
         seen = first;
         atomic_store_explicit(&actor->next, first, memory_order_relaxed);
     }
+
     *out = actor;
     return QVT_OK;
 }
@@ -485,14 +510,17 @@ qvt_status qvt_activity_actor(qvt_actor **out, qvt_activity *activity, const cha
     if (actor_type == NULL || actor_id == NULL) {
         return QVT_INVALID_ARGUMENT;
     }
+
     struct actor_key key = {actor_type, actor_id, strlen(actor_type) + 1, strlen(actor_id) + 1, 0, NULL, activity};
     struct reader *reader = reader_of_thread();
     if (reader == NULL) {
         return QVT_NO_MEMORY;
     }
+
     key.hash = text_hash(actor_type, key.type_size) * 31 + text_hash(actor_id, key.id_size);
     key.hash ^= key.hash >> 29;
     _Atomic(qvt_actor *) *head = &activity->buckets[key.hash & (activity->bucket_count - 1)];
+
     qvt_status status = QVT_OK;
     reader_enter(reader);
     qvt_actor *first = atomic_load(head);
@@ -576,6 +604,7 @@ void qvt_actor_call_began(qvt_actor *actor)
     if (actor == NULL) {
         return;
     }
+
     const uint32_t now_ms = (uint32_t)touch(actor);
     atomic_store_explicit(&actor->called_ms, now_ms, memory_order_relaxed);
     if (atomic_load_explicit(&actor->calls, memory_order_relaxed) == 0) {
@@ -614,10 +643,17 @@ void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed)
     if (actor == NULL) {
         return;
     }
-    /* The coarse clock tells that a call hung, also if its latency is not measured. */
+
+    /* The coarse clock shows that a call hung, even if its latency is not measured. */
     const uint64_t took_ms = since_ms(&actor->called_ms, end_call(actor));
     const bool has_hung = took_ms >= call_counts_hang_ms(actor->counts->owner);
-    call_type_note(actor->counts, has_hung ? took_ms * 1000 : call_clock_latency_us(began_us), failed);
+    struct call_type *counts = actor->counts;
+
+    if (has_hung) {
+        call_type_note(counts, took_ms * 1000, failed);
+    } else {
+        call_type_note(counts, call_clock_latency_us(began_us), failed);
+    }
 }
 
 void qvt_actor_note_call(qvt_actor *actor, uint64_t latency_us, bool failed)

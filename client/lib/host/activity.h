@@ -28,7 +28,7 @@ struct qvt_actor {
     /* The low bits of that clock: */
     _Atomic(uint32_t) called_ms;  /* the last call began */
     _Atomic(uint32_t) waiting_ms; /* the oldest call that runs began then or earlier, and no call has ended since */
-    struct call_type *counts;     /* of its type */
+    struct call_type *counts;     /* the counts of the actor's type */
     uint64_t hash;
     _Atomic(struct qvt_actor *) next;
     _Atomic(void *) data; /* the application's */
@@ -61,11 +61,11 @@ int64_t activity_call_began(qvt_actor *actor);
 /* As qvt_actor_call_ended, and counts how the call ended. */
 void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed);
 
-/* Nobody has a handle of the actor, nothing of it is open, and its last event was not after before_ms. *seen is for
- * activity_end. */
+/* Whether nobody has a handle of the actor, it has no message, call or stream, and its last event was not after
+ * before_ms. Pass *seen to activity_end. */
 bool activity_is_idle(const qvt_actor *actor, int64_t before_ms, uint64_t *seen);
 
-/* The idle actor is gone. False: somebody has had a handle since it was seen. */
+/* Marks the idle actor as gone. False: somebody has had a handle since activity_is_idle. */
 bool activity_end(qvt_actor *actor, uint64_t seen);
 
 #endif

@@ -26,7 +26,7 @@ struct qvt_mailbox {
     _Alignas(LINE_BYTES) _Atomic(uint32_t) count; /* messages put or being put, and CLOSED */
     _Alignas(LINE_BYTES) _Atomic(uint32_t) ticket;
     _Alignas(LINE_BYTES) _Atomic(uint32_t) worker; /* SCHEDULED and POSTED */
-    _Alignas(LINE_BYTES) uint32_t next;            /* the receiver's */
+    _Alignas(LINE_BYTES) uint32_t next;            /* the next ticket to receive; only the receiver uses it */
     _Atomic(int64_t) began_us;                     /* when the last message was taken; 0: that is not measured */
     uint32_t mask;
     qvt_actor *actor;
@@ -39,6 +39,7 @@ qvt_status qvt_mailbox_new(qvt_mailbox **out, uint32_t capacity, qvt_actor *acto
     if (capacity == 0 || capacity > CAPACITY_MAX) {
         return QVT_INVALID_ARGUMENT;
     }
+
     while (slots < capacity) {
         slots *= 2;
     }
@@ -47,6 +48,7 @@ qvt_status qvt_mailbox_new(qvt_mailbox **out, uint32_t capacity, qvt_actor *acto
     if (mailbox == NULL) {
         return QVT_NO_MEMORY;
     }
+
     atomic_init(&mailbox->count, 0);
     atomic_init(&mailbox->ticket, 0);
     atomic_init(&mailbox->worker, 0);
@@ -58,6 +60,7 @@ qvt_status qvt_mailbox_new(qvt_mailbox **out, uint32_t capacity, qvt_actor *acto
         atomic_init(&mailbox->slots[i].turn, i);
         mailbox->slots[i].message = NULL;
     }
+
     *out = mailbox;
     return QVT_OK;
 }
@@ -76,6 +79,7 @@ qvt_status qvt_mailbox_put(qvt_mailbox *mailbox, void *message, bool *was_empty)
         }
     } while (!atomic_compare_exchange_weak_explicit(&mailbox->count, &count, count + 1, memory_order_acq_rel,
                                                     memory_order_relaxed));
+
     /* Acquires what earlier senders saw of freed slots, because this sender's slot may be among them. */
     uint32_t ticket = atomic_fetch_add_explicit(&mailbox->ticket, 1, memory_order_acq_rel);
     struct slot *slot = &mailbox->slots[ticket & mailbox->mask];
@@ -83,6 +87,7 @@ qvt_status qvt_mailbox_put(qvt_mailbox *mailbox, void *message, bool *was_empty)
     slot->message = message;
     qvt_actor_enqueued(mailbox->actor);
     atomic_store_explicit(&slot->turn, ticket + 1, memory_order_release);
+
     if (was_empty != NULL) {
         *was_empty = count == 0;
     }
@@ -96,9 +101,11 @@ qvt_status qvt_mailbox_take(qvt_mailbox *mailbox, void **out)
         bool is_empty = (atomic_load_explicit(&mailbox->count, memory_order_acquire) & ~CLOSED) == 0;
         return is_empty ? QVT_NOT_FOUND : QVT_UNAVAILABLE;
     }
+
     *out = slot->message;
     atomic_store_explicit(&slot->turn, mailbox->next + mailbox->mask + 1, memory_order_release);
     mailbox->next++;
+
     atomic_store_explicit(&mailbox->began_us, activity_call_began(mailbox->actor), memory_order_relaxed);
     qvt_actor_dequeued(mailbox->actor);
     atomic_fetch_sub_explicit(&mailbox->count, 1, memory_order_acq_rel);
@@ -177,7 +184,7 @@ bool qvt_mailbox_close(qvt_mailbox *mailbox)
     return announce(mailbox);
 }
 
-/* If it was closed again meanwhile, another worker must see that. */
+/* If the mailbox was closed again meanwhile, another worker must see that. */
 bool qvt_mailbox_reopen(qvt_mailbox *mailbox)
 {
     atomic_fetch_and_explicit(&mailbox->count, ~CLOSED, memory_order_acq_rel);

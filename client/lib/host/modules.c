@@ -1,6 +1,6 @@
 /* The actor types that the program and its shared libraries declare (qvt/actor_type.h).
  *
- * Each module adds its declarations from a constructor, and removes them from a destructor. Listeners hear of both.
+ * Each module adds its declarations from a constructor, and removes them from a destructor. Both notify the listeners.
  * qvt_declared_types_new collects the declarations of all modules, sorts them and drops duplicates. It fails with
  * ALREADY_EXISTS if two declarations of one type differ in more than the build. */
 #include "client/lib/host/modules.h"
@@ -58,7 +58,7 @@ static struct module **find(entry_list first)
     return link;
 }
 
-static void tell(void)
+static void notify_listeners(void)
 {
     struct list *next;
     for (struct list *node = listeners.next; node != &listeners; node = next) {
@@ -75,6 +75,7 @@ void qvt_module_add(entry_list first, entry_list last)
     if (first == NULL || first == last) {
         return;
     }
+
     pthread_mutex_lock(&lock);
     struct module **end = find(first);
     if (*end == NULL) {
@@ -82,7 +83,7 @@ void qvt_module_add(entry_list first, entry_list last)
         QVT_ASSERT(module != NULL);
         *module = (struct module){NULL, first, last};
         *end = module;
-        tell();
+        notify_listeners();
     }
     pthread_mutex_unlock(&lock);
 }
@@ -90,12 +91,12 @@ void qvt_module_add(entry_list first, entry_list last)
 void qvt_module_del(entry_list first)
 {
     pthread_mutex_lock(&lock);
-    struct module **link = first == NULL ? NULL : find(first);
-    if (link != NULL && *link != NULL) {
+    struct module **link = find(first);
+    if (*link != NULL) {
         struct module *module = *link;
         *link = module->next;
         free(module);
-        tell();
+        notify_listeners();
     }
     pthread_mutex_unlock(&lock);
 }
@@ -117,6 +118,7 @@ void qvt_module_del_homed(const qvt_homed_type *type)
             types[i] = types[homed.len / sizeof *type];
         }
     }
+
     if (homed.len == 0) {
         buf_deinit(&homed);
     }
@@ -206,6 +208,7 @@ static qvt_status merge(qvt_actor_version *versions, size_t *count, qvt_error *e
                                  versions[i].assembly_name != NULL ? versions[i].assembly_name : "another");
         }
     }
+
     *count = kept;
     return QVT_OK;
 }
@@ -217,12 +220,14 @@ static qvt_status copy_all(struct version_set **out, qvt_error *error)
     qvt_status status = collect(&collected);
     qvt_actor_version *versions = (qvt_actor_version *)(void *)collected.data;
     size_t count = collected.len / sizeof *versions;
+
     if (status == QVT_OK && count > 0) {
         status = merge(versions, &count, error);
     }
     if (status == QVT_OK) {
         status = version_set_new(out, versions, count);
     }
+
     buf_deinit(&collected);
     return status;
 }
@@ -231,15 +236,21 @@ static qvt_status new_declared_types(qvt_declared_types **out, qvt_error *error)
 {
     qvt_declared_types *types = malloc(sizeof *types);
     pthread_mutex_lock(&lock);
-    qvt_status status = types == NULL ? QVT_NO_MEMORY : copy_all(&types->set, error);
+    qvt_status status = QVT_NO_MEMORY;
+    if (types != NULL) {
+        status = copy_all(&types->set, error);
+    }
     pthread_mutex_unlock(&lock);
     if (status == QVT_OK) {
         *out = types;
         return QVT_OK;
     }
+
     free(types);
-    return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "no memory for the declared actor types")
-                                   : status;
+    if (status == QVT_NO_MEMORY) {
+        return qvt_error_set(error, status, NULL, "no memory for the declared actor types");
+    }
+    return status;
 }
 
 qvt_status qvt_declared_types_new(qvt_declared_types **out, qvt_error *error)

@@ -29,8 +29,10 @@ qvt_status local_decode(qvt_slice request, struct arena *arena, const pb_msgdesc
                         qvt_error *error)
 {
     qvt_status status = decode_message(request, arena, type, message, NULL);
-    return status == QVT_INTERNAL ? qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "a text is not UTF-8 without NUL")
-                                  : status;
+    if (status == QVT_INTERNAL) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "a text is not UTF-8 without NUL");
+    }
+    return status;
 }
 
 /* The fields are the same in all answers. */
@@ -53,6 +55,7 @@ qvt_status local_call(struct local_cluster *cluster, const qvt_rpc_method *metho
     if (methods[index].serve == NULL) {
         return qvt_error_set(error, QVT_UNIMPLEMENTED, NULL, "the local tracker has no %s", method->name);
     }
+
     arena_init(&request.arena, DECODE_MEMORY_MAX);
     local_lock();
     qvt_status status = methods[index].serve(&request);
@@ -64,6 +67,7 @@ qvt_status local_call(struct local_cluster *cluster, const qvt_rpc_method *metho
     if (status == QVT_OK) {
         return QVT_OK;
     }
+
     buf_clear(answer);
     if (status == QVT_NO_MEMORY) {
         return qvt_error_set(error, status, NULL, "no memory for the answer");

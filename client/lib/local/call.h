@@ -24,7 +24,7 @@ struct local_request {
     qvt_error *error;
 };
 
-/* Decodes it. INVALID_ARGUMENT, NO_MEMORY. */
+/* Decodes the request into the message. INVALID_ARGUMENT, NO_MEMORY. */
 static inline qvt_status local_read(struct local_request *request, const pb_msgdesc_t *type, void *message)
 {
     return local_decode(request->wire, &request->arena, type, message, request->error);

@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/entropy.h"
+#include "base/minmax.h"
 #include "client/lib/codec/field_tables.h"
 #include "client/lib/core/fork_count.h"
 
@@ -49,6 +50,7 @@ static qvt_status new_silo(struct local_silo **out, const qvt_silo_info *info)
     if (silo == NULL) {
         return QVT_NO_MEMORY;
     }
+
     silo->refs = 1;
     silo->info = *info;
     arena_init(&silo->arena, SIZE_MAX / 2);
@@ -56,6 +58,7 @@ static qvt_status new_silo(struct local_silo **out, const qvt_silo_info *info)
         local_silo_unref(silo);
         return QVT_NO_MEMORY;
     }
+
     *out = silo;
     return QVT_OK;
 }
@@ -111,6 +114,7 @@ qvt_status local_cluster_open(struct local_cluster **out, const char *name)
         cluster->refs++;
     }
     local_unlock();
+
     *out = cluster;
     return cluster != NULL ? QVT_OK : QVT_NO_MEMORY;
 }
@@ -157,9 +161,11 @@ static size_t index_of(const struct local_cluster *cluster, const char *silo_id)
     size_t high = cluster->entry_count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        bool is_before = strcmp(cluster->entries[middle].silo->info.silo_id, silo_id) < 0;
-        low = is_before ? middle + 1 : low;
-        high = is_before ? high : middle;
+        if (strcmp(cluster->entries[middle].silo->info.silo_id, silo_id) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
     return low;
 }
@@ -173,7 +179,7 @@ struct local_entry *local_cluster_find(const struct local_cluster *cluster, cons
 
 const struct local_change *local_cluster_change(const struct local_cluster *cluster, uint64_t revision)
 {
-    uint64_t back = cluster->head.revision - revision; /* wraps around for a revision behind the head */
+    uint64_t back = cluster->head.revision - revision; /* wraps around for a revision after the head */
     if (back >= cluster->change_count) {
         return NULL;
     }
@@ -209,12 +215,15 @@ static void commit(struct local_cluster *cluster, const struct local_change *cha
 {
     size_t bytes = sizeof *change;
     for (size_t i = 0; i < change->put_count; i++) {
-        bytes += change->puts[i].after == NULL ? 0 : change->puts[i].after->arena.used;
+        if (change->puts[i].after != NULL) {
+            bytes += change->puts[i].after->arena.used;
+        }
     }
     while (cluster->change_count == LOCAL_HISTORY_CHANGES ||
            (cluster->change_count > 0 && cluster->change_bytes + bytes > LOCAL_HISTORY_BYTES)) {
         drop_oldest(cluster);
     }
+
     size_t at = (cluster->first_change + cluster->change_count) % LOCAL_HISTORY_CHANGES;
     cluster->changes[at] = *change;
     cluster->changes[at].previous_token = cluster->head.token;
@@ -222,6 +231,7 @@ static void commit(struct local_cluster *cluster, const struct local_change *cha
     cluster->change_count++;
     cluster->change_bytes += bytes;
     cluster->head = change->position;
+
     local_cluster_tell(cluster);
 }
 
@@ -242,14 +252,17 @@ static void purge(struct local_cluster *cluster, int64_t wall_us)
         struct local_entry *entry = &cluster->entries[i];
         if (entry->silo->info.status == QVT_SILO_STATUS_DEAD) {
             dead++;
-            oldest =
-                oldest == NULL || entry->silo->info.mod_revision < oldest->silo->info.mod_revision ? entry : oldest;
+            if (oldest == NULL || entry->silo->info.mod_revision < oldest->silo->info.mod_revision) {
+                oldest = entry;
+            }
         }
     }
+
     int64_t now_us = clock_monotonic_us(clock_system());
     if (oldest == NULL || !limits_forget_dead(&local_limits, false, dead, oldest->silo->changed_us, now_us)) {
         return;
     }
+
     struct local_change change = {.position = next_position(cluster),
                                   .event = QVT_CHANGE_SILO_PURGED,
                                   .time_us = wall_us,
@@ -271,6 +284,7 @@ static struct local_silo *replace_silo(struct local_cluster *cluster, struct loc
         *entry = (struct local_entry){.silo = NULL};
         cluster->entry_count++;
     }
+
     struct local_silo *before = entry->silo;
     if (entry->incarnation != silo->info.incarnation) {
         *entry = (struct local_entry){.incarnation = silo->info.incarnation};
@@ -284,6 +298,7 @@ static qvt_status make_silos(struct local_change *change, const struct local_nex
 {
     char etag[POSITION_TEXT_MAX];
     (void)position_format(etag, change->position.revision, change->position.token);
+
     for (size_t i = 0; i < count; i++) {
         qvt_silo_info info = *next[i].info;
         info.mod_revision = change->position.revision;
@@ -297,6 +312,7 @@ static qvt_status make_silos(struct local_change *change, const struct local_nex
         change->puts[i].after->changed_us = clock_monotonic_us(clock_system());
         memcpy(change->puts[i].after->instance_id, next[i].instance_id, INSTANCE_ID_BYTES);
     }
+
     change->put_count = count;
     return QVT_OK;
 }
@@ -312,14 +328,15 @@ qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event eve
     }
     cluster->entries = entries;
     QVT_TRY(make_silos(&change, next, count));
+
     for (size_t i = 0; i < count; i++) {
         struct local_silo *silo = change.puts[i].after;
-        cluster->last_incarnation =
-            silo->info.incarnation > cluster->last_incarnation ? silo->info.incarnation : cluster->last_incarnation;
+        cluster->last_incarnation = max_u64(silo->info.incarnation, cluster->last_incarnation);
         change.puts[i].before = replace_silo(cluster, silo);
         (void)local_silo_ref(silo);
     }
     *out = change.puts[0].after;
+
     commit(cluster, &change);
     purge(cluster, change.time_us);
     return QVT_OK;
@@ -332,6 +349,7 @@ bool local_homes_record(const struct local_cluster *cluster, size_t index, struc
     if (cluster->holder == 0 || index / HOME_BLOCKS >= cluster->homes->type_count) {
         return false;
     }
+
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
         room[i] = (struct home_slot){.holder = cluster->holder, .term = cluster->holder};
     }

@@ -44,7 +44,7 @@ struct local_entry {
     struct local_silo *silo;
     uint64_t incarnation; /* the two members below are from its heartbeats */
     uint32_t fit;         /* renewals in a row with a good score */
-    struct health health; /* the last that it reported */
+    struct health health; /* the health that the silo last reported */
     /* As in the tracker's record, for the rules of rules/address.h: */
     char displaced_by[FACTS_SILO_ID_MAX + 1];  /* "": nobody */
     enum proto_scheduling operator_scheduling; /* its scheduling before it was displaced */
@@ -70,7 +70,7 @@ struct local_change {
     size_t bytes;
 };
 
-/* Is called after each change. */
+/* The cluster calls each listener after each change. */
 struct local_listener {
     struct list node;                                   /* in cluster.listeners */
     void (*on_change)(struct local_listener *listener); /* runs with the lock held, so it may only post work */
@@ -89,7 +89,7 @@ struct local_cluster {
     struct local_change changes[LOCAL_HISTORY_CHANGES];
     size_t first_change, change_count, change_bytes;
     struct list listeners;
-    const qvt_homes_options *homes; /* of the silo with homed types; NULL: there is no such silo */
+    const qvt_homes_options *homes; /* the options of the silo with homed types; NULL: there is no such silo */
     uint64_t holder;                /* its incarnation; 0: it has not registered */
     char name[];
 };

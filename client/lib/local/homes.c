@@ -4,7 +4,9 @@ qvt_status local_homes_take(struct local_cluster *cluster, const qvt_homes_optio
 {
     local_lock();
     const bool is_free = cluster->homes == NULL;
-    cluster->homes = is_free ? options : cluster->homes;
+    if (is_free) {
+        cluster->homes = options;
+    }
     local_unlock();
     if (!is_free) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,

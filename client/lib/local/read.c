@@ -29,6 +29,7 @@ static qvt_status read_find(struct local_request *request, qvt_find_request *out
     message.actor_id = decode_text(&out->actor_id);
     message.min_position.store_id = decode_text(&store_id);
     QVT_TRY(local_read(request, quark_version_v1_FindCompatibleSilosRequest_fields, &message));
+
     decode_position(&message.min_position, store_id, min_position);
     out->has_contract_fingerprint = message.has_contract_fingerprint;
     out->contract_fingerprint = message.contract_fingerprint;
@@ -60,6 +61,7 @@ static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster 
     for (size_t i = 0; local_homes_record(cluster, i, slots, &homes); i++) {
         QVT_TRY(mirror_put_state(mirror, &homes));
     }
+
     for (size_t i = 0; i < cluster->entry_count; i++) {
         qvt_silo_info info = cluster->entries[i].silo->info;
         info.versions = version_find(info.versions, info.version_count, actor_type);
@@ -79,6 +81,7 @@ static qvt_status place(struct found **out, const struct local_cluster *cluster,
     struct type_table *none;
     mirror_init(&mirror);
     mirror.is_local = true;
+
     qvt_status status = fill_mirror(&mirror, cluster, find->actor_type);
     struct mirror_type *type = mirror_type(&mirror, find->actor_type);
     if (status == QVT_OK) {
@@ -87,6 +90,7 @@ static qvt_status place(struct found **out, const struct local_cluster *cluster,
     if (status == QVT_OK) {
         status = found_answer(out, type->table, find, error);
     }
+
     mirror_deinit(&mirror);
     return status;
 }
@@ -102,6 +106,7 @@ static qvt_status encode_result(struct buf *answer, const qvt_find_result *resul
         QVT_TRY(binder_append(answer, quark_version_v1_FindCompatibleSilosResponse_dropped_tag, &dropped_silo_fields,
                               qvt_find_result_dropped(result, i), NULL));
     }
+
     response.empty_reason = (quark_version_v1_EmptyReason)qvt_find_result_empty_reason(result);
     response.has_home = result->has_home;
     response.home.slot = result->home.slot;
@@ -117,10 +122,12 @@ qvt_status local_find(struct local_request *request)
     QVT_TRY(read_find(request, &find, &min_position));
     QVT_TRY(check_min_position(request->cluster, &min_position, request->error));
     QVT_TRY(place(&found, request->cluster, &find, request->error));
+
     qvt_find_result result = {.found = found};
     if (found->verdicts != NULL) {
         found_locate(found, rollout_slot(qvt_slice_text(find.actor_type), qvt_slice_text(find.actor_id)), 0, &result);
     }
+
     qvt_status status = encode_result(request->answer, &result);
     found_unref(found);
     return status;
@@ -147,6 +154,7 @@ qvt_status local_capabilities(struct local_request *request)
     message.silo_id = decode_text(&silo_id);
     QVT_TRY(local_read(request, quark_version_v1_GetSiloCapabilitiesRequest_fields, &message));
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", request->error));
+
     const struct local_entry *entry = local_cluster_find(request->cluster, silo_id);
     size_t types = entry == NULL ? 0 : entry->silo->info.version_count;
     QVT_TRY(capabilities_check(qvt_slice_text(silo_id), entry != NULL, types, request->error));

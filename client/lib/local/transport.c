@@ -11,7 +11,7 @@
 #include "client/lib/core/loop.h"
 #include "rules/validate.h"
 
-/* Between messages of progress. */
+/* The time between two messages of progress. */
 #define PROGRESS_MS 4000
 
 struct local_stream {
@@ -23,7 +23,7 @@ struct local_stream {
     struct local_watch *watch; /* NULL: none yet, or the stream has heartbeats */
     struct local_listener listener;
     uv_timer_t tick;   /* runs while there is a watch; when it has closed, the stream is freed */
-    struct buf answer; /* to the last heartbeat */
+    struct buf answer; /* the answer to the last heartbeat */
     qvt_error end;     /* not OK: the stream ends with it */
 };
 
@@ -55,6 +55,7 @@ static struct buf take_message(struct local_stream *stream)
 {
     struct buf message = stream->answer;
     stream->answer = (struct buf)BUF_INIT;
+
     local_lock();
     stream->is_delivering = false;
     if (stream->watch != NULL && local_watch_next(stream->watch, &message) != QVT_OK) {
@@ -91,6 +92,7 @@ static void on_delivery(struct job *job)
     if (uv_is_closing((uv_handle_t *)&stream->tick)) {
         return;
     }
+
     struct buf message = take_message(stream);
     if (message.len > 0) {
         stream->owner->on_message(stream->owner, buf_slice(&message));
@@ -107,6 +109,7 @@ static qvt_status open_stream(struct stream *owner, const qvt_rpc_method *method
     if (stream == NULL) {
         return QVT_NO_MEMORY;
     }
+
     *stream = (struct local_stream){
         .link = owner->link,
         .method = method,
@@ -127,6 +130,7 @@ static void begin_watch(struct local_stream *stream, qvt_slice request)
     if (validate_cluster(qvt_slice_text(cluster->name), "cluster", &stream->end) != QVT_OK) {
         return;
     }
+
     local_lock();
     if (local_watch_new(&stream->watch, cluster, request, &stream->end) == QVT_OK) {
         list_push_back(&cluster->listeners, &stream->listener.node);
@@ -145,6 +149,7 @@ static qvt_status send_request(void *call, qvt_slice request)
     } else if (stream->end.status == QVT_OK && stream->watch == NULL) {
         begin_watch(stream, request);
     }
+
     local_lock();
     deliver_soon(stream);
     local_unlock();
@@ -155,11 +160,15 @@ static void answer_call(struct unary *unary, const qvt_rpc_method *method, qvt_s
                         bool fail_fast)
 {
     struct buf answer = BUF_INIT;
-    (void)timeout_ms, (void)fail_fast;
+    (void)timeout_ms;
+    (void)fail_fast;
+
     if (local_call(local_cluster_of(unary->link), method, request, &answer, &unary->error) == QVT_OK) {
         unary_decode(unary, buf_slice(&answer));
     }
     buf_deinit(&answer);
+
+    /* This is a copy, because on_done may free or restart the unary. */
     qvt_error error = unary->error;
     unary->on_done(unary, &error);
 }
@@ -180,6 +189,7 @@ qvt_status local_transport_open(struct link *link, const char *cluster)
         .drop = drop_stream,
         .close = close_link,
     };
+
     struct local_cluster *opened;
     QVT_TRY(local_cluster_open(&opened, cluster));
     link->transport = &transport;

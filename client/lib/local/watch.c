@@ -26,7 +26,7 @@ enum stage { WAITING, RESET, RECORDS, LIVE };
 
 struct local_watch {
     struct local_cluster *cluster;
-    struct arena arena; /* of the names */
+    struct arena arena; /* holds the names */
     struct watch_names names[WATCH_NAME_KINDS];
     enum stage stage;
     qvt_position seen; /* LIVE: the last change that was sent; before: where to resume (revision 0: nowhere) */
@@ -53,6 +53,7 @@ static qvt_status read_request(struct local_watch *watch, qvt_slice wire, qvt_er
     request.silo_id_prefixes = decode_texts(&lists[WATCH_SILO_PREFIXES]);
     request.resume_after.store_id = decode_text(&store_id);
     QVT_TRY(local_decode(wire, &watch->arena, quark_version_v1_WatchRequest_fields, &request, error));
+
     decode_position(&request.resume_after, store_id, &watch->seen);
     watch->wants_homes = request.answers_finds;
     for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
@@ -64,7 +65,7 @@ static qvt_status read_request(struct local_watch *watch, qvt_slice wire, qvt_er
     return watch_names_check(watch->names, error);
 }
 
-/* NULL: there is no silo. */
+/* Returns false if silo is NULL. */
 static bool has_wanted_type(const struct local_watch *watch, const struct local_silo *silo)
 {
     for (size_t i = 0; silo != NULL && i < silo->info.version_count; i++) {
@@ -75,7 +76,7 @@ static bool has_wanted_type(const struct local_watch *watch, const struct local_
     return false;
 }
 
-static enum watch_report report(const struct local_watch *watch, const struct local_put *put)
+static enum watch_report classify_put(const struct local_watch *watch, const struct local_put *put)
 {
     qvt_slice id = qvt_slice_text((put->after != NULL ? put->after : put->before)->info.silo_id);
     bool has_type = has_wanted_type(watch, put->after), had_type = has_wanted_type(watch, put->before);
@@ -90,13 +91,18 @@ qvt_status local_watch_new(struct local_watch **out, struct local_cluster *clust
     if (watch == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
     }
+
     watch->cluster = cluster;
     arena_init(&watch->arena, DECODE_MEMORY_MAX);
     qvt_status status = read_request(watch, request, error);
     if (status != QVT_OK) {
         local_watch_free(watch);
-        return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "out of memory for the watch") : status;
+        if (status == QVT_NO_MEMORY) {
+            return qvt_error_set(error, status, NULL, "out of memory for the watch");
+        }
+        return status;
     }
+
     *out = watch;
     return QVT_OK;
 }
@@ -138,13 +144,15 @@ static qvt_status begin_walk(struct local_watch *watch)
     if (silos == NULL) {
         return QVT_NO_MEMORY;
     }
+
     end_walk(watch);
     for (size_t i = 0; i < cluster->entry_count; i++) {
-        if (report(watch, &(struct local_put){.after = cluster->entries[i].silo}) == WATCH_REPORTS_PUT) {
+        if (classify_put(watch, &(struct local_put){.after = cluster->entries[i].silo}) == WATCH_REPORTS_PUT) {
             silos[watch->silo_count++] = local_silo_ref(cluster->entries[i].silo);
         }
     }
     qsort(silos, watch->silo_count, sizeof(struct local_silo *), compare_silos);
+
     watch->silos = silos;
     watch->seen = cluster->head;
     watch->homes_at = 0;
@@ -155,7 +163,7 @@ static qvt_status begin_walk(struct local_watch *watch)
 
 /* ---- its messages ---- */
 
-static qvt_status tell_reset(struct local_watch *watch, struct buf *out)
+static qvt_status emit_reset(struct local_watch *watch, struct buf *out)
 {
     quark_version_v1_WatchReset reset = quark_version_v1_WatchReset_init_zero;
     QVT_TRY(begin_walk(watch));
@@ -175,7 +183,7 @@ static qvt_status write_record(struct buf *out, uint32_t number, const qvt_silo_
     return wire_close(out, record);
 }
 
-static qvt_status tell_record(struct local_watch *watch, struct buf *out)
+static qvt_status emit_record(struct local_watch *watch, struct buf *out)
 {
     struct local_silo *silo = watch->silos[watch->silo_at++];
     qvt_status status = write_record(out, quark_version_v1_WatchResponse_record_tag, &silo->info);
@@ -183,25 +191,25 @@ static qvt_status tell_record(struct local_watch *watch, struct buf *out)
     return status;
 }
 
-static qvt_status tell_position(const struct local_watch *watch, struct buf *out)
+static qvt_status write_position(const struct local_watch *watch, struct buf *out)
 {
     const quark_version_v1_Position position = pack_position(&watch->seen);
     return pack_field(out, quark_version_v1_WatchResponse_position_tag, quark_version_v1_Position_fields, &position);
 }
 
 /* Appends the position and an event without content: the end of the walk, or progress. */
-static qvt_status tell_empty_event(const struct local_watch *watch, uint32_t event, struct buf *out)
+static qvt_status emit_empty_event(const struct local_watch *watch, uint32_t event, struct buf *out)
 {
     const quark_version_v1_WatchProgress nothing = quark_version_v1_WatchProgress_init_zero;
-    QVT_TRY(tell_position(watch, out));
+    QVT_TRY(write_position(watch, out));
     return pack_field(out, event, quark_version_v1_WatchProgress_fields, &nothing);
 }
 
-static qvt_status tell_end(struct local_watch *watch, struct buf *out)
+static qvt_status emit_walk_end(struct local_watch *watch, struct buf *out)
 {
     end_walk(watch);
     watch->stage = LIVE;
-    return tell_empty_event(watch, quark_version_v1_WatchResponse_walk_end_tag, out);
+    return emit_empty_event(watch, quark_version_v1_WatchResponse_walk_end_tag, out);
 }
 
 static qvt_status write_homes(const struct told_state *told, struct buf *out)
@@ -209,9 +217,11 @@ static qvt_status write_homes(const struct told_state *told, struct buf *out)
     size_t record, field;
     QVT_TRY(wire_open(out, quark_version_v1_WatchResponse_record_tag, &record));
     QVT_TRY(wire_put_uint(out, quark_version_v1_Record_kind_tag, QVT_RECORD_HOMES));
+
     QVT_TRY(wire_open(out, quark_version_v1_Record_key_tag, &field));
     QVT_TRY(home_key_write(out, qvt_slice_text(told->actor_type), told->block));
     QVT_TRY(wire_close(out, field));
+
     QVT_TRY(wire_open(out, quark_version_v1_Record_homes_tag, &field));
     QVT_TRY(home_block_write(out, told->slots));
     QVT_TRY(wire_close(out, field));
@@ -219,12 +229,17 @@ static qvt_status write_homes(const struct told_state *told, struct buf *out)
 }
 
 /* Only the library's own watches want homes, and they ignore the types that they do not need. */
-static qvt_status tell_homes_or_end(struct local_watch *watch, struct buf *out)
+static qvt_status emit_homes_or_end(struct local_watch *watch, struct buf *out)
 {
     struct home_slot slots[HOME_BLOCK_SLOTS];
     struct told_state told;
-    const bool has_more = watch->wants_homes && local_homes_record(watch->cluster, watch->homes_at++, slots, &told);
-    return has_more ? write_homes(&told, out) : tell_end(watch, out);
+    if (watch->wants_homes) {
+        const size_t index = watch->homes_at++;
+        if (local_homes_record(watch->cluster, index, slots, &told)) {
+            return write_homes(&told, out);
+        }
+    }
+    return emit_walk_end(watch, out);
 }
 
 /* Appends the fields of a Change, with the puts and deletes that the watch wants. */
@@ -238,9 +253,10 @@ static qvt_status write_change(const struct local_watch *watch, const struct loc
     message.has_time = true;
     message.time = pack_time(change->time_us);
     QVT_TRY(pack_message(out, quark_version_v1_Change_fields, &message));
+
     for (size_t i = 0; i < change->put_count; i++) {
         const struct local_put *put = &change->puts[i];
-        const enum watch_report told = report(watch, put);
+        const enum watch_report told = classify_put(watch, put);
         if (told == WATCH_REPORTS_PUT) {
             QVT_TRY(write_record(out, quark_version_v1_Change_puts_tag, &put->after->info));
         } else if (told == WATCH_REPORTS_DELETE) {
@@ -254,7 +270,7 @@ static qvt_status write_change(const struct local_watch *watch, const struct loc
 static bool is_wanted(const struct local_watch *watch, const struct local_change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
-        if (report(watch, &change->puts[i]) != WATCH_REPORTS_NOTHING) {
+        if (classify_put(watch, &change->puts[i]) != WATCH_REPORTS_NOTHING) {
             return true;
         }
     }
@@ -262,33 +278,36 @@ static bool is_wanted(const struct local_watch *watch, const struct local_change
 }
 
 /* Skips a change that does not match the filter. The next message of progress has its position. */
-static qvt_status tell_change(struct local_watch *watch, struct buf *out)
+static qvt_status emit_change(struct local_watch *watch, struct buf *out)
 {
     size_t field;
     const struct local_change *change = local_cluster_change(watch->cluster, watch->seen.revision + 1);
     if (change == NULL) {
-        return tell_reset(watch, out);
+        return emit_reset(watch, out);
     }
+
     watch->seen = change->position;
     if (!is_wanted(watch, change)) {
         return QVT_OK;
     }
-    QVT_TRY(tell_position(watch, out));
+
+    QVT_TRY(write_position(watch, out));
     QVT_TRY(wire_open(out, quark_version_v1_WatchResponse_change_tag, &field));
     QVT_TRY(write_change(watch, change, out));
     return wire_close(out, field);
 }
 
-static qvt_status tell_live(struct local_watch *watch, struct buf *out)
+static qvt_status emit_live(struct local_watch *watch, struct buf *out)
 {
     while (out->len == 0 && watch->stage == LIVE && watch->seen.revision < watch->cluster->head.revision) {
-        QVT_TRY(tell_change(watch, out));
+        QVT_TRY(emit_change(watch, out));
     }
     if (out->len > 0 || !watch->is_due) {
         return QVT_OK;
     }
+
     watch->is_due = false;
-    return tell_empty_event(watch, quark_version_v1_WatchResponse_progress_tag, out);
+    return emit_empty_event(watch, quark_version_v1_WatchResponse_progress_tag, out);
 }
 
 /* If nothing happened since the position that the watch resumes after, its first message says so. */
@@ -306,12 +325,20 @@ qvt_status local_watch_next(struct local_watch *watch, struct buf *out)
     if (watch->stage == WAITING) {
         start(watch);
     }
+
     switch (watch->stage) {
     case WAITING: return QVT_OK;
-    case RESET: return tell_reset(watch, out);
-    case RECORDS: return watch->silo_at < watch->silo_count ? tell_record(watch, out) : tell_homes_or_end(watch, out);
+    case RESET: return emit_reset(watch, out);
+    case RECORDS:
+        if (watch->silo_at < watch->silo_count) {
+            return emit_record(watch, out);
+        }
+        return emit_homes_or_end(watch, out);
     case LIVE: break;
     }
-    return watch->wants_homes && watch->holder != watch->cluster->holder ? tell_reset(watch, out)
-                                                                         : tell_live(watch, out);
+
+    if (watch->wants_homes && watch->holder != watch->cluster->holder) {
+        return emit_reset(watch, out);
+    }
+    return emit_live(watch, out);
 }

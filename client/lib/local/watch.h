@@ -7,8 +7,8 @@
 
 struct local_watch;
 
-/* All with the lock held. Begins a watch as its first request asks. While nobody has created the cluster, the watch waits.
- * INVALID_ARGUMENT, NO_MEMORY, in *error. */
+/* Begins a watch as its first request asks. While nobody has created the cluster, the watch waits. INVALID_ARGUMENT,
+ * NO_MEMORY, in *error. The caller of each function in this file holds the lock. */
 QVT_MUST_CHECK qvt_status local_watch_new(struct local_watch **out, struct local_cluster *cluster, qvt_slice request,
                                           qvt_error *error);
 void local_watch_free(struct local_watch *watch); /* NULL is fine */

@@ -33,9 +33,13 @@ static struct incarnation incarnation_of(const struct local_entry *entry)
     if (entry == NULL) {
         return (struct incarnation){.number = 0};
     }
+
     const qvt_silo_info *info = &entry->silo->info;
-    const enum proto_scheduling scheduling = is_displaced(entry) ? address_scheduling_after(entry->operator_scheduling)
-                                                                 : (enum proto_scheduling)info->scheduling;
+    enum proto_scheduling scheduling = (enum proto_scheduling)info->scheduling;
+    if (is_displaced(entry)) {
+        scheduling = address_scheduling_after(entry->operator_scheduling);
+    }
+
     return (struct incarnation){
         .instance_id = qvt_slice_make(entry->silo->instance_id, INSTANCE_ID_BYTES),
         .number = info->incarnation,
@@ -56,7 +60,7 @@ static qvt_status find_living(const struct local_request *request, const char *s
     return incarnation_check(incarnation_of(*out), qvt_slice_text(silo_id), incarnation, true, request->error);
 }
 
-/* Whether they are equal in all but the revision and the etag of their last change. */
+/* Whether two records are equal in all but the revision and the etag of their last change. */
 static bool is_unchanged(const qvt_silo_info *before, const qvt_silo_info *after)
 {
     qvt_silo_info next = *after;
@@ -70,13 +74,18 @@ static bool is_unchanged(const qvt_silo_info *before, const qvt_silo_info *after
 static qvt_status commit(struct local_request *request, qvt_change_event event, const qvt_silo_info *info,
                          const uint8_t *instance_id, const struct local_next *displaced)
 {
-    const struct local_next next[LOCAL_PUTS_MAX] = {{info, instance_id},
-                                                    displaced == NULL ? (struct local_next){NULL, NULL} : *displaced};
+    struct local_next next[LOCAL_PUTS_MAX] = {{info, instance_id}};
+    size_t count = 1;
+    if (displaced != NULL) {
+        next[count++] = *displaced;
+    }
+
     const struct local_entry *entry = local_cluster_find(request->cluster, info->silo_id);
     const struct local_silo *silo = entry == NULL ? NULL : entry->silo;
     if (silo == NULL || !is_unchanged(&silo->info, info)) {
-        QVT_TRY(local_cluster_put(request->cluster, event, next, displaced == NULL ? 1 : 2, &silo));
+        QVT_TRY(local_cluster_put(request->cluster, event, next, count, &silo));
     }
+
     /* The field has the same tag in the answers to all writes. */
     return binder_append(request->answer, quark_version_v1_RegisterSiloResponse_silo_tag, &silo_fields, &silo->info,
                          NULL);
@@ -105,6 +114,7 @@ static qvt_status check_registration(const qvt_silo_info *silo, size_t bytes, qv
         QVT_TRY(validate_service(qvt_slice_text(silo->service), "silo.service", error));
         QVT_TRY(validate_build_id(qvt_slice_text(silo->build_id), "silo.build_id", error));
     }
+
     QVT_TRY(validate_address(qvt_slice_text(silo->address), "silo.address", error));
     QVT_TRY(validate_port(silo->port, "silo.port", error));
     QVT_TRY(validate_label_count(silo->label_count, &local_limits, "silo.labels", error));
@@ -112,6 +122,7 @@ static qvt_status check_registration(const qvt_silo_info *silo, size_t bytes, qv
         QVT_TRY(validate_label(qvt_slice_text(silo->labels[i].name), qvt_slice_text(silo->labels[i].value),
                                local_limits.label_bytes, "silo.labels", error));
     }
+
     QVT_TRY(check_versions(silo, "silo.actor_type_versions", error));
     return validate_registration_size(bytes, local_limits.registration_bytes, error);
 }
@@ -140,6 +151,7 @@ static qvt_status decide(const struct local_request *request, struct incarnation
     claim->store_id = cluster->head.store_id;
     claim->last_number = cluster->last_incarnation;
     claim->now_us = clock_wall_us(clock_system());
+
     QVT_TRY(incarnation_decide(&incarnation, claim, incarnation_of(entry), request->error));
     info->incarnation = incarnation.number;
     info->registered_at_us = incarnation.registered_at_us;
@@ -180,7 +192,11 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
     struct local_entry *before = local_cluster_find(cluster, info->silo_id);
     bool stays =
         before != NULL && before->incarnation == info->incarnation && is_same_address(&before->silo->info, info);
-    struct local_entry *displaced = stays ? NULL : find_displaced(cluster, info);
+    struct local_entry *displaced = NULL;
+    if (!stays) {
+        displaced = find_displaced(cluster, info);
+    }
+
     if (displaced == NULL) {
         QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, NULL));
     } else {
@@ -193,6 +209,7 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
         snprintf(displaced->displaced_by, sizeof displaced->displaced_by, "%s", info->silo_id);
         QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &next));
     }
+
     local_cluster_find(cluster, info->silo_id)->displaced_by[0] = '\0';
     return QVT_OK;
 }
@@ -218,12 +235,15 @@ static qvt_status read_silo(struct local_request *request, qvt_silo_info *out)
 {
     const qvt_status status = binder_decode_field(request->wire, quark_version_v1_RegisterSiloRequest_silo_tag,
                                                   &silo_fields, out, &request->arena, NULL);
+
     /* The one silo with homes sends no actors to other silos, so the record does not say how to reach it. */
     out->peer_port = 0;
     out->peer_certificate = "";
-    return status == QVT_INTERNAL
-               ? qvt_error_set(request->error, QVT_INVALID_ARGUMENT, NULL, "a text is not UTF-8 without NUL")
-               : status;
+
+    if (status == QVT_INTERNAL) {
+        return qvt_error_set(request->error, QVT_INVALID_ARGUMENT, NULL, "a text is not UTF-8 without NUL");
+    }
+    return status;
 }
 
 qvt_status local_register(struct local_request *request)
@@ -236,9 +256,14 @@ qvt_status local_register(struct local_request *request)
     message.held.store_id = decode_text(&held_store_id);
     QVT_TRY(local_read(request, quark_version_v1_RegisterSiloRequest_fields, &message));
     QVT_TRY(read_silo(request, &info));
+
     QVT_TRY(check_registration(&info, request->wire.len, request->error));
-    info.lease_ttl_ms =
-        info.lease_ttl_ms == 0 ? local_limits.lease_default_ms : limits_clamp_lease(&local_limits, info.lease_ttl_ms);
+    if (info.lease_ttl_ms == 0) {
+        info.lease_ttl_ms = local_limits.lease_default_ms;
+    } else {
+        info.lease_ttl_ms = limits_clamp_lease(&local_limits, info.lease_ttl_ms);
+    }
+
     struct incarnation_claim claim = {
         .instance_id = qvt_slice_make(instance_id, INSTANCE_ID_BYTES),
         .held = message.held.incarnation,
@@ -261,12 +286,14 @@ qvt_status local_set_versions(struct local_request *request)
     message.actor_type_versions = decode_version_map(&versions);
     QVT_TRY(local_read(request, quark_version_v1_RegisterSiloVersionsRequest_fields, &message));
     QVT_TRY(decode_versions_finish(&versions, &request->arena, &given.versions, &given.version_count));
+
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", request->error));
     if (given.version_count == 0) {
         return qvt_error_field(request->error, "actor_type_versions", "missing: at least one actor type");
     }
     QVT_TRY(check_versions(&given, "actor_type_versions", request->error));
     QVT_TRY(find_living(request, silo_id, message.incarnation, &entry));
+
     qvt_silo_info info = entry->silo->info;
     info.versions = given.versions;
     info.version_count = given.version_count;
@@ -282,8 +309,10 @@ qvt_status local_update(struct local_request *request)
     message.silo_id = decode_text(&silo_id);
     message.update_mask.paths = decode_text(&path);
     QVT_TRY(local_read(request, quark_version_v1_UpdateSiloRequest_fields, &message));
+
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", request->error));
     QVT_TRY(find_living(request, silo_id, message.incarnation, &entry));
+
     qvt_silo_info info = entry->silo->info;
     if (strcmp(path, "scheduling") == 0) {
         info.scheduling = (qvt_scheduling)message.silo.scheduling;
@@ -294,6 +323,7 @@ qvt_status local_update(struct local_request *request)
         QVT_TRY(incarnation_check_status(incarnation_of(entry), qvt_slice_text(silo_id),
                                          (enum proto_silo_status)info.status, request->error));
     }
+
     return commit(request, QVT_CHANGE_SILO_UPDATED, &info, entry->silo->instance_id, NULL);
 }
 
@@ -303,6 +333,7 @@ qvt_status local_unregister(struct local_request *request)
     quark_version_v1_UnregisterSiloRequest message = quark_version_v1_UnregisterSiloRequest_init_zero;
     message.silo_id = decode_text(&silo_id);
     QVT_TRY(local_read(request, quark_version_v1_UnregisterSiloRequest_fields, &message));
+
     qvt_slice id = qvt_slice_text(silo_id);
     QVT_TRY(validate_silo_id(id, "silo_id", request->error));
     const struct local_entry *entry = local_cluster_find(request->cluster, silo_id);
@@ -310,6 +341,7 @@ qvt_status local_unregister(struct local_request *request)
         return QVT_OK;
     }
     QVT_TRY(incarnation_check(incarnation_of(entry), id, message.incarnation, false, request->error));
+
     qvt_silo_info info = entry->silo->info;
     info.status = QVT_SILO_STATUS_DEAD;
     info.suspect = false;
@@ -324,8 +356,10 @@ qvt_status local_heartbeat(struct local_request *request)
     quark_version_v1_HeartbeatResponse response = quark_version_v1_HeartbeatResponse_init_zero;
     message.silo_id = decode_text(&silo_id);
     QVT_TRY(local_read(request, quark_version_v1_HeartbeatRequest_fields, &message));
+
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", request->error));
     QVT_TRY(find_living(request, silo_id, message.incarnation, &entry));
+
     if (message.has_health) {
         const quark_version_v1_Health *health = &message.health;
         entry->health = health_make(health->cpu_percent, health->memory_percent, health->latency_ms);
@@ -338,9 +372,11 @@ qvt_status local_heartbeat(struct local_request *request)
         const struct local_next next = {&info, silo->instance_id};
         QVT_TRY(local_cluster_put(request->cluster, QVT_CHANGE_SILO_HEALTH, &next, 1, &silo));
     }
+
     if (is_displaced(entry)) {
         QVT_TRY(offer_again(request, entry, &silo));
     }
+
     response.incarnation = silo->info.incarnation;
     response.lease_remaining_ms = silo->info.lease_ttl_ms;
     return pack_message(request->answer, quark_version_v1_HeartbeatResponse_fields, &response);

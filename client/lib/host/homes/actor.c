@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/text_hash.h"
 #include "base/utf8.h"
 #include "client/lib/host/homes/state.h"
@@ -29,6 +30,7 @@ static void timer_remove(struct letter *timer)
     if (timer->actor->timer_names.count == 0) {
         table_deinit(&timer->actor->timer_names);
     }
+
     host->timer_count--;
     if (timer->actor->letter != timer) {
         free(timer);
@@ -48,12 +50,16 @@ static struct letter *find_timer(const struct actor *actor, const char *name)
 static struct letter *add_timer(struct actor *actor, const char *name)
 {
     struct host *host = actor_host(actor);
-    const bool has_room = deadlines_reserve(&host->timers, host->timer_count + 1) == QVT_OK;
-    struct letter *timer = has_room ? letter_new(LETTER_TIMER, qvt_slice_text(name)) : NULL;
+    if (deadlines_reserve(&host->timers, host->timer_count + 1) != QVT_OK) {
+        return NULL;
+    }
+
+    struct letter *timer = letter_new(LETTER_TIMER, qvt_slice_text(name));
     if (timer == NULL || table_add_named(&actor->timer_names, timer->bytes, timer) != QVT_OK) {
         free(timer);
         return NULL;
     }
+
     timer->actor = actor;
     list_push_back(&actor->timers, &timer->in_timers);
     host->timer_count++;
@@ -64,7 +70,10 @@ struct letter *timer_set(struct actor *actor, const char *name, int64_t due_us, 
 {
     struct host *host = actor_host(actor);
     struct letter *timer = find_timer(actor, name);
-    timer = timer != NULL ? timer : add_timer(actor, name);
+    if (timer == NULL) {
+        timer = add_timer(actor, name);
+    }
+
     if (timer != NULL) {
         list_remove(&timer->node);
         timer->period_ms = period_ms;
@@ -99,19 +108,27 @@ qvt_status qvt_homed_set_timer(qvt_homed_actor *shown, const char *name, uint32_
     if (text.len == 0 || !utf8_is_valid(text)) {
         return QVT_INVALID_ARGUMENT;
     }
+
+    qvt_status status = QVT_OK;
     pthread_mutex_lock(&host->lock);
     const int64_t due_us = host_now_us(host) + (int64_t)delay_ms * 1000;
-    const bool has_failed = !actor->must_end && timer_set(actor, name, due_us, period_ms) == NULL;
+    if (!actor->must_end && timer_set(actor, name, due_us, period_ms) == NULL) {
+        status = QVT_NO_MEMORY;
+    }
     pthread_mutex_unlock(&host->lock);
-    return has_failed ? QVT_NO_MEMORY : QVT_OK;
+    return status;
 }
 
 void qvt_homed_cancel_timer(qvt_homed_actor *shown, const char *name)
 {
     struct actor *actor = LIST_ENTRY(shown, struct actor, shown);
     struct host *host = actor_host(actor);
+
     pthread_mutex_lock(&host->lock);
-    struct letter *timer = actor->must_end || name == NULL ? NULL : find_timer(actor, name);
+    struct letter *timer = NULL;
+    if (!actor->must_end && name != NULL) {
+        timer = find_timer(actor, name);
+    }
     if (timer != NULL) {
         timer_remove(timer);
     }
@@ -137,12 +154,14 @@ struct actor *actor_get(struct slot *slot, const char *actor_id)
     if (actor != NULL) {
         return actor;
     }
+
     const size_t id_size = strlen(actor_id) + 1;
     actor = calloc(1, sizeof *actor + id_size);
     if (actor == NULL || table_add_named(&type->actors, memcpy(actor->id, actor_id, id_size), actor) != QVT_OK) {
         free(actor);
         return NULL;
     }
+
     actor->shown = (qvt_homed_actor){type->functions->actor_type, actor->id, 0, type->host->options.data, NULL};
     actor->id_hash = text_hash(actor_id, id_size - 1);
     actor->slot = slot;
@@ -184,14 +203,15 @@ static void queue_return(struct actor *actor, struct letter *letter)
     pthread_cond_signal(&host->has_work);
 }
 
-/* As actor_outdate, but returns its messages.
- * The application does not hear of messages that only pass through this silo. */
+/* As actor_outdate, but returns the actor's messages to the application. Messages that only pass through this silo are
+ * freed instead. */
 static void actor_clear(struct actor *actor)
 {
     struct host *host = actor_host(actor);
     struct list *next;
     host->counts.report.actors_unsaved += actor->is_running && !actor->is_saved && !actor->must_end;
     actor_outdate(actor);
+
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = next) {
         struct letter *letter = LIST_ENTRY(node, struct letter, node);
         next = node->next;
@@ -201,6 +221,7 @@ static void actor_clear(struct actor *actor)
             free(letter);
         }
     }
+
     list_init(&actor->mailbox);
     host->counts.waiting -= actor->waiting;
     actor->waiting = 0;
@@ -236,7 +257,7 @@ void actor_queue(struct actor *actor, struct list *position, struct letter *lett
 }
 
 /* Takes the oldest letter out of the mailbox, which is not empty. */
-static struct letter *actor_take(struct actor *actor)
+static struct letter *actor_pop_letter(struct actor *actor)
 {
     struct letter *letter = LIST_ENTRY(actor->mailbox.next, struct letter, node);
     list_remove(&letter->node);
@@ -247,7 +268,7 @@ static struct letter *actor_take(struct actor *actor)
     return letter;
 }
 
-/* Frees the letter. Releases the lock meanwhile. */
+/* Passes the letter's message to the driver, and frees the letter. Releases the lock meanwhile. */
 static void give_back(const struct slot *slot, const char *actor_id, struct letter *letter)
 {
     struct host *host = slot->type->host;
@@ -260,6 +281,7 @@ static void give_back(const struct slot *slot, const char *actor_id, struct lett
         .context = letter->context,
         .has_travelled = letter->has_travelled,
     };
+
     pthread_mutex_unlock(&host->lock);
     host->driver.give_back(host->driver.data, &message, holder);
     free(letter);
@@ -286,6 +308,7 @@ static qvt_status refuse_letter(struct slot *slot, const char *actor_id, struct 
     if (slot->waking == WAKING_UNDER_WAY) {
         waking_ask(slot);
     }
+
     if (actor == NULL || actor->returning == 0) {
         give_back(slot, actor_id, letter);
     } else if (actor->returning < slot->type->host->options.max_waiting) {
@@ -320,12 +343,14 @@ qvt_status host_post(struct host *host, const char *actor_type, const char *acto
     if (id.len == 0 || validate_actor_id(id, "actor_id", NULL) != QVT_OK) {
         return QVT_INVALID_ARGUMENT;
     }
+
     struct slot *slot = &type->slots[rollout_slot(qvt_slice_text(actor_type), id)];
     struct letter *letter = letter_new(LETTER_POSTED, bytes);
     if (letter == NULL) {
         return QVT_NO_MEMORY;
     }
     letter->context = context;
+
     qvt_status status;
     pthread_mutex_lock(&host->lock);
     if (slot->phase == SLOT_ELSEWHERE || host->is_closing || !host_type_may_run(type)) {
@@ -350,6 +375,7 @@ static enum turn next_turn(const struct actor *actor)
     if (slot->phase < SLOT_HELD || !host_type_may_run(slot->type)) {
         return TURN_NONE;
     }
+
     if (actor_host(actor)->is_closing) {
         return actor->is_running ? TURN_SAVE : TURN_NONE;
     }
@@ -357,10 +383,14 @@ static enum turn next_turn(const struct actor *actor)
         const bool is_stopping = slot->phase == SLOT_STOPPING && !slot->has_failed_save;
         return is_stopping && actor->is_running && !actor->is_saved ? TURN_SAVE : TURN_NONE;
     }
+
     if (!actor->is_running) {
         return actor_has_belongings(actor) ? TURN_RESTORE : TURN_NONE;
     }
-    return actor->must_retire ? TURN_SAVE : list_is_empty(&actor->mailbox) ? TURN_NONE : TURN_HANDLE;
+    if (actor->must_retire) {
+        return TURN_SAVE;
+    }
+    return list_is_empty(&actor->mailbox) ? TURN_NONE : TURN_HANDLE;
 }
 
 /* In a silo that closes, no actor stays, so the saves get all threads. */
@@ -393,6 +423,7 @@ void actor_settle(struct actor *actor)
     if (actor->is_busy) {
         return;
     }
+
     if (host->is_closing && (!actor->is_running || actor->is_saved || !host_type_may_run(actor->slot->type))) {
         host->counts.report.actors_saved += actor->is_saved;
         actor_clear(actor);
@@ -400,6 +431,7 @@ void actor_settle(struct actor *actor)
         actor->is_saved = false;
         actor_set_state(actor, NULL);
     }
+
     const enum turn turn = next_turn(actor);
     if (turn == TURN_NONE) {
         actor_free_if_idle(actor);
@@ -425,14 +457,15 @@ static void count_call(struct host *host, struct actor *actor, const struct host
 /* A call counts for at least this time, because the host also has to receive and answer it. */
 #define CALL_LEAST_US 100
 
-/* For load.c. */
+/* Adds a call to the load that load.c reports. */
 static void add_to_load(struct actor *actor, int64_t took_us)
 {
     struct slot_load *slot = &actor->slot->load;
-    const int64_t busy_us = took_us > CALL_LEAST_US ? took_us : CALL_LEAST_US;
+    const int64_t busy_us = longer_of(took_us, CALL_LEAST_US);
     const int64_t age_us = actor->began_us - actor->busy_since_us;
     slot->busy_us += busy_us;
     slot->calls++;
+
     if (actor->busy_us == 0) {
         actor->busy_since_us = actor->began_us;
     } else if (age_us > 2 * LOAD_FADE_US) {
@@ -458,6 +491,7 @@ static void turn_restore(struct host *host, struct actor *actor, const qvt_homed
     actor->state = NULL;
     actor->has_arrived = false;
     actor->must_retire = false;
+
     pthread_mutex_unlock(&host->lock);
     actor->shown.object = NULL;
     qvt_status status = type->restore(&actor->shown, state);
@@ -468,6 +502,7 @@ static void turn_restore(struct host *host, struct actor *actor, const qvt_homed
     free(state);
     count_failure(host, actor, status);
     pthread_mutex_lock(&host->lock);
+
     if (status == QVT_OK) {
         actor->is_running = true;
         host->counts.report.actors++;
@@ -478,7 +513,7 @@ static void turn_restore(struct host *host, struct actor *actor, const qvt_homed
 
 static void turn_handle(struct host *host, struct actor *actor, const qvt_homed_type *type)
 {
-    struct letter *letter = actor_take(actor);
+    struct letter *letter = actor_pop_letter(actor);
     char method[METHOD_NAME_MAX + 1];
     struct host_call call = {{qvt_slice_make(letter->bytes, letter->len), letter->context, NULL}, NULL, method};
     actor->letter = letter;
@@ -486,31 +521,35 @@ static void turn_handle(struct host *host, struct actor *actor, const qvt_homed_
         call.message = (qvt_homed_message){qvt_slice_make("", 0), NULL, letter->bytes};
         timer_repeat(letter, actor->began_us);
     }
+
     list_remove(&actor->in_slot);
     list_push_back(&actor->slot->actors, &actor->in_slot);
+
     pthread_mutex_unlock(&host->lock);
     const qvt_status status = type->handle(&actor->shown, &call.message);
     const int64_t took_us = host_now_us(host) - actor->began_us;
     count_call(host, actor, &call, (uint64_t)took_us, status != QVT_OK);
     pthread_mutex_lock(&host->lock);
+
     add_to_load(actor, took_us);
     actor->letter = NULL;
     if (list_is_empty(&letter->in_timers)) {
         free(letter);
     }
+
     if (status == QVT_ABORTED && !actor->must_end) {
         actor_outdate(actor);
     }
 }
 
-static void note_failed_save(struct host *host, struct actor *actor, qvt_status status)
+static void on_save_failed(struct host *host, struct actor *actor, qvt_status status)
 {
     host->counts.report.saves_failed++;
     actor->must_retire = false;
     if (status == QVT_ABORTED || host->is_closing) {
         actor_clear(actor);
     } else if (actor->slot->phase == SLOT_STOPPING && actor->slot->record.is_from_storage) {
-        /* Its messages and timers travel, but no state. */
+        /* The actor's messages and timers travel, but its state does not. */
         host->counts.report.actors_unsaved++;
         actor->must_end = true;
     } else if (actor->slot->phase == SLOT_STOPPING) {
@@ -524,11 +563,12 @@ static void turn_save(struct host *host, struct actor *actor, const qvt_homed_ty
     const qvt_status status = type->save(&actor->shown);
     count_failure(host, actor, status);
     pthread_mutex_lock(&host->lock);
+
     if (actor->must_end) {
         return;
     }
     if (status != QVT_OK) {
-        note_failed_save(host, actor, status);
+        on_save_failed(host, actor, status);
     } else if (actor->must_retire) {
         host->counts.report.actors_saved++;
         actor_outdate(actor);
@@ -548,29 +588,34 @@ static void turn_end(struct host *host, struct actor *actor, const qvt_homed_typ
     host->counts.report.actors--;
 }
 
-static void take_turn(struct host *host, struct actor *actor, enum turn turn)
+static void run_turn(struct host *host, struct actor *actor, enum turn turn)
 {
     static void (*const turns[])(struct host *, struct actor *, const qvt_homed_type *) = {
         [TURN_RESTORE] = turn_restore, [TURN_HANDLE] = turn_handle, [TURN_SAVE] = turn_save, [TURN_END] = turn_end};
     struct slot *slot = actor->slot;
+
     if (turn != TURN_END) {
         actor->shown.term = slot->record.term;
     }
     if (turn == TURN_RESTORE || turn == TURN_HANDLE) {
         census_add(&slot->type->called, actor->id_hash);
     }
+
     actor->is_busy = true;
     atomic_store_explicit(&actor->is_counted, false, memory_order_relaxed);
     list_push_back(&host->busy, &actor->in_ready);
     actor->began_us = host_now_us(host);
     host->counts.busy++;
+
     turns[turn](host, actor, slot->type->functions);
+
     host->counts.busy--;
     list_remove(&actor->in_ready);
     actor->is_busy = false;
     actor->must_end = actor->must_end && actor->is_running;
     free(actor->packed);
     actor->packed = NULL;
+
     if (slot->phase == SLOT_STOPPING) {
         move_hurry(slot);
     }
@@ -583,7 +628,7 @@ static void run_next_actor(struct host *host, enum queue queue)
     const enum turn turn = next_turn(actor);
     list_remove(&actor->in_ready);
     if (turn != TURN_NONE) {
-        take_turn(host, actor, turn);
+        run_turn(host, actor, turn);
     }
     actor_settle(actor);
 }
@@ -605,6 +650,7 @@ static bool may_move(const struct host *host)
     if (list_is_empty(&host->ready[QUEUE_MOVES]) && list_is_empty(&host->ready[QUEUE_ARRIVALS])) {
         return false;
     }
+
     if (host->workers < 2) {
         return !has_calls || !host->has_moved_last;
     }
@@ -643,6 +689,7 @@ void host_serve(struct host *host)
 {
     pthread_mutex_lock(&host->lock);
     host->workers++;
+
     for (;;) {
         while (work_once(host)) {}
         if (host->is_ended) {
@@ -650,6 +697,7 @@ void host_serve(struct host *host)
         }
         pthread_cond_wait(&host->has_work, &host->lock);
     }
+
     host->workers--;
     pthread_mutex_unlock(&host->lock);
 }

@@ -64,20 +64,23 @@ static bool is_proven(struct peer *peer, uint64_t own, qvt_slice proof)
         gnutls_memcmp(proof.data, checked->bytes, proof.len) == 0) {
         return true;
     }
+
     if (!identity_check(peer->certificate, peer->cached->incarnation, own, proof)) {
         return false;
     }
+
     checked->own = own;
     memcpy(checked->bytes, proof.data, sizeof checked->bytes);
     return true;
 }
 
-static qvt_status take_chunk(struct homes *homes, qvt_slice request, uint64_t *received, qvt_error *error)
+static qvt_status receive_chunk(struct homes *homes, qvt_slice request, uint64_t *received, qvt_error *error)
 {
     struct wire_field fields[CHUNK_FIELDS];
     if (!wire_read_fields(request, fields, CHUNK_FIELDS)) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "the request is not a Chunk");
     }
+
     const struct chunk chunk = {
         .move = {own_type_name(homes, fields[CHUNK_FIELD_ACTOR_TYPE].bytes), (uint32_t)fields[CHUNK_FIELD_SLOT].value,
                  fields[CHUNK_FIELD_TARGET_TERM].value},
@@ -86,6 +89,7 @@ static qvt_status take_chunk(struct homes *homes, qvt_slice request, uint64_t *r
         .offset = fields[CHUNK_FIELD_OFFSET].value,
         .data = fields[CHUNK_FIELD_DATA].bytes,
     };
+
     struct peer *peer = peers_find(homes, chunk.sender);
     const uint64_t own = homes->client->registration.held.incarnation;
     if (peer == NULL || !is_proven(peer, own, fields[CHUNK_FIELD_PROOF].bytes)) {
@@ -94,15 +98,21 @@ static qvt_status take_chunk(struct homes *homes, qvt_slice request, uint64_t *r
     if (checksum_of(chunk.data) != fields[CHUNK_FIELD_CHECKSUM].value) {
         return qvt_error_set(error, QVT_DATA_LOSS, NULL, "the data of the chunk does not have its checksum");
     }
+
     return host_receive(homes->host, &chunk, received, error);
 }
 
 static void finish_with(qvt_rpc_server_call *call, const uint8_t *answer, const uint8_t *end)
 {
     const qvt_slice message = qvt_slice_make(answer, (size_t)(end - answer));
+    if (qvt_rpc_server_call_send(call, &message, 1) == QVT_OK) {
+        qvt_rpc_server_call_finish(call, NULL);
+        return;
+    }
+
     qvt_error error;
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, NULL, "the silo cannot send its answer");
-    qvt_rpc_server_call_finish(call, qvt_rpc_server_call_send(call, &message, 1) == QVT_OK ? NULL : &error);
+    qvt_rpc_server_call_finish(call, &error);
 }
 
 static void on_chunk(qvt_rpc_server_call *call, qvt_slice request, void *data)
@@ -110,7 +120,7 @@ static void on_chunk(qvt_rpc_server_call *call, qvt_slice request, void *data)
     uint8_t room[WIRE_HEAD_MAX];
     uint64_t received = 0;
     qvt_error error;
-    if (take_chunk(data, request, &received, &error) == QVT_OK) {
+    if (receive_chunk(data, request, &received, &error) == QVT_OK) {
         finish_with(call, room, wire_write_uint(room, CHUNK_TAKEN_FIELD_RECEIVED, received));
     } else {
         qvt_rpc_server_call_finish(call, &error);
@@ -120,11 +130,12 @@ static void on_chunk(qvt_rpc_server_call *call, qvt_slice request, void *data)
 static void on_ping(qvt_rpc_server_call *call, qvt_slice request, void *data)
 {
     const uint8_t nothing = 0;
-    (void)request, (void)data;
+    (void)request;
+    (void)data;
     finish_with(call, &nothing, &nothing);
 }
 
-/* Moves take their steps on this thread too, so none begins between the list and the promise. */
+/* Moves take their steps on this thread too. So no move begins between host_list_kept and keep_slots. */
 static void on_keep(qvt_rpc_server_call *call, qvt_slice request, void *data)
 {
     const struct homes *homes = data;
@@ -139,16 +150,19 @@ static void on_keep(qvt_rpc_server_call *call, qvt_slice request, void *data)
         qvt_rpc_server_call_finish(call, &error);
         return;
     }
+
     const char *type = own_type_name(homes, fields[KEEP_REQUEST_FIELD_ACTOR_TYPE].bytes);
     if (type != NULL && fields[KEEP_REQUEST_FIELD_INCARNATION].value == homes->client->registration.held.incarnation) {
         host_list_kept(homes->host, type, kept);
         is_late = homes->options.keep_slots(homes->options.data, type, busy->len > 0 ? busy->data : NULL, kept);
     }
+
     uint8_t *end = wire_write_bytes(room, KEPT_SLOTS_FIELD_KEPT, qvt_slice_make(kept, sizeof kept));
     finish_with(call, room, wire_write_uint(end, KEPT_SLOTS_FIELD_LATE, is_late));
 }
 
-/* Other machines may resolve a name to any address of this one. */
+/* Listens at the silo's address. If that is a name, this listens at all addresses, because other machines may resolve
+ * the name to any of them. */
 static qvt_status listen_at_silo(qvt_rpc_server *server, const char *silo_address, qvt_error *error)
 {
     char endpoint[SILO_ADDRESS_BYTES];
@@ -158,8 +172,11 @@ static qvt_status listen_at_silo(qvt_rpc_server *server, const char *silo_addres
     if (status != QVT_INVALID_ARGUMENT) {
         return status;
     }
-    status = qvt_rpc_server_listen(server, "[::]:0", error);
-    return status == QVT_OK ? QVT_OK : qvt_rpc_server_listen(server, "0.0.0.0:0", error);
+
+    if (qvt_rpc_server_listen(server, "[::]:0", error) == QVT_OK) {
+        return QVT_OK;
+    }
+    return qvt_rpc_server_listen(server, "0.0.0.0:0", error);
 }
 
 qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_error *error)
@@ -169,18 +186,25 @@ qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_erro
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
     const char *wanted = homes->options.peer_listen;
     qvt_error why;
+
     options.max_idle_ms = IDLE_MS;
     qvt_status status = qvt_rpc_server_new(&homes->server, homes->client->runtime, &options);
-    homes->open += status == QVT_OK;
+    if (status == QVT_OK) {
+        homes->open++;
+    }
     if (status != QVT_OK || qvt_rpc_server_add_method(homes->server, SEND_CHUNK, &handler, homes) != QVT_OK ||
         qvt_rpc_server_add_method(homes->server, PING, &ping_handler, homes) != QVT_OK ||
         (homes->options.keep_slots != NULL &&
          qvt_rpc_server_add_method(homes->server, KEEP_SLOTS, &keep_handler, homes) != QVT_OK)) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the server that takes actors");
     }
+
     qvt_rpc_server_use_tls(homes->server, identity_server_tls(homes->identity));
-    status = wanted != NULL ? qvt_rpc_server_listen(homes->server, wanted, &why)
-                            : listen_at_silo(homes->server, silo_address, &why);
+    if (wanted != NULL) {
+        status = qvt_rpc_server_listen(homes->server, wanted, &why);
+    } else {
+        status = listen_at_silo(homes->server, silo_address, &why);
+    }
     /* A silo behind NAT that takes no states can work without the calls of proxies. */
     if (status != QVT_OK && wanted == NULL && homes->options.keep_slots != NULL && homes->options.take_slot == NULL) {
         status = qvt_rpc_server_listen(homes->server, "127.0.0.1:0", &why);
@@ -188,8 +212,12 @@ qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_erro
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "other silos cannot send actors here (peer_listen): %s", why.message);
     }
+
     const char *port = strrchr(qvt_rpc_server_address(homes->server), ':') + 1;
-    homes->peer_port = homes->options.peer_port != 0 ? homes->options.peer_port : (uint32_t)strtoul(port, NULL, 10);
+    homes->peer_port = homes->options.peer_port;
+    if (homes->peer_port == 0) {
+        homes->peer_port = (uint32_t)strtoul(port, NULL, 10);
+    }
     return QVT_OK;
 }
 
@@ -203,7 +231,7 @@ struct sending {
 };
 
 /* The first failures are ordinary, because the target may learn of the move later. */
-static void note_failure(struct homes *homes, const struct move_name *move, const qvt_error *error)
+static void on_chunk_failed(struct homes *homes, const struct move_name *move, const qvt_error *error)
 {
     const uint32_t pause_ms = host_chunk_failed(homes->host, move);
     if (pause_ms == HOST_PAUSE_MAX_MS && homes_may_log(homes)) {
@@ -222,7 +250,11 @@ static void on_taken(qvt_rpc_client_call *call, qvt_slice message, void *data)
 /* A connection that stays silent may be dead, so the next attempt gets a new one. */
 static void leave_if_silent(const struct sending *sending, qvt_status status)
 {
-    const struct peer *silent = status == QVT_DEADLINE_EXCEEDED ? peers_find(sending->homes, sending->target) : NULL;
+    if (status != QVT_DEADLINE_EXCEEDED) {
+        return;
+    }
+
+    const struct peer *silent = peers_find(sending->homes, sending->target);
     if (silent != NULL && silent->channel != NULL &&
         qvt_rpc_channel_get_state(silent->channel) == QVT_RPC_CHANNEL_READY) {
         qvt_rpc_channel_try_next(silent->channel);
@@ -235,13 +267,15 @@ static void on_sent(qvt_rpc_client_call *call, const qvt_rpc_result *result, voi
     const qvt_status status = result->error->status;
     (void)call;
     leave_if_silent(sending, status);
+
     if (status == QVT_OK) {
         host_chunk_taken(sending->homes->host, &sending->move, sending->received);
     } else if (status == QVT_FAILED_PRECONDITION) {
         host_chunk_refused(sending->homes->host, &sending->move);
     } else {
-        note_failure(sending->homes, &sending->move, result->error);
+        on_chunk_failed(sending->homes, &sending->move, result->error);
     }
+
     free(sending);
 }
 
@@ -255,15 +289,18 @@ static qvt_status open_channel(struct homes *homes, struct peer *peer, qvt_error
     options.connect_timeout_ms = homes->client->options.connect_timeout_ms;
     options.backoff_first_ms = RECONNECT_FIRST_MS;
     options.backoff_max_ms = HOST_PAUSE_MAX_MS;
+
     QVT_TRY(identity_client_tls(&options.tls, peer->certificate, error));
     const qvt_status status =
         qvt_rpc_channel_new(&peer->channel, homes->client->runtime, endpoints, 1, &options, error);
     qvt_rpc_tls_unref(options.tls);
-    homes->open += status == QVT_OK;
+    if (status == QVT_OK) {
+        homes->open++;
+    }
     return status;
 }
 
-/* *out has a channel. */
+/* Finds the peer with this incarnation, and opens its channel if it has none. */
 static qvt_status find_connected(struct peer **out, struct homes *homes, uint64_t target, qvt_error *error)
 {
     *out = peers_find(homes, target);
@@ -271,7 +308,11 @@ static qvt_status find_connected(struct peer **out, struct homes *homes, uint64_
         (void)qvt_error_set(error, QVT_UNAVAILABLE, NULL, "no living silo has the incarnation %" PRIu64, target);
         return QVT_UNAVAILABLE;
     }
-    return (*out)->channel != NULL ? QVT_OK : open_channel(homes, *out, error);
+
+    if ((*out)->channel != NULL) {
+        return QVT_OK;
+    }
+    return open_channel(homes, *out, error);
 }
 
 static qvt_status write_chunk(struct buf *out, const struct homes *homes, struct peer *peer, const struct chunk *chunk)
@@ -281,6 +322,7 @@ static qvt_status write_chunk(struct buf *out, const struct homes *homes, struct
         QVT_TRY(identity_prove(homes->identity, chunk->sender, peer->cached->incarnation, proof->bytes));
         proof->own = chunk->sender;
     }
+
     QVT_TRY(wire_put_text(out, CHUNK_FIELD_ACTOR_TYPE, qvt_slice_text(chunk->move.actor_type)));
     QVT_TRY(wire_put_uint(out, CHUNK_FIELD_SLOT, chunk->move.slot));
     QVT_TRY(wire_put_uint(out, CHUNK_FIELD_TARGET_TERM, chunk->move.term));
@@ -300,8 +342,13 @@ static qvt_status start_call(struct homes *homes, uint64_t target, const struct 
     struct buf request = BUF_INIT;
     struct peer *peer;
     QVT_TRY(find_connected(&peer, homes, target, error));
+
     struct sending *sending = malloc(sizeof *sending);
-    qvt_status status = sending == NULL ? QVT_NO_MEMORY : write_chunk(&request, homes, peer, chunk);
+    if (sending == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a chunk");
+    }
+
+    qvt_status status = write_chunk(&request, homes, peer, chunk);
     if (status == QVT_OK) {
         *sending = (struct sending){homes, chunk->move, target, 0};
         options.timeout_ms = CHUNK_TIMEOUT_MS;
@@ -309,6 +356,7 @@ static qvt_status start_call(struct homes *homes, uint64_t target, const struct 
                                            sending);
     }
     buf_deinit(&request);
+
     if (status != QVT_OK) {
         free(sending);
         return qvt_error_set(error, status, NULL, "no memory for a chunk");
@@ -320,7 +368,7 @@ void chunks_send(void *homes, uint64_t target, const struct chunk *chunk)
 {
     qvt_error error;
     if (start_call(homes, target, chunk, &error) != QVT_OK) {
-        note_failure(homes, &chunk->move, &error);
+        on_chunk_failed(homes, &chunk->move, &error);
     }
 }
 
@@ -349,32 +397,46 @@ static void on_pinged(qvt_rpc_client_call *call, const qvt_rpc_result *result, v
     const bool is_answered = status == QVT_OK || status == QVT_UNIMPLEMENTED;
     (void)call;
     leave_if_silent(sending, status);
+
     if (peer != NULL) {
         if (!is_answered && !peer->is_silent) {
             log_silent(sending->homes, peer, result->error);
         }
         peer->is_silent = !is_answered;
     }
+
     host_ping_ended(sending->homes->host, sending->target, is_answered);
     free(sending);
 }
 
-void chunks_ping(void *data, uint64_t target)
+static qvt_status start_ping(struct homes *homes, uint64_t target)
 {
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_ping_answer, .on_end = on_pinged};
-    struct homes *homes = data;
-    qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
-    qvt_rpc_client_call *call;
     struct peer *peer;
     qvt_error error;
-    struct sending *sending = find_connected(&peer, homes, target, &error) == QVT_OK ? malloc(sizeof *sending) : NULL;
-    options.timeout_ms = homes->options.ping_timeout_ms;
-    if (sending != NULL) {
-        *sending = (struct sending){.homes = homes, .target = target};
+    QVT_TRY(find_connected(&peer, homes, target, &error));
+
+    struct sending *sending = malloc(sizeof *sending);
+    if (sending == NULL) {
+        return QVT_NO_MEMORY;
     }
-    if (sending == NULL || qvt_rpc_client_call_unary(&call, peer->channel, PING, qvt_slice_make("", 0), &options,
-                                                     &callbacks, sending) != QVT_OK) {
+    *sending = (struct sending){.homes = homes, .target = target};
+
+    qvt_rpc_client_call *call;
+    qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
+    options.timeout_ms = homes->options.ping_timeout_ms;
+    const qvt_status status =
+        qvt_rpc_client_call_unary(&call, peer->channel, PING, qvt_slice_make("", 0), &options, &callbacks, sending);
+    if (status != QVT_OK) {
         free(sending);
+    }
+    return status;
+}
+
+void chunks_ping(void *data, uint64_t target)
+{
+    struct homes *homes = data;
+    if (start_ping(homes, target) != QVT_OK) {
         host_ping_ended(homes->host, target, false);
     }
 }

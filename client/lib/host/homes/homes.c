@@ -44,21 +44,28 @@ static const char *fault_of(const qvt_homed_type *type, const struct version_set
 static qvt_status copy_types(struct homes *homes, const qvt_homed_type *types, size_t count,
                              const struct version_set *versions, qvt_error *error)
 {
-    qvt_homed_type *copies = count == 0 ? NULL : arena_alloc(&homes->arena, count * sizeof *copies);
-    if (count > 0 && copies == NULL) {
-        return QVT_NO_MEMORY;
+    qvt_homed_type *copies = NULL;
+    if (count > 0) {
+        copies = arena_alloc(&homes->arena, count * sizeof *copies);
+        if (copies == NULL) {
+            return QVT_NO_MEMORY;
+        }
     }
     homes->options.types = copies;
     homes->options.type_count = 0;
+
     for (size_t i = 0; i < count; i++) {
         if (types == NULL || types[i].actor_type == NULL) {
             return qvt_error_field(error, "types", "homed type number %zu has no name", i);
         }
-        const bool is_twice = homed_type_find(&homes->options, types[i].actor_type) != NULL;
-        const char *fault = is_twice ? "is given twice" : fault_of(&types[i], versions);
+        const char *fault = fault_of(&types[i], versions);
+        if (homed_type_find(&homes->options, types[i].actor_type) != NULL) {
+            fault = "is given twice";
+        }
         if (fault != NULL) {
             return qvt_error_field(error, "types", "the homed type \"%s\" %s", types[i].actor_type, fault);
         }
+
         copies[i] = types[i];
         const char **const name = &copies[i].actor_type;
         QVT_TRY(copy_texts(&homes->arena, &name, 1));
@@ -85,6 +92,7 @@ static qvt_status read_options(struct homes *homes, const qvt_homes_options *giv
     qvt_homes_options *options = &homes->options;
     *options = (qvt_homes_options)QVT_HOMES_OPTIONS_INIT;
     QVT_TRY(options_read(options, sizeof *options, given, "qvt_homes_options", error));
+
     if (options->max_waiting == 0) {
         return qvt_error_field(error, "max_waiting", "max_waiting is 0; an actor needs room for a message");
     }
@@ -101,17 +109,24 @@ static qvt_status read_options(struct homes *homes, const qvt_homes_options *giv
     if (options->peer_port > UINT16_MAX) {
         return qvt_error_field(error, "peer_port", "peer_port is %u; a port is at most 65535", options->peer_port);
     }
-    const qvt_status status = options->type_count > 0
-                                  ? copy_types(homes, options->types, options->type_count, versions, error)
-                                  : copy_declared_types(homes, versions, error);
-    return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "no memory for the homed types") : status;
+
+    qvt_status status;
+    if (options->type_count > 0) {
+        status = copy_types(homes, options->types, options->type_count, versions, error);
+    } else {
+        status = copy_declared_types(homes, versions, error);
+    }
+    if (status == QVT_NO_MEMORY) {
+        return qvt_error_set(error, status, NULL, "no memory for the homed types");
+    }
+    return status;
 }
 
 #define END_TIMEOUT_MS 2000
 
 /* --- the watch --- */
 
-/* If the store is another one, the next heartbeat makes the silo register there. */
+/* If the tracker has a new store, the next heartbeat makes the silo register there. */
 static void on_reset(void *data, const qvt_watch_reset *reset)
 {
     struct homes *homes = data;
@@ -176,6 +191,7 @@ static qvt_status open_watch(struct homes *homes)
     for (size_t i = 0; i < homes->options.type_count; i++) {
         names[i] = homes->options.types[i].actor_type;
     }
+
     options.actor_types = names;
     options.actor_type_count = homes->options.type_count;
     options.on_reset = on_reset;
@@ -184,6 +200,7 @@ static qvt_status open_watch(struct homes *homes)
     options.on_walk_end = on_walk_end;
     options.on_change = on_change;
     options.data = homes;
+
     const qvt_status status = watch_open_for_finds(&homes->watch, homes->client, &options, on_state);
     free(names);
     return status;
@@ -196,7 +213,7 @@ static struct homes *homes_of(struct hooks *hooks)
     return LIST_ENTRY(hooks, struct homes, hooks);
 }
 
-/* One line tells of all actors that have ended without a save since the last one. */
+/* Logs one line for all actors that have ended without a save since the last such line. */
 static void log_unsaved(struct homes *homes)
 {
     const uint64_t unsaved = host_count(homes->host).report.actors_unsaved;
@@ -262,12 +279,13 @@ static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *ou
         QVT_TRY(wire_put_bytes(request, quark_version_v1_RegisterSiloRequest_ended_instances_tag,
                                qvt_slice_make(file->ended[i], INSTANCE_ID_BYTES)));
     }
+
     out->has_lapsed = host_registers(host);
     log_unsaved(homes_of(hooks));
     return host_write_claims(host, quark_version_v1_RegisterSiloRequest_homes_tag, request);
 }
 
-static void tell_of_lease(const struct homes *homes)
+static void notify_all_held(const struct homes *homes)
 {
     for (size_t i = 0; i < homes->options.type_count; i++) {
         host_tell_held(homes->host, homes->options.types[i].actor_type);
@@ -283,17 +301,21 @@ static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *gr
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, "TRACKER_WITHOUT_HOMES",
                              "this tracker is too old for actor types with homes; upgrade all trackers first");
     }
+
     if (!host_registered(homes->host, grant->incarnation, grant->store_id, until_us)) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED", "the lease lapsed while the silo registered again");
     }
-    tell_of_lease(homes);
+    notify_all_held(homes);
     if (uv_is_closing((uv_handle_t *)&homes->wake)) {
         return QVT_OK;
     }
+
     lock_file_forget_ended(&homes->lock_file);
     if (local != NULL) {
         local_homes_hold(local, grant->incarnation);
     }
+
+    /* The host needs all records again after a registration, so the watch starts over. */
     qvt_watch_close(homes->watch);
     homes->watch = NULL;
     return open_watch(homes);
@@ -305,7 +327,7 @@ static qvt_status on_renewed(struct hooks *hooks, const struct silo_pulse_answer
     struct homes *homes = homes_of(hooks);
     if (host_renewed(homes->host, answer->store_id, sent_us + (int64_t)answer->lease_remaining_ms * 1000) &&
         (homes->watch != NULL || uv_is_closing((uv_handle_t *)&homes->wake))) {
-        tell_of_lease(homes);
+        notify_all_held(homes);
         return QVT_OK;
     }
     return qvt_error_set(error, QVT_NOT_FOUND, "HISTORY_LOST", "the tracker may have lost who holds which slots");
@@ -352,7 +374,7 @@ static void tell_reached(void *data, const char *actor_type, uint64_t target)
     uv_async_send(&homes->wake);
 }
 
-/* host_driver.end_move: likewise. */
+/* host_driver.end_move: collects what send_ends sends. */
 static void end_move(void *data, const struct move_name *move, enum proto_move_failure failure)
 {
     struct homes *homes = data;
@@ -365,6 +387,7 @@ static void end_move(void *data, const struct move_name *move, enum proto_move_f
     if (pack_field(ends, quark_version_v1_EndMovesRequest_moves_tag, quark_version_v1_MoveEnd_fields, &end) != QVT_OK) {
         buf_deinit(ends);
     }
+
     if (is_given_up && homes_may_log(homes)) {
         log_move_given_up(homes->client, move->actor_type, move->slot, move_failure_text(failure));
     }
@@ -395,8 +418,11 @@ static void send_ends_of_type(qvt_client *client, const char *actor_type, struct
     head.silo_id = pack_text(client->registration.silo->options.silo_id);
     head.actor_type = pack_text(actor_type);
     head.incarnation = client->registration.held.incarnation;
-    const bool is_encoded = pack_message(request, quark_version_v1_EndMovesRequest_fields, &head) == QVT_OK;
-    struct end_call *call = is_encoded ? malloc(sizeof *call) : NULL;
+    if (pack_message(request, quark_version_v1_EndMovesRequest_fields, &head) != QVT_OK) {
+        return;
+    }
+
+    struct end_call *call = malloc(sizeof *call);
     if (call != NULL) {
         *call = (struct end_call){{.decode = on_end_answer, .on_done = on_end_done}, client};
         unary_start(&call->unary, &client->link, METHOD(END_MOVES), buf_slice(request), END_TIMEOUT_MS, true);
@@ -453,8 +479,12 @@ static void note_method(void *data, const qvt_homed_actor *actor, const char *me
 void qvt_homed_name_method(const qvt_homed_message *message, const char *method)
 {
     struct host_call *call = (struct host_call *)(uintptr_t)message;
-    const size_t len = method == NULL ? SIZE_MAX : strlen(method);
     call->note_method = NULL;
+    if (method == NULL) {
+        return;
+    }
+
+    const size_t len = strlen(method);
     if (len <= METHOD_NAME_MAX) {
         call->note_method = note_method;
         memcpy(call->method, method, len + 1);
@@ -465,9 +495,12 @@ bool homes_may_log(struct homes *homes)
 {
     enum { LOG_PAUSE_US = 5000000 };
     const int64_t now_us = monotonic_us();
-    const bool may_log = now_us - homes->logged_us > LOG_PAUSE_US;
-    homes->logged_us = may_log ? now_us : homes->logged_us;
-    return may_log;
+    if (now_us - homes->logged_us <= LOG_PAUSE_US) {
+        return false;
+    }
+
+    homes->logged_us = now_us;
+    return true;
 }
 
 /* --- the lock file --- */
@@ -491,6 +524,7 @@ static void on_lock_timer(uv_timer_t *timer)
     if (lock_file_try_again(file, homes->options.lock_file, registration->instance_id, &error) != QVT_OK) {
         warn_of_lock_file(homes, error.message);
     }
+
     if (!file->is_awaited) {
         uv_timer_stop(timer);
     }
@@ -515,6 +549,7 @@ static void on_open(struct job *job)
     qvt_client *client = homes->client;
     qvt_error error;
     qvt_error_clear(&error);
+
     QVT_ASSERT(uv_async_init(&client->loop.uv, &homes->wake, on_wake) == 0);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &homes->timer) == 0);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &homes->lock_timer) == 0);
@@ -523,6 +558,7 @@ static void on_open(struct job *job)
     if (homes->lock_file.is_awaited) {
         uv_timer_start(&homes->lock_timer, on_lock_timer, LOCK_PAUSE_MS, LOCK_PAUSE_MS);
     }
+
     homes->hooks = homes_hooks;
     client->homes = &homes->hooks;
     if (local_cluster_of(&client->link) != NULL) {
@@ -530,6 +566,7 @@ static void on_open(struct job *job)
     } else if (identity_new(&homes->identity, &error) == QVT_OK) {
         (void)!chunks_listen(homes, opening->silo_address, &error);
     }
+
     call_end(&opening->call, &error, NULL);
 }
 
@@ -540,10 +577,12 @@ static qvt_status open_homes(struct homes *homes, const char *silo_address, qvt_
     struct opening opening = {.job.run = on_open, .homes = homes, .silo_address = silo_address};
     qvt_call_options options = QVT_CALL_OPTIONS_INIT;
     options.error = error;
+
     homes->ends = calloc(homes->options.type_count, sizeof *homes->ends);
     if (homes->ends == NULL || host_new(&homes->host, &homes->options, &driver) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the slots of the homed types");
     }
+
     QVT_TRY(call_begin(&opening.call, homes->client, &options, true));
     call_prepare(&opening.call);
     homes->is_running = true;
@@ -557,6 +596,7 @@ static qvt_status open_lock_file(struct homes *homes, qvt_error *error)
     if (path == NULL) {
         return QVT_OK;
     }
+
     QVT_TRY(lock_file_open(&homes->lock_file, path, homes->client->registration.instance_id, error));
     if (homes->lock_file.why_not != NULL) {
         warn_of_lock_file(homes, homes->lock_file.why_not);
@@ -572,16 +612,19 @@ qvt_status homes_start(struct homes **out, qvt_client *client, const qvt_homes_o
     if (homes == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a silo");
     }
+
     homes->client = client;
     homes->lock_file = LOCK_FILE_INIT;
     arena_init(&homes->arena, SIZE_MAX / 2);
     pthread_mutex_init(&homes->peers_lock, NULL);
     QVT_ASSERT(uv_sem_init(&homes->is_stopped, 0) == 0);
+
     const qvt_status status = read_options(homes, given, silo->versions, error);
     if (status != QVT_OK || homes->options.type_count == 0) {
         homes_free(homes);
         return status;
     }
+
     *out = homes;
     QVT_TRY(open_lock_file(homes, error));
     return open_homes(homes, silo->options.address, error);
@@ -614,6 +657,7 @@ static void on_stop(struct job *job)
     struct homes *homes = LIST_ENTRY(job, struct homes, stopping);
     job->run = on_all_closed;
     log_unsaved(homes);
+
     qvt_watch_close(homes->watch);
     homes->watch = NULL;
     peers_unlist(homes);
@@ -621,6 +665,7 @@ static void on_stop(struct job *job)
     if (local_cluster_of(&homes->client->link) != NULL) {
         local_homes_give(local_cluster_of(&homes->client->link), &homes->options);
     }
+
     if (homes->server != NULL) {
         qvt_rpc_server_shutdown(homes->server, 0, homes_on_closed, homes);
     }
@@ -645,6 +690,7 @@ void homes_free(struct homes *homes)
     if (homes == NULL) {
         return;
     }
+
     host_free(homes->host);
     lock_file_close(&homes->lock_file);
     identity_free(homes->identity);

@@ -16,7 +16,7 @@ struct peer {
     struct cached_silo *cached;
     uint32_t port;
     bool is_silent;           /* the last ping failed, and that was logged */
-    bool is_listed;           /* since the watch last began a walk */
+    bool is_listed;           /* the watch has delivered it since its last walk began */
     qvt_rpc_channel *channel; /* NULL: nothing was sent to it yet */
     /* Signatures are slow, and all chunks between two incarnations have the same one. */
     struct proof {
@@ -34,11 +34,11 @@ struct homes {
     struct arena arena;
     struct host *host;
     struct lock_file lock_file;
-    struct identity *identity; /* NULL with the local tracker, as the server */
+    struct identity *identity; /* this and server are NULL with the local tracker */
     qvt_rpc_server *server;
     uint32_t peer_port;
     qvt_watch *watch;
-    pthread_mutex_t peers_lock; /* for changes of peers, and for other threads that read it */
+    pthread_mutex_t peers_lock; /* held to change peers, and by other threads to read it */
     struct table peers;         /* by silo id */
     struct version_pool versions;
     struct buf *ends; /* for each type: `moves` and `reached` of the next EndMovesRequest */
@@ -47,7 +47,7 @@ struct homes {
     uv_timer_t lock_timer;   /* runs while lock_file.is_awaited */
     int64_t logged_us;       /* when homes_may_log was last true */
     uint64_t logged_unsaved; /* qvt_homes_report.actors_unsaved, as far as it was logged */
-    unsigned open;           /* handles, channels and the server */
+    unsigned open;           /* counts the open handles and channels, and the server */
     struct job stopping;
     uv_sem_t is_stopped;
     bool is_running; /* only the thread that starts and stops the driver uses it */
@@ -74,7 +74,7 @@ void homes_on_closed(void *homes);
 
 /* --- peers.c; loop thread --- */
 
-/* Takes the record of a silo. NO_MEMORY. */
+/* Adds, replaces or removes the peer, as the silo's record says. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status peers_put(struct homes *homes, const qvt_silo_info *info);
 void peers_remove(struct homes *homes, const char *silo_id);
 

@@ -35,6 +35,7 @@ qvt_status host_new(struct host **out, const qvt_homes_options *options, const s
     if (host == NULL) {
         return QVT_NO_MEMORY;
     }
+
     host->options = *options;
     host->options.type_count = 0;
     host->driver = *driver;
@@ -47,6 +48,7 @@ qvt_status host_new(struct host **out, const qvt_homes_options *options, const s
     list_init(&host->targets);
     list_init(&host->busy);
     list_init(&host->returns);
+
     qvt_status status = deadlines_reserve(&host->moves, options->type_count * HOME_SLOTS);
     for (size_t i = 0; i < options->type_count && status == QVT_OK; i++) {
         status = add_type(host, &host->types[i], &options->types[i]);
@@ -55,6 +57,7 @@ qvt_status host_new(struct host **out, const qvt_homes_options *options, const s
         host_free(host);
         return status;
     }
+
     *out = host;
     return QVT_OK;
 }
@@ -85,8 +88,10 @@ void host_free(struct host *host)
     if (host == NULL) {
         return;
     }
+
     host_end(host);
     while (host_work(host)) {}
+
     each_slot(host, free_packets);
     while (!list_is_empty(&host->targets)) {
         target_free(host, LIST_ENTRY(host->targets.next, struct target, node));
@@ -107,7 +112,10 @@ static const char *type_name(const void *item)
 
 struct host_type *host_type_find(const struct host *host, const char *actor_type)
 {
-    return actor_type == NULL ? NULL : table_find_named(&host->by_name, type_name, actor_type);
+    if (actor_type == NULL) {
+        return NULL;
+    }
+    return table_find_named(&host->by_name, type_name, actor_type);
 }
 
 /* --- the tracker --- */
@@ -141,7 +149,7 @@ static void give_up_incarnation(struct host *host)
 static void extend_lease(struct host *host, int64_t until_us)
 {
     const bool had_lease = host_has_lease(host);
-    host->lease_until_us = until_us > host->lease_until_us ? until_us : host->lease_until_us;
+    host->lease_until_us = later_of(until_us, host->lease_until_us);
     if (!had_lease) {
         each_slot(host, settle_actors);
         pthread_cond_signal(&host->has_work); /* for on_slots */
@@ -156,6 +164,7 @@ bool host_registers(struct host *host)
     if (!host_has_lease(host)) {
         give_up_incarnation(host);
     }
+
     const bool has_lapsed = host->incarnation == 0 && host->given_up != 0;
     pthread_mutex_unlock(&host->lock);
     return has_lapsed;
@@ -170,6 +179,7 @@ static qvt_status write_claim(const struct host_type *type, struct buf *out)
         for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
             records[i] = type->slots[block * HOME_BLOCK_SLOTS + i].record;
         }
+
         QVT_TRY(wire_open(out, HOME_CLAIM_FIELD_BLOCKS, &offset));
         QVT_TRY(home_block_write(out, records));
         QVT_TRY(wire_close(out, offset));
@@ -195,6 +205,7 @@ bool host_registered(struct host *host, uint64_t incarnation, const char *store_
     if (incarnation != host->incarnation || !host_has_lease(host)) {
         give_up_incarnation(host);
     }
+
     const bool is_registered = incarnation != host->given_up;
     if (is_registered) {
         if (host->incarnation == 0) {
@@ -234,6 +245,7 @@ void host_see(struct host *host, const char *store_id, const char *actor_type, u
     if (type == NULL || !has_claims(host, store_id)) {
         return;
     }
+
     pthread_mutex_lock(&host->lock);
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
         struct slot *slot = &type->slots[block * HOME_BLOCK_SLOTS + i];
@@ -285,7 +297,7 @@ void waking_ask(struct slot *slot)
 }
 
 /* Returns how many slots are due, and marks them as under way. */
-static size_t take_unwoken(struct host_type *type, uint32_t numbers[HOME_SLOTS])
+static size_t begin_waking(struct host_type *type, uint32_t numbers[HOME_SLOTS])
 {
     size_t count = 0;
     type->has_unwoken = false;
@@ -327,15 +339,17 @@ void waking_run(struct host_type *type)
 {
     struct host *host = type->host;
     uint32_t numbers[HOME_SLOTS];
-    const qvt_unwoken_slots slots = {type->functions->actor_type, numbers, take_unwoken(type, numbers)};
+    const qvt_unwoken_slots slots = {type->functions->actor_type, numbers, begin_waking(type, numbers)};
     if (slots.count == 0) {
         return;
     }
+
     host->is_waking = true;
     pthread_mutex_unlock(&host->lock);
     const qvt_status status = host->options.on_slots(host->options.data, &slots);
     pthread_mutex_lock(&host->lock);
     host->is_waking = false;
+
     end_waking(type, numbers, slots.count, status == QVT_OK);
     if (status != QVT_OK) {
         type->waking_again_us = host_now_us(host) + WAKING_PAUSE_US;
@@ -348,7 +362,7 @@ int64_t waking_advance(struct host *host, int64_t now_us)
     int64_t next_us = INT64_MAX;
     for (struct host_type *type = host->types; type < host->types + host->options.type_count; type++) {
         if (type->waking_again_us > now_us) {
-            next_us = type->waking_again_us < next_us ? type->waking_again_us : next_us;
+            next_us = earlier_of(type->waking_again_us, next_us);
         } else if (type->waking_again_us != 0) {
             type->waking_again_us = 0;
             pthread_cond_signal(&host->has_work);
@@ -385,17 +399,22 @@ static struct deadline *first_due(const struct deadlines *heap, int64_t now_us)
 }
 
 /* False: no step of a move or a target is due. */
-static bool take_due_step(struct host *host, int64_t now_us)
+static bool run_due_step(struct host *host, int64_t now_us)
 {
     struct deadline *due = first_due(&host->moves, now_us);
     if (due != NULL) {
         deadlines_remove(&host->moves, due);
         move_step(LIST_ENTRY(due, struct slot, due));
-    } else if ((due = first_due(&host->pings, now_us)) != NULL) {
+        return true;
+    }
+
+    due = first_due(&host->pings, now_us);
+    if (due != NULL) {
         deadlines_remove(&host->pings, due);
         target_step(host, LIST_ENTRY(due, struct target, due));
+        return true;
     }
-    return due != NULL;
+    return false;
 }
 
 int64_t host_advance(struct host *host)
@@ -403,12 +422,14 @@ int64_t host_advance(struct host *host)
     pthread_mutex_lock(&host->lock);
     const int64_t now_us = host_now_us(host);
     host->advance_us = 0;
+
     for (struct deadline *due; (due = first_due(&host->timers, now_us)) != NULL;) {
         struct letter *timer = LIST_ENTRY(due, struct letter, due);
         timer_fire(timer, &timer->actor->mailbox);
         actor_settle(timer->actor);
     }
-    while (take_due_step(host, now_us)) {}
+    while (run_due_step(host, now_us)) {}
+
     int64_t next_us =
         earlier_of(first_due_us(&host->timers), earlier_of(first_due_us(&host->moves), first_due_us(&host->pings)));
     next_us = earlier_of(next_us, waking_advance(host, now_us));
@@ -464,11 +485,15 @@ struct host_counts host_count(struct host *host)
 
 void host_tell_held(struct host *host, const char *actor_type)
 {
-    const struct host_type *type = host->options.on_held == NULL ? NULL : host_type_find(host, actor_type);
-    bool is_held[HOME_SLOTS];
+    if (host->options.on_held == NULL) {
+        return;
+    }
+    const struct host_type *type = host_type_find(host, actor_type);
     if (type == NULL) {
         return;
     }
+
+    bool is_held[HOME_SLOTS];
     pthread_mutex_lock(&host->lock);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         is_held[i] = type->slots[i].phase == SLOT_HELD && !host->is_closing;
@@ -476,6 +501,7 @@ void host_tell_held(struct host *host, const char *actor_type)
     const qvt_held_slots held = {actor_type, is_held, host->lease_until_us};
     const bool is_ended = host->is_ended;
     pthread_mutex_unlock(&host->lock);
+
     if (!is_ended) {
         host->options.on_held(host->options.data, &held);
     }

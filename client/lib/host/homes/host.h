@@ -2,7 +2,7 @@
  * thread. A driver tells it what the tracker and other silos say, and sends what it has to say. So the simulation runs
  * it unchanged.
  *
- * * The host locks itself. Functions are for the driver's thread, unless they say otherwise. */
+ * The host locks itself. Functions are for the driver's thread, unless they say otherwise. */
 #ifndef QVT_CLIENT_LIB_HOST_HOMES_HOST_H
 #define QVT_CLIENT_LIB_HOST_HOMES_HOST_H
 
@@ -21,7 +21,7 @@ struct host;
 struct move_name {
     const char *actor_type;
     uint32_t slot;
-    uint64_t term; /* of the target */
+    uint64_t term; /* the target's term */
 };
 
 /* A part of the packets of a slot: the contract's Chunk without proof and checksum. */
@@ -53,7 +53,7 @@ struct host_driver {
     void (*ping)(void *data, uint64_t target);
     /* Tells the tracker how a move ends: UNSPECIFIED is the release. It may get lost, because the host repeats it. */
     void (*end_move)(void *data, const struct move_name *move, enum proto_move_failure failure);
-    /* Tells the tracker that a target has answered which the links of the type bar. The host repeats this too. */
+    /* Tells the tracker that a barred target of the type has answered a ping. The host repeats this too. */
     void (*tell_reached)(void *data, const char *actor_type, uint64_t target);
     /* Returns a message to the application. holder is the incarnation that has the actor, or 0. Any thread. */
     void (*give_back)(void *data, const qvt_returned_message *message, uint64_t holder);
@@ -71,7 +71,7 @@ void host_free(struct host *host);
 
 /* --- the tracker --- */
 
-/* Call this before each RegisterSilo. The host then takes no record and no renewal until host_registered, because the
+/* Call this before each RegisterSilo. The host then ignores records and renewals until host_registered, because the
  * claims must cover everything that it acts on. True: the request must say `held.lapsed`. */
 bool host_registers(struct host *host);
 

@@ -29,8 +29,8 @@ struct identity {
     char certificate[PEM_MAX];
 };
 
-/* The certificate has no end, so that the clocks of two silos need not agree. It is worthless once its incarnation is
- * gone. */
+/* The certificate never expires, so that the clocks of two silos need not agree. It is worthless once its incarnation
+ * is gone. */
 static int fill_certificate(struct identity *identity, gnutls_x509_crt_t certificate)
 {
     size_t size = sizeof identity->certificate - 1;
@@ -55,8 +55,10 @@ static int generate(struct identity *identity, char key_pem[PEM_MAX])
                                          GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_ED25519), 0));
     TRY_TLS(
         gnutls_x509_privkey_export_pkcs8(identity->key, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN, key_pem, &size));
+
     TRY_TLS(gnutls_privkey_init(&identity->signer));
     TRY_TLS(gnutls_privkey_import_x509(identity->signer, identity->key, 0));
+
     TRY_TLS(gnutls_x509_crt_init(&certificate));
     const int code = fill_certificate(identity, certificate);
     gnutls_x509_crt_deinit(certificate);
@@ -71,13 +73,18 @@ qvt_status identity_new(struct identity **out, qvt_error *error)
     if (identity == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the silo's key");
     }
+
     const int code = generate(identity, key_pem);
     options.certificate_pem = qvt_slice_text(identity->certificate);
     options.key_pem = qvt_slice_text(key_pem);
-    const qvt_status status =
-        code < 0 ? qvt_error_set(error, QVT_INTERNAL, NULL, "cannot make the silo's key: %s", gnutls_strerror(code))
-                 : qvt_rpc_tls_new_server(&identity->tls, &options, error);
+    qvt_status status;
+    if (code < 0) {
+        status = qvt_error_set(error, QVT_INTERNAL, NULL, "cannot make the silo's key: %s", gnutls_strerror(code));
+    } else {
+        status = qvt_rpc_tls_new_server(&identity->tls, &options, error);
+    }
     secrets_wipe(key_pem, sizeof key_pem);
+
     if (status != QVT_OK) {
         identity_free(identity);
         return status;
@@ -114,7 +121,7 @@ qvt_status identity_client_tls(qvt_rpc_tls **out, const char *certificate, qvt_e
     return qvt_rpc_tls_new_client(out, &options, error);
 }
 
-/* GnuTLS only reads it. */
+/* The cast is safe, because GnuTLS only reads the bytes. */
 static gnutls_datum_t as_datum(qvt_slice bytes)
 {
     return (gnutls_datum_t){(unsigned char *)(uintptr_t)bytes.data, (unsigned)bytes.len};
@@ -135,6 +142,7 @@ qvt_status identity_prove(const struct identity *identity, uint64_t sender, uint
     if (gnutls_privkey_sign_data2(identity->signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &statement, &signature) < 0) {
         return QVT_NO_MEMORY;
     }
+
     memcpy(proof, signature.data, IDENTITY_PROOF_BYTES);
     gnutls_free(signature.data);
     return QVT_OK;
@@ -149,6 +157,7 @@ bool identity_check(const char *certificate, uint64_t sender, uint64_t target, q
     if (proof.len != IDENTITY_PROOF_BYTES || gnutls_pubkey_init(&key) < 0) {
         return false;
     }
+
     const bool is_valid = gnutls_pubkey_import_x509_raw(key, &pem, GNUTLS_X509_FMT_PEM, 0) >= 0 &&
                           gnutls_pubkey_verify_data2(key, GNUTLS_SIGN_EDDSA_ED25519, 0, &statement, &signature) >= 0;
     gnutls_pubkey_deinit(key);

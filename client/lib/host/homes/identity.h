@@ -11,17 +11,17 @@
 
 struct identity;
 
-/* INTERNAL, NO_MEMORY. */
+/* Makes a key and its certificate. INTERNAL, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status identity_new(struct identity **out, qvt_error *error);
 void identity_free(struct identity *identity); /* NULL is fine */
 
-/* In PEM. Borrowed. */
+/* Returns the certificate in PEM. Borrowed. */
 const char *identity_certificate(const struct identity *identity);
 
-/* For the server that takes packets. Borrowed. */
+/* Returns the TLS settings for the server that receives packets. Borrowed. */
 qvt_rpc_tls *identity_server_tls(const struct identity *identity);
 
-/* For a channel that trusts only this certificate. Errors as qvt_rpc_tls_new_client. */
+/* Makes TLS settings for a channel that trusts only this certificate. Errors as qvt_rpc_tls_new_client. */
 QVT_MUST_CHECK qvt_status identity_client_tls(qvt_rpc_tls **out, const char *certificate, qvt_error *error);
 
 /* Writes the contract's Chunk.proof. It names the target, so the target cannot use it elsewhere. NO_MEMORY. */

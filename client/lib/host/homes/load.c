@@ -3,21 +3,23 @@
  * A call only adds its time to its slot and its actor (actor.c). Each report turns the sums of the slots into averages. The silo
  * averages, not the tracker. So a report may be lost or repeated, and a tracker that starts needs no history. */
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "client/lib/host/homes/state.h"
 #include "rules/homes/home_load.h"
 
-/* The busiest actors are looked for in the busiest slots, among so many actors of each that were called last. */
+/* The search for the busiest actors looks only at the busiest slots. In each, it looks at this many of the most
+ * recently called actors. */
 #define ACTORS_LOOKED_AT 256u
 
 /* ---- averages ---- */
 
-/* Of all slots. */
+/* The sums over all slots. */
 struct totals {
     double load;
     double calls_per_minute;
     uint64_t term_sum;
-    int64_t measured_us; /* of the slot that came last */
+    int64_t measured_us; /* how long the newest slot has been measured */
 };
 
 /* A new slot is measured from the first report after its arrival. */
@@ -28,16 +30,18 @@ static void average_slot(struct slot *slot, int64_t passed_us, struct totals *to
         *load = (struct slot_load){.is_measured = slot->phase >= SLOT_HELD};
         return;
     }
-    const int64_t kept_us = load->measured_us < LOAD_FADE_US ? load->measured_us : LOAD_FADE_US;
+
+    const int64_t kept_us = shorter_of(load->measured_us, LOAD_FADE_US);
     const double span_s = (double)(kept_us + passed_us) / 1e6, kept_s = (double)kept_us / 1e6;
     load->average = (float)((load->average * kept_s + (double)load->busy_us) / span_s);
     load->calls_per_s = (float)((load->calls_per_s * kept_s + load->calls) / span_s);
     load->measured_us += passed_us;
     load->busy_us = load->calls = 0;
+
     totals->load += load->average;
     totals->calls_per_minute += 60.0 * load->calls_per_s;
     totals->term_sum += slot->record.term;
-    totals->measured_us = load->measured_us < totals->measured_us ? load->measured_us : totals->measured_us;
+    totals->measured_us = shorter_of(load->measured_us, totals->measured_us);
 }
 
 /* ---- the busiest actors ---- */
@@ -57,21 +61,24 @@ static void rank_item(struct ranking *ranking, const void *item, double load)
     for (; at > 0 && ranking->list[at - 1].load < load; at--) {
         ranking->list[at] = ranking->list[at - 1];
     }
+
     ranking->list[at] = (struct ranked){item, load};
-    ranking->count += ranking->count < HOME_LOAD_ACTORS_MAX;
+    if (ranking->count < HOME_LOAD_ACTORS_MAX) {
+        ranking->count++;
+    }
 }
 
 /* The calls of an actor that has just started are spread over the same time as those of its slot. */
 static void rank_actors(struct ranking *actors, const struct slot *slot, int64_t now_us)
 {
-    const int64_t least_us = slot->load.measured_us < LOAD_FADE_US ? slot->load.measured_us : LOAD_FADE_US;
+    const int64_t least_us = shorter_of(slot->load.measured_us, LOAD_FADE_US);
     struct list *node = slot->actors.prev;
     for (uint32_t i = 0; i < ACTORS_LOOKED_AT && node != &slot->actors; i++, node = node->prev) {
         const struct actor *actor = LIST_ENTRY(node, struct actor, in_slot);
         const int64_t age_us = now_us - actor->busy_since_us;
-        const double load = (double)actor->busy_us * 1e6 / (double)(age_us > least_us ? age_us : least_us);
+        const double load = (double)actor->busy_us * 1e6 / (double)longer_of(age_us, least_us);
         if (load >= 1) {
-            rank_item(actors, actor, load < slot->load.average ? load : slot->load.average);
+            rank_item(actors, actor, min_double(load, slot->load.average));
         }
     }
 }
@@ -89,6 +96,7 @@ static qvt_status write_actors(const struct ranking *slots, int64_t now_us, stru
     for (uint32_t i = 0; i < slots->count; i++) {
         rank_actors(&actors, slots->list[i].item, now_us);
     }
+
     for (uint32_t i = 0; i < actors.count; i++) {
         const struct actor *actor = actors.list[i].item;
         size_t offset;
@@ -100,7 +108,7 @@ static qvt_status write_actors(const struct ranking *slots, int64_t now_us, stru
     return QVT_OK;
 }
 
-/* Writes nothing if no slot has the least load. */
+/* Writes nothing if the load of every slot is below `least`. */
 static qvt_status write_type(const struct host_type *type, double least, int64_t now_us, struct buf *out)
 {
     const size_t start = out->len;
@@ -108,6 +116,7 @@ static qvt_status write_type(const struct host_type *type, double least, int64_t
     size_t offset;
     QVT_TRY(wire_open(out, LOAD_REPORT_FIELD_TYPES, &offset));
     QVT_TRY(wire_put_text(out, TYPE_LOAD_FIELD_ACTOR_TYPE, qvt_slice_text(type->functions->actor_type)));
+
     for (const struct slot *slot = type->slots; slot < type->slots + HOME_SLOTS; slot++) {
         if (slot->load.average >= least) {
             QVT_TRY(wire_put_varint(out, TYPE_LOAD_FIELD_SLOTS, slot_index(slot)));
@@ -119,6 +128,7 @@ static qvt_status write_type(const struct host_type *type, double least, int64_t
         out->len = start;
         return QVT_OK;
     }
+
     QVT_TRY(write_actors(&slots, now_us, out));
     return wire_close(out, offset);
 }
@@ -141,6 +151,7 @@ qvt_status host_write_load(struct host *host, uint32_t number, struct buf *reque
     struct totals totals = {.measured_us = INT64_MAX};
     size_t offset;
     host->reported_us = now_us;
+
     for (struct host_type *type = host->types; type < end; type++) {
         pthread_mutex_lock(&host->lock);
         for (uint32_t i = 0; i < HOME_SLOTS; i++) {
@@ -148,6 +159,7 @@ qvt_status host_write_load(struct host *host, uint32_t number, struct buf *reque
         }
         pthread_mutex_unlock(&host->lock);
     }
+
     const double least = 1 + totals.load / HOME_LOAD_SLOTS_MAX;
     QVT_TRY(wire_open(request, number, &offset));
     qvt_status status = write_totals(host, &totals, request);
@@ -157,5 +169,6 @@ qvt_status host_write_load(struct host *host, uint32_t number, struct buf *reque
         status = write_type(type, least, now_us, request);
         pthread_mutex_unlock(&host->lock);
     }
-    return status == QVT_OK ? wire_close(request, offset) : status;
+    QVT_TRY(status);
+    return wire_close(request, offset);
 }

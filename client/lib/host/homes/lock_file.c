@@ -19,6 +19,7 @@
 #include "base/file_lock.h"
 #include "base/folders.h"
 #include "base/hex.h"
+#include "base/minmax.h"
 
 #define MAGIC "qvt lock "
 
@@ -34,7 +35,7 @@ static qvt_status refuse(const char *path, const char *why, qvt_error *error)
     return qvt_error_field(error, "lock_file", "the lock file \"%s\" cannot be used: %s", path, why);
 }
 
-/* Returns the length of the first line. 0: the kernel does not say who it is. */
+/* Writes the first line, and returns its length. 0: the kernel's boot id cannot be read. */
 static size_t write_head(char out[HEAD_MAX], const struct stat *status)
 {
     char boot_id[BOOT_ID_LEN];
@@ -42,28 +43,35 @@ static size_t write_head(char out[HEAD_MAX], const struct stat *status)
     if (fd < 0) {
         return 0;
     }
+
     const bool is_read = read(fd, boot_id, sizeof boot_id) == BOOT_ID_LEN;
     (void)close(fd);
-    return is_read ? (size_t)snprintf(out, HEAD_MAX, MAGIC "%.*s %ju %ju\n", BOOT_ID_LEN, boot_id,
-                                      (uintmax_t)status->st_dev, (uintmax_t)status->st_ino)
-                   : 0;
+    if (!is_read) {
+        return 0;
+    }
+
+    return (size_t)snprintf(out, HEAD_MAX, MAGIC "%.*s %ju %ju\n", BOOT_ID_LEN, boot_id, (uintmax_t)status->st_dev,
+                            (uintmax_t)status->st_ino);
 }
 
-/* A wrong path must not cost somebody a file. After a power cut, a lock file may consist of zeros. */
+/* This check keeps a wrong path from overwriting another file. After a power cut, a lock file may consist of zeros. */
 static bool is_lock_file(const char *text, size_t len)
 {
     static const char zeros[FILE_MAX];
-    const size_t compared = len < sizeof MAGIC - 1 ? len : sizeof MAGIC - 1;
+    const size_t compared = min_size(len, sizeof MAGIC - 1);
     return len <= FILE_MAX && (memcmp(text, MAGIC, compared) == 0 || memcmp(text, zeros, len) == 0);
 }
 
-/* If there are too many, the oldest ones stay: they had slots, and the later ones never got an answer of the tracker. */
+/* If the file names too many instances, the oldest ones stay. They had slots, and the later ones never got an answer
+ * from the tracker. */
 static void read_ended(struct lock_file *file, const char *lines, size_t len)
 {
     const size_t count = len / LINE_BYTES;
     for (size_t i = count > LOCK_FILE_ENDED_MAX ? count - LOCK_FILE_ENDED_MAX : 0; i < count; i++) {
         const qvt_slice line = qvt_slice_make(lines + i * LINE_BYTES, LINE_BYTES);
-        file->ended_count += hex_read(file->ended[file->ended_count], INSTANCE_ID_BYTES, line);
+        if (hex_read(file->ended[file->ended_count], INSTANCE_ID_BYTES, line)) {
+            file->ended_count++;
+        }
     }
 }
 
@@ -78,34 +86,44 @@ static qvt_status renew(struct lock_file *file, const struct stat *status, const
 {
     char before[FILE_MAX + 1], text[FILE_MAX];
     const ssize_t before_len = pread(file->fd, before, sizeof before, 0);
-    if (before_len < 0 || !is_lock_file(before, (size_t)before_len)) {
-        return refuse(path, before_len < 0 ? strerror(errno) : "it has other contents", error);
+    if (before_len < 0) {
+        return refuse(path, strerror(errno), error);
     }
+    if (!is_lock_file(before, (size_t)before_len)) {
+        return refuse(path, "it has other contents", error);
+    }
+
     size_t len = write_head(text, status);
     if (len == 0) {
         file->why_not = "/proc/sys/kernel/random/boot_id cannot be read";
         return QVT_OK;
     }
+
     if ((size_t)before_len >= len && memcmp(before, text, len) == 0) {
         read_ended(file, before + len, (size_t)before_len - len);
     } else if (before_len > 0) {
         file->why_not = "the file is a copy, or from before a reboot";
-        /* Its ids must never stand below the right first line. */
+        /* The old ids must never follow a valid first line. */
         if (ftruncate(file->fd, 0) != 0) {
             return refuse(path, strerror(errno), error);
         }
     }
+
     len += write_id(text + len, instance_id);
     file->own_bytes = file->ended_count > 0 ? len : 0;
     for (size_t i = 0; i < file->ended_count; i++) {
         len += write_id(text + len, file->ended[i]);
     }
+
     const ssize_t written = pwrite(file->fd, text, len, 0);
-    return written == (ssize_t)len ? QVT_OK : refuse(path, strerror(written < 0 ? errno : ENOSPC), error);
+    if (written != (ssize_t)len) {
+        return refuse(path, strerror(written < 0 ? errno : ENOSPC), error);
+    }
+    return QVT_OK;
 }
 
 /* failure: what the attempt to lock the file returned. */
-static qvt_status follow_attempt(struct lock_file *file, int failure, const char *path,
+static qvt_status finish_attempt(struct lock_file *file, int failure, const char *path,
                                  const uint8_t instance_id[INSTANCE_ID_BYTES], qvt_error *error)
 {
     struct stat status;
@@ -114,6 +132,7 @@ static qvt_status follow_attempt(struct lock_file *file, int failure, const char
     if (file->is_awaited) {
         return QVT_OK;
     }
+
     if (failure != 0 || fstat(file->fd, &status) != 0) {
         return refuse(path, strerror(failure != 0 ? failure : errno), error);
     }
@@ -129,6 +148,7 @@ qvt_status lock_file_open(struct lock_file *file, const char *path, const uint8_
     if (failure != 0) {
         return refuse(path, strerror(failure), error);
     }
+
     file->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (file->fd < 0 || fstat(file->fd, &status) != 0) {
         return refuse(path, strerror(errno), error);
@@ -136,13 +156,14 @@ qvt_status lock_file_open(struct lock_file *file, const char *path, const uint8_
     if (!S_ISREG(status.st_mode)) {
         return refuse(path, "it is no regular file", error);
     }
-    return follow_attempt(file, file_lock_take(file->fd), path, instance_id, error);
+
+    return finish_attempt(file, file_lock_take(file->fd), path, instance_id, error);
 }
 
 qvt_status lock_file_try_again(struct lock_file *file, const char *path, const uint8_t instance_id[INSTANCE_ID_BYTES],
                                qvt_error *error)
 {
-    return follow_attempt(file, file_lock_try(file->fd), path, instance_id, error);
+    return finish_attempt(file, file_lock_try(file->fd), path, instance_id, error);
 }
 
 void lock_file_forget_ended(struct lock_file *file)

@@ -10,8 +10,8 @@
 struct lock_file {
     int fd;              /* holds the lock; -1: there is none */
     bool is_awaited;     /* another process had the lock at the last attempt */
-    size_t own_bytes;    /* of the part of the file that names this instance; 0: the file has nothing else */
-    const char *why_not; /* the file proves nothing, although a predecessor may have used it; NULL: no such trouble */
+    size_t own_bytes;    /* the length of the part that names this instance; 0: the file has nothing else */
+    const char *why_not; /* why the file proves nothing, although a predecessor may have used it; or NULL */
     size_t ended_count;
     uint8_t ended[LOCK_FILE_ENDED_MAX][INSTANCE_ID_BYTES]; /* the instances that held the lock before */
 };

@@ -1,4 +1,4 @@
-/* Actors to packets and back (proto/quark/peer/v1/silo_peer.proto). */
+/* Encodes actors as packets, and decodes them again (proto/quark/peer/v1/silo_peer.proto). */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -57,6 +57,7 @@ static qvt_status write_packet(struct buf *out, struct actor *actor, int64_t now
     if (actor->state != NULL && out->len + actor->state->bytes.len <= actor_host(actor)->options.max_slot_bytes) {
         QVT_TRY(write_state(out, actor->state));
     }
+
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = node->next) {
         struct letter *letter = LIST_ENTRY(node, struct letter, node);
         if (letter->kind != LETTER_TIMER) {
@@ -64,6 +65,7 @@ static qvt_status write_packet(struct buf *out, struct actor *actor, int64_t now
             QVT_TRY(wire_put_bytes(out, PACKET_FIELD_MESSAGES, qvt_slice_make(letter->bytes, letter->len)));
         }
     }
+
     for (struct list *node = actor->timers.next; node != &actor->timers; node = node->next) {
         QVT_TRY(write_timer(out, LIST_ENTRY(node, struct letter, in_timers), now_us));
     }
@@ -83,9 +85,11 @@ qvt_status packets_write(struct slot *slot, qvt_slice slot_state)
             actor_set_state(actor, NULL);
         }
     }
+
     if (slot_state.data != NULL) {
         QVT_TRY(wire_put_bytes(&slot->move.packets, PACKETS_FIELD_SLOT_STATE, slot_state));
     }
+
     /* The target wakes a slot without packets anyway. */
     const bool is_unwoken = slot->waking != WAKING_DONE && slot->type->host->options.on_slots != NULL;
     return wire_put_uint(&slot->move.packets, PACKETS_FIELD_UNWOKEN, is_unwoken && slot->move.packets.len > 0);
@@ -121,11 +125,18 @@ bool packets_slot_state(qvt_slice packets, qvt_slice *state)
     return next_element(&packets, PACKETS_FIELD_SLOT_STATE, state);
 }
 
-/* A copy with a NUL, for free. NULL: the text has a NUL, or memory is out. */
+/* Returns a copy with a NUL, which the caller frees. NULL: the text has a NUL, or memory is out. */
 static char *text_new(qvt_slice text)
 {
-    char *copy = text.len > 0 && memchr(text.data, '\0', text.len) != NULL ? NULL : malloc(text.len + 1);
-    return copy == NULL ? NULL : copy_with_nul(copy, text);
+    if (text.len > 0 && memchr(text.data, '\0', text.len) != NULL) {
+        return NULL;
+    }
+
+    char *copy = malloc(text.len + 1);
+    if (copy == NULL) {
+        return NULL;
+    }
+    return copy_with_nul(copy, text);
 }
 
 /* NULL: the id is invalid or of another slot, or memory is out. */
@@ -135,8 +146,12 @@ static struct actor *actor_of(struct slot *slot, qvt_slice id)
         rollout_slot(qvt_slice_text(slot->type->functions->actor_type), id) != slot_index(slot)) {
         return NULL;
     }
+
     char *text = text_new(id);
-    struct actor *actor = text == NULL ? NULL : actor_get(slot, text);
+    if (text == NULL) {
+        return NULL;
+    }
+    struct actor *actor = actor_get(slot, text);
     free(text);
     return actor;
 }
@@ -157,11 +172,15 @@ static void open_timer(struct actor *actor, struct list *position, qvt_slice wir
     if (!wire_read_fields(wire, fields, TIMER_FIELDS)) {
         return;
     }
+
     const int64_t due_us = actor->slot->move.came_us + (int64_t)(uint32_t)fields[TIMER_FIELD_LEFT_MS].value * 1000;
     char *name = text_new(fields[TIMER_FIELD_NAME].bytes);
-    struct letter *timer =
-        name == NULL ? NULL : timer_set(actor, name, due_us, (uint32_t)fields[TIMER_FIELD_PERIOD_MS].value);
+    if (name == NULL) {
+        return;
+    }
+    struct letter *timer = timer_set(actor, name, due_us, (uint32_t)fields[TIMER_FIELD_PERIOD_MS].value);
     free(name);
+
     if (timer != NULL && due_us <= host_now_us(actor_host(actor))) {
         timer_fire(timer, position);
     }
@@ -173,15 +192,20 @@ static void open_packet(struct slot *slot, qvt_slice packet)
     struct wire_field fields[PACKET_FIELDS];
     struct list newer;
     qvt_slice element;
-    const bool is_sound = wire_read_fields(packet, fields, PACKET_FIELDS);
-    struct actor *actor = is_sound ? actor_of(slot, fields[PACKET_FIELD_ACTOR_ID].bytes) : NULL;
+    if (!wire_read_fields(packet, fields, PACKET_FIELDS)) {
+        return;
+    }
+    struct actor *actor = actor_of(slot, fields[PACKET_FIELD_ACTOR_ID].bytes);
     if (actor == NULL) {
         return;
     }
+
     actor->has_arrived = true;
     if (fields[PACKET_FIELD_STATE].type == WIRE_BYTES) {
         open_state(actor, fields[PACKET_FIELD_STATE].bytes);
     }
+
+    /* This node marks where the messages begin that waited here. */
     list_push_front(&actor->mailbox, &newer);
     for (qvt_slice rest = packet; next_element(&rest, PACKET_FIELD_MESSAGES, &element);) {
         struct letter *letter = letter_new(LETTER_ARRIVED, element);
@@ -205,6 +229,7 @@ void packets_open(struct slot *slot)
         fields[PACKETS_FIELD_UNWOKEN].value == 0) {
         slot->waking = WAKING_DONE;
     }
+
     for (qvt_slice rest = buf_slice(&slot->move.packets); next_element(&rest, PACKETS_FIELD_PACKETS, &packet);) {
         open_packet(slot, packet);
     }

@@ -45,6 +45,7 @@ static qvt_status replace_peer(struct homes *homes, struct peer *peer)
     }
     const qvt_status status = table_add_named(&homes->peers, peer->cached->silo_id, peer);
     pthread_mutex_unlock(&homes->peers_lock);
+
     if (before != NULL && is_same_server(before, peer)) {
         peer->channel = before->channel;
         before->channel = NULL;
@@ -59,11 +60,13 @@ qvt_status peers_put(struct homes *homes, const qvt_silo_info *info)
         peers_remove(homes, info->silo_id);
         return QVT_OK;
     }
+
     const size_t size = strlen(info->peer_certificate) + 1;
     struct peer *peer = malloc(sizeof *peer + size);
     if (peer == NULL) {
         return QVT_NO_MEMORY;
     }
+
     *peer = (struct peer){.port = info->peer_port, .is_listed = true};
     memcpy(peer->certificate, info->peer_certificate, size);
     if (cached_silo_new(&peer->cached, &homes->versions, info) != QVT_OK || replace_peer(homes, peer) != QVT_OK) {
@@ -123,6 +126,7 @@ bool peers_have_taker(struct homes *homes, const struct silo_copy *own)
     for (size_t i = 0; i < homes->options.type_count && !has_taker; i++) {
         const qvt_actor_version *version = version_in(own->versions, homes->options.types[i].actor_type);
         const bool holds_slots = host_slots_of(homes->host, version->actor_type) > 0;
+
         pthread_mutex_lock(&homes->peers_lock);
         const struct peer *peer;
         for (size_t cursor = 0; holds_slots && !has_taker && (peer = table_next(&homes->peers, &cursor)) != NULL;) {
@@ -141,16 +145,23 @@ void peers_give_back(void *data, const qvt_returned_message *message, uint64_t h
     if (homes->options.on_returned == NULL) {
         return;
     }
+
+    struct type_host host = {NULL, NULL};
     pthread_mutex_lock(&homes->peers_lock);
     const struct peer *peer = peers_find(homes, holder);
-    struct cached_silo *cached = peer == NULL ? NULL : cached_silo_ref(peer->cached);
+    if (peer != NULL) {
+        host.silo = cached_silo_ref(peer->cached);
+    }
     pthread_mutex_unlock(&homes->peers_lock);
-    const struct type_host host = {cached,
-                                   cached == NULL ? NULL : version_in(cached->versions->set, message->actor_type)};
+
+    if (host.silo != NULL) {
+        host.version = version_in(host.silo->versions->set, message->actor_type);
+    }
     if (host.version != NULL) {
         found = type_host_show(&host);
         returned.holder = &found;
     }
+
     homes->options.on_returned(homes->options.data, &returned);
-    cached_silo_unref(cached);
+    cached_silo_unref(host.silo);
 }

@@ -1,11 +1,8 @@
 /* Each slot of a host follows its record at the tracker, and moves between silos. state.h has the phases.
  *
- * slot_follow takes a new record. It ends the move under way, and then keeps or drops the slot's actors. In a move, the
- * holder first waits for an answer of the target (targets.c). Then it saves the actors, sends their packets in chunks, and asks
- * the tracker for the release. The target keeps the packets aside, and opens them when the record names it as the holder.
+ * slot_follow gets a new record. It ends the move under way, and then keeps or drops the slot's actors. In a move, the holder first waits for an answer of the target (targets.c). Then it saves the actors, sends their packets in chunks, and asks the tracker for the release. The target keeps the packets aside, and opens them when the record names it as the holder.
  *
- * The holder repeats a chunk that fails, and its request to the tracker, with growing pauses. It gives the move up for each of
- * the contract's MoveFailures. The slot then stays. */
+ * The holder repeats a chunk that fails, and its request to the tracker, with growing pauses. It gives the move up for each of the contract's MoveFailures. The slot then stays. */
 #include <inttypes.h>
 
 #include "base/backoff.h"
@@ -36,6 +33,7 @@ static void slot_enter(struct slot *slot, enum slot_phase phase)
     slot->type->held += gained;
     report->slots += gained;
     report->moving_slots += (uint32_t)(is_moving(phase) - is_moving(slot->phase));
+
     slot->phase = phase;
     slot->move.pause_ms = 0;
     slot->move.since_us = host_now_us(slot->type->host);
@@ -49,7 +47,7 @@ static qvt_move show_move(const struct slot *slot, qvt_move_step step)
 }
 
 /* Calls on_move. Releases the lock meanwhile. */
-static void slot_tell(struct slot *slot, qvt_move_step step)
+static void notify_move(struct slot *slot, qvt_move_step step)
 {
     struct host *host = slot->type->host;
     const qvt_move move = show_move(slot, step);
@@ -89,26 +87,27 @@ static void count_actor(struct actor *actor)
     actor->slot->move.actors++;
 }
 
-static void tell_begun(struct slot *slot)
+static void notify_begun(struct slot *slot)
 {
     slot_each_actor(slot, count_actor);
-    slot_tell(slot, QVT_MOVE_BEGUN);
+    notify_move(slot, QVT_MOVE_BEGUN);
 }
 
-/* Tells of the end of the move under way, while the slot's actors still wait. Packets count only under the term that they
- * were sent for: under any other, somebody may have run the actors since. */
+/* Ends the move under way and notifies the application, while the slot's actors still wait. Packets count only under
+ * the term that they were sent for. Under any other term, somebody may have run the actors since. */
 static void end_move(struct slot *slot, const struct home_slot *record, bool is_held)
 {
     struct host *host = slot->type->host;
     const bool is_done = record->term == slot->record.target_term;
     if (slot_runs_actors(slot)) {
-        /* The move ends before any actor has stopped. The application still hears of a beginning for each end. */
+        /* The move ends before any actor has stopped. The application still gets QVT_MOVE_BEGUN before each end. */
         slot_enter(slot, SLOT_GIVING_UP);
-        tell_begun(slot);
+        notify_begun(slot);
     }
+
     if (slot->phase == SLOT_COMING) {
         if (is_held && is_done) {
-            slot_tell(slot, QVT_MOVE_ARRIVED);
+            notify_move(slot, QVT_MOVE_ARRIVED);
             if (slot->move.packets.len == slot->move.total && !host->is_closing) {
                 packets_open(slot);
                 host->counts.report.actors_arrived += slot->move.actors;
@@ -119,13 +118,14 @@ static void end_move(struct slot *slot, const struct home_slot *record, bool is_
             slot_each_actor(slot, keep_messages);
         }
         host->counts.report.moves_stayed++;
-        slot_tell(slot, QVT_MOVE_STAYED);
+        notify_move(slot, QVT_MOVE_STAYED);
     } else {
         if (is_done && slot->phase == SLOT_RELEASING) {
             host->counts.report.actors_left += slot->move.actors;
         }
-        slot_tell(slot, QVT_MOVE_LEFT);
+        notify_move(slot, QVT_MOVE_LEFT);
     }
+
     if (slot->move.target != NULL) {
         slot->move.target->moves--;
     }
@@ -145,12 +145,15 @@ void slot_follow(struct slot *slot, const struct home_slot *record)
     if (!keeps_actors || slot->phase < SLOT_HELD) {
         slot->waking = is_held ? WAKING_DUE : WAKING_DONE; /* unless packets_open finds all actors */
     }
+
     if (is_moving(slot->phase)) {
         end_move(slot, record, is_held);
     }
+
     slot->record = *record;
     slot_enter(slot, next);
     slot_each_actor(slot, keeps_actors ? actor_settle : actor_drop);
+
     if (slot->waking == WAKING_DUE) {
         waking_ask(slot);
     }
@@ -198,8 +201,12 @@ static struct move_name name_of(const struct slot *slot)
 static struct slot *find_move(const struct host *host, const struct move_name *move, enum slot_phase phase)
 {
     struct host_type *type = host_type_find(host, move->actor_type);
-    struct slot *slot = type == NULL || move->slot >= HOME_SLOTS ? NULL : &type->slots[move->slot];
-    return slot != NULL && slot->phase == phase && slot->record.target_term == move->term ? slot : NULL;
+    if (type == NULL || move->slot >= HOME_SLOTS) {
+        return NULL;
+    }
+
+    struct slot *slot = &type->slots[move->slot];
+    return slot->phase == phase && slot->record.target_term == move->term ? slot : NULL;
 }
 
 /* --- the holder --- */
@@ -213,7 +220,7 @@ static void give_up(struct slot *slot, enum proto_move_failure failure)
     slot_enter(slot, slot_runs_actors(slot) ? SLOT_DECLINING : SLOT_GIVING_UP);
 }
 
-/* Gives the move up if the moment has come. Otherwise its next step is then at the latest. */
+/* Gives the move up if until_us has come. Otherwise schedules its next step for that moment. */
 static void wait_until(struct slot *slot, int64_t until_us, enum proto_move_failure failure)
 {
     if (until_us <= host_now_us(slot->type->host)) {
@@ -244,11 +251,12 @@ static void ask_target(struct slot *slot)
             target_ask(host, slot->move.target);
         }
     }
+
     if (may_send && slot->move.target->is_asked) {
         wait_until(slot, slot->move.target->asked_us + host_ping_timeout_us(host), MOVE_FAILURE_UNREACHABLE);
     } else {
         slot_enter(slot, SLOT_STOPPING);
-        tell_begun(slot);
+        notify_begun(slot);
         slot_each_actor(slot, actor_settle);
     }
 }
@@ -272,7 +280,9 @@ static int64_t held_up_since_us(const struct slot *slot)
     int64_t since_us = later_of(slot->move.since_us, host->moved_us);
     for (struct list *node = host->busy.next; node != &host->busy; node = node->next) {
         const struct actor *actor = LIST_ENTRY(node, struct actor, in_ready);
-        since_us = actor->slot == slot ? earlier_of(since_us, actor->began_us) : since_us;
+        if (actor->slot == slot) {
+            since_us = earlier_of(since_us, actor->began_us);
+        }
     }
     return since_us;
 }
@@ -285,13 +295,18 @@ static qvt_status ask_for_state(struct slot *slot, qvt_slice *state)
     if (host->options.give_slot == NULL) {
         return QVT_OK;
     }
+
     pthread_mutex_unlock(&host->lock);
     const qvt_status status = host->options.give_slot(host->options.data, &move, state);
     pthread_mutex_lock(&host->lock);
+
     if (status != QVT_OK || host->options.take_slot == NULL) {
         *state = (qvt_slice){NULL, 0};
     }
-    return status != QVT_UNAVAILABLE && slot->record.is_from_storage ? QVT_OK : status;
+    if (status != QVT_UNAVAILABLE && slot->record.is_from_storage) {
+        return QVT_OK;
+    }
+    return status;
 }
 
 static void stop_actors(struct slot *slot)
@@ -301,6 +316,7 @@ static void stop_actors(struct slot *slot)
         wait_until(slot, held_up_since_us(slot) + call_timeout_us(slot->type->host), MOVE_FAILURE_CALL_TOO_LONG);
         return;
     }
+
     const qvt_status status = ask_for_state(slot, &state);
     if (status == QVT_UNAVAILABLE) {
         step_at(slot, host_now_us(slot->type->host) + GIVE_PAUSE_US);
@@ -312,7 +328,7 @@ static void stop_actors(struct slot *slot)
         slot->move.actors = packets_count(buf_slice(&slot->move.packets));
         slot->move.chunk_bytes = CHUNK_FIRST_BYTES;
         slot_enter(slot, SLOT_SENDING);
-        slot_tell(slot, QVT_MOVE_PACKED);
+        notify_move(slot, QVT_MOVE_PACKED);
     }
 }
 
@@ -328,11 +344,12 @@ static void send_chunk(struct slot *slot)
     } else if (move->has_messages) {
         slot_each_actor(slot, mark_travelled);
     }
-    const qvt_slice data =
-        qvt_slice_make(move->packets.data + move->taken, left < move->chunk_bytes ? left : move->chunk_bytes);
+
+    const qvt_slice data = qvt_slice_make(move->packets.data + move->taken, min_size(left, move->chunk_bytes));
     const struct chunk chunk = {name_of(slot), host->incarnation, move->packets.len, move->taken, data};
     move->is_sending = true;
     move->sent_us = host_now_us(host);
+
     pthread_mutex_unlock(&host->lock);
     host->driver.send(host->driver.data, slot->record.target, &chunk);
     pthread_mutex_lock(&host->lock);
@@ -343,11 +360,14 @@ static void send_packets(struct slot *slot)
 {
     const struct move *move = &slot->move;
     if (move->taken == move->packets.len) {
-        move->target->rest_us = move->taken > 0 ? 0 : move->target->rest_us;
+        if (move->taken > 0) {
+            move->target->rest_us = 0;
+        }
         slot_enter(slot, SLOT_RELEASING);
-        slot_tell(slot, QVT_MOVE_SENT);
+        notify_move(slot, QVT_MOVE_SENT);
         return;
     }
+
     const int64_t patience_us = later_of(call_timeout_us(slot->type->host), host_ping_timeout_us(slot->type->host));
     wait_until(slot, later_of(move->since_us, move->target->taken_us) + patience_us, MOVE_FAILURE_NO_PROGRESS);
     if (slot->phase == SLOT_SENDING && !move->is_sending) {
@@ -366,6 +386,7 @@ static void ask_for_end(struct slot *slot)
     const struct move_name name = name_of(slot);
     buf_deinit(&slot->move.packets);
     step_after_pause(slot, END_PAUSE_FIRST_MS);
+
     pthread_mutex_unlock(&host->lock);
     host->driver.end_move(host->driver.data, &name, slot->move.failure);
     pthread_mutex_lock(&host->lock);
@@ -377,9 +398,12 @@ void move_step(struct slot *slot)
     if (slot->type->host->is_closing) {
         return;
     }
+
     if (!asks_for_end(slot) && (slot->record.is_cancelled || slot->has_failed_save)) {
         give_up(slot, slot->has_failed_save ? MOVE_FAILURE_SAVE_FAILED : MOVE_FAILURE_CANCELLED);
     }
+
+    /* Each step may enter the next phase, whose step then runs at once. */
     if (slot->phase == SLOT_ASKING) {
         ask_target(slot);
     }
@@ -401,13 +425,14 @@ static void repeat_chunk(struct slot *slot)
     step_after_pause(slot, CHUNK_PAUSE_FIRST_MS);
 }
 
-static void note_progress(struct slot *slot, uint64_t received)
+static void record_progress(struct slot *slot, uint64_t received)
 {
     struct move *move = &slot->move;
     move->target->taken_us = host_now_us(slot->type->host);
     if (move->chunk_bytes < CHUNK_MOST_BYTES && move->target->taken_us < move->sent_us + CHUNK_QUICK_US) {
         move->chunk_bytes *= 2;
     }
+
     move->is_sending = false;
     move->taken = received;
     move->pause_ms = 0;
@@ -419,7 +444,7 @@ void host_chunk_taken(struct host *host, const struct move_name *move, uint64_t 
     pthread_mutex_lock(&host->lock);
     struct slot *slot = find_move(host, move, SLOT_SENDING);
     if (slot != NULL && received > slot->move.taken && received <= slot->move.packets.len) {
-        note_progress(slot, received);
+        record_progress(slot, received);
     } else if (slot != NULL) {
         slot->move.taken = 0;
         repeat_chunk(slot);
@@ -461,7 +486,7 @@ void host_list_kept(struct host *host, const char *actor_type, uint8_t kept[HOME
 
 /* --- the target --- */
 
-/* One slot always fits, so that every move ends. */
+/* The first slot is accepted whatever its size, so that every move ends. */
 static qvt_status make_room(struct slot *slot, uint64_t total, qvt_error *error)
 {
     struct host *host = slot->type->host;
@@ -471,6 +496,7 @@ static qvt_status make_room(struct slot *slot, uint64_t total, qvt_error *error)
                              "%" PRIu64 " bytes of packets wait in the target (max_arriving_bytes)",
                              host->arriving_bytes);
     }
+
     host->arriving_bytes += total;
     slot->move.total = total;
     slot->move.came_us = host_now_us(host);
@@ -487,15 +513,17 @@ static qvt_status put_aside(struct slot *slot, const struct chunk *chunk, qvt_er
     if (chunk->offset != move->packets.len) {
         return QVT_OK; /* the answer says where to go on */
     }
+
     if (move->total == 0) {
         QVT_TRY(make_room(slot, chunk->total, error));
     }
     if (buf_append_slice(&move->packets, chunk->data) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "the target has no memory for the packets");
     }
+
     if (move->packets.len == move->total) {
         move->actors = packets_count(buf_slice(&move->packets));
-        slot_tell(slot, QVT_MOVE_RECEIVED);
+        notify_move(slot, QVT_MOVE_RECEIVED);
     }
     return QVT_OK;
 }
@@ -510,15 +538,18 @@ static qvt_status hand_state_over(struct slot *slot, qvt_error *error)
         !packets_slot_state(buf_slice(&slot->move.packets), &state)) {
         return QVT_OK;
     }
+
     pthread_mutex_unlock(&host->lock);
     const qvt_status status = host->options.take_slot(host->options.data, &move, state);
     pthread_mutex_lock(&host->lock);
+
     if (status == QVT_UNAVAILABLE) {
         return qvt_error_set(error, status, NULL, "the target is still taking the state of the slot");
     }
-    return status == QVT_OK
-               ? QVT_OK
-               : qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "the target cannot take the state of the slot");
+    if (status != QVT_OK) {
+        return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "the target cannot take the state of the slot");
+    }
+    return QVT_OK;
 }
 
 qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *received, qvt_error *error)
@@ -526,6 +557,7 @@ qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *
     qvt_status status;
     pthread_mutex_lock(&host->lock);
     struct slot *slot = find_move(host, &chunk->move, SLOT_COMING);
+
     if (slot == NULL || slot->record.holder != chunk->sender) {
         status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the target does not see this move");
     } else if (host->refuses_packets || host->is_closing) {
@@ -534,9 +566,12 @@ qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *
         status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the target has no lease");
     } else {
         status = put_aside(slot, chunk, error);
-        status = status == QVT_OK ? hand_state_over(slot, error) : status;
+        if (status == QVT_OK) {
+            status = hand_state_over(slot, error);
+        }
         *received = slot->move.packets.len;
     }
+
     pthread_mutex_unlock(&host->lock);
     return status;
 }

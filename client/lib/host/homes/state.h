@@ -38,7 +38,7 @@ struct target {
     struct list node;    /* in host.targets */
     struct deadline due; /* in host.pings, unless it is pinged */
     uint64_t incarnation;
-    uint32_t moves; /* that point to it */
+    uint32_t moves; /* how many moves point to it */
     bool is_pinged; /* the driver has a ping under way */
     bool is_asked;  /* it has not answered since asked_us */
     int64_t asked_us;
@@ -55,15 +55,16 @@ struct slot {
     struct home_slot record;
     enum slot_phase phase;
     bool has_failed_save;
-    enum waking { WAKING_DONE, WAKING_DUE, WAKING_UNDER_WAY } waking; /* of its actors from storage, by on_slots */
-    struct list actors;                                               /* actor.in_slot, the least recently used first */
+    /* Whether on_slots has woken the slot's actors from storage. */
+    enum waking { WAKING_DONE, WAKING_DUE, WAKING_UNDER_WAY } waking;
+    struct list actors; /* actor.in_slot, the least recently used first */
     struct slot_load {
-        int64_t busy_us; /* since the last report */
-        uint32_t calls;  /* the same */
+        int64_t busy_us; /* the time spent in calls since the last report */
+        uint32_t calls;  /* the number of these calls */
         bool is_measured;
         float average; /* microseconds of calls a second */
         float calls_per_s;
-        int64_t measured_us; /* for how long */
+        int64_t measured_us; /* how long the slot has been measured */
     } load;
     struct move {
         struct buf packets;    /* the contract's Packets, on their way out or in */
@@ -74,9 +75,9 @@ struct slot {
         int64_t sent_us;       /* SENDING: when the last chunk was sent */
         bool is_sending;       /* SENDING: that chunk is under way */
         uint32_t chunk_bytes;  /* SENDING: the most that the next chunk has */
-        bool has_messages;     /* SENDING: in the packets */
+        bool has_messages;     /* SENDING: the packets contain messages */
         int64_t came_us;       /* COMING: when the first chunk came */
-        uint32_t pause_ms;     /* before the last attempt */
+        uint32_t pause_ms;     /* the pause before the last attempt */
         uint32_t actors;
         enum proto_move_failure failure; /* DECLINING, GIVING_UP: the cause */
     } move;
@@ -86,11 +87,11 @@ struct host_type {
     struct host *host;
     const qvt_homed_type *functions;
     struct table actors; /* struct actor, by id */
-    uint32_t held;       /* slots */
+    uint32_t held;       /* how many slots the silo holds */
     struct census_sketch called;
     struct home_links links;
     bool has_unwoken;        /* a slot may be WAKING_DUE */
-    int64_t waking_again_us; /* on_slots has failed, and is not called before; 0: no pause */
+    int64_t waking_again_us; /* on_slots has failed, and is not called before this time; 0: no pause */
     struct slot slots[HOME_SLOTS];
 };
 
@@ -117,7 +118,7 @@ enum queue {
     QUEUES
 };
 
-/* It exists while it runs or anything waits for it. So two objects of one actor never run in this process. */
+/* An actor exists while it runs or anything waits for it. So two objects of one actor never run in this process. */
 struct actor {
     qvt_homed_actor shown;
     uint64_t id_hash; /* text_hash of the id */
@@ -130,20 +131,20 @@ struct actor {
     struct table timer_names; /* the letters of the timers that are set, by name */
     uint32_t waiting;         /* messages in the mailbox */
     uint32_t returning;       /* its letters in host.returns */
-    qvt_homed_state *state;   /* that it came with, or was saved with; one block of memory */
-    bool has_arrived;         /* in a packet, and has not started since */
+    qvt_homed_state *state;   /* the state that it came with or was saved with; one block of memory */
+    bool has_arrived;         /* it came in a packet, and has not started since */
     bool is_running;          /* between restore and end */
-    bool is_saved;            /* and has handled nothing since */
+    bool is_saved;            /* it was saved, and has handled nothing since */
     bool must_end;            /* its object is out of date. Mailbox, timers and state are for the next object */
     int64_t busy_us;          /* the time of its calls since busy_since_us */
     int64_t busy_since_us;
-    /* Of the turn under way: */
+    /* The members below describe the turn under way. */
     bool is_busy;
     int64_t began_us;
-    atomic_bool is_counted;  /* as a call; the turn's thread sets it without the lock */
-    struct letter *letter;   /* that it handles */
-    qvt_homed_state *packed; /* of qvt_homed_pack; the turn's thread sets it without the lock */
-    bool must_retire;        /* of qvt_homed_retire, likewise */
+    atomic_bool is_counted;  /* the turn was counted as a call; its thread sets this without the lock */
+    struct letter *letter;   /* the letter that the actor handles */
+    qvt_homed_state *packed; /* qvt_homed_pack sets it on the turn's thread, without the lock */
+    bool must_retire;        /* qvt_homed_retire sets it in the same way */
     char id[];
 };
 
@@ -155,7 +156,7 @@ struct host {
     pthread_cond_t has_work;
     uint64_t incarnation;                /* 0: none yet, or it was given up */
     uint64_t given_up;                   /* the last incarnation that was given up */
-    char store_id[QVT_STORE_ID_MAX + 1]; /* that has the claims; "": the silo is registering */
+    char store_id[QVT_STORE_ID_MAX + 1]; /* the store that has the claims; "": the silo is registering */
     bool has_newer_record;               /* the watch has shown an older record than the host has */
     int64_t lease_until_us;
     struct list ready[QUEUES]; /* actors that wait for a turn */
@@ -170,7 +171,7 @@ struct host {
     uint32_t movers;     /* those of them that are in the turn of a move */
     int64_t moved_us;    /* when such a turn last began or ended */
     bool has_moved_last; /* the last turn that began was such a turn */
-    size_t timer_count;  /* that are set; timers has room for them */
+    size_t timer_count;  /* how many timers are set; `timers` has room for them */
     int64_t advance_us;  /* when the driver calls host_advance next; 0: at once */
     int64_t reported_us; /* when host_write_load was last called; only the driver's thread uses it */
     uint64_t arriving_bytes;
@@ -275,13 +276,13 @@ void target_free(struct host *host, struct target *target);
 /* Pings the target until it answers. The answer clears is_asked, and hurries the moves that are ASKING. */
 void target_ask(struct host *host, struct target *target);
 
-/* A move to the target has failed, so the tracker will not hear for a while that it answers. */
+/* A move to the target has failed. For a while, the host does not tell the tracker that the target answers. */
 void target_rest(struct host *host, struct target *target);
 
 /* Pings or frees the target, if that is due. Releases the lock meanwhile. */
 void target_step(struct host *host, struct target *target);
 
-/* Takes the links of the encoded HomeBlock, and pings the targets that they bar. */
+/* Reads the links of the encoded HomeBlock, and pings the targets that they bar. */
 void targets_follow(struct host_type *type, qvt_slice first_block);
 
 /* --- actor.c --- */
@@ -309,13 +310,13 @@ void actor_settle(struct actor *actor);
 
 /* --- host.c: waking actors from storage --- */
 
-/* The application must hear of the slot, also if on_slots is being called for it now. */
+/* Makes the slot due for on_slots, even if on_slots is being called for it now. */
 void waking_ask(struct slot *slot);
 
 /* A type for which on_slots may be called now, or NULL. */
 struct host_type *waking_next(struct host *host);
 
-/* Makes that call. Releases the lock meanwhile. */
+/* Calls on_slots for the type. Releases the lock meanwhile. */
 void waking_run(struct host_type *type);
 
 /* Ends the pauses that are over. Returns when the next one ends; INT64_MAX: there is none. */
@@ -323,10 +324,10 @@ int64_t waking_advance(struct host *host, int64_t now_us);
 
 /* --- packet.c --- */
 
-/* A copy in one block, for free. NULL: out of memory. Needs no lock. */
+/* Returns a copy in one block, which the caller frees. NULL: out of memory. Needs no lock. */
 qvt_homed_state *packet_state_new(qvt_slice bytes, qvt_slice etag, uint32_t schema);
 
-/* Writes move.packets. The actors have stopped, and keep everything. slot_state: of give_slot. NO_MEMORY. */
+/* Writes move.packets. The actors have stopped, and keep everything. slot_state comes from give_slot. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status packets_write(struct slot *slot, qvt_slice slot_state);
 
 /* False: the packets have no state of the whole slot. */

@@ -21,6 +21,7 @@ void host_survey(struct host *host, struct call_counts *counts)
             census_move(&counted->sketch, &type->called);
         }
     }
+
     pthread_mutex_lock(&host->lock);
     count_hanging(host, counts);
     pthread_mutex_unlock(&host->lock);

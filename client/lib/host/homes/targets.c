@@ -13,7 +13,7 @@
 #define PING_LATER_US 1000000 /* otherwise */
 #define REST_FIRST_US INT64_C(1000000)
 #define REST_LONGEST_US INT64_C(256000000)
-#define KEEP_US INT64_C(60000000) /* after its last move or bar */
+#define KEEP_US INT64_C(60000000) /* how long a target is kept after its last move or bar */
 
 static struct target *find_target(const struct host *host, uint64_t incarnation)
 {
@@ -36,8 +36,11 @@ static void step_at(struct host *host, struct target *target, int64_t due_us)
 
 static struct target *add_target(struct host *host, uint64_t incarnation)
 {
-    const bool has_room = deadlines_reserve(&host->pings, host->target_count + 1) == QVT_OK;
-    struct target *target = has_room ? malloc(sizeof *target) : NULL;
+    if (deadlines_reserve(&host->pings, host->target_count + 1) != QVT_OK) {
+        return NULL;
+    }
+
+    struct target *target = malloc(sizeof *target);
     if (target != NULL) {
         *target = (struct target){.due.index = DEADLINE_NONE, .incarnation = incarnation};
         list_push_back(&host->targets, &target->node);
@@ -50,7 +53,9 @@ static struct target *add_target(struct host *host, uint64_t incarnation)
 struct target *target_get(struct host *host, uint64_t incarnation)
 {
     struct target *target = find_target(host, incarnation);
-    target = target != NULL ? target : add_target(host, incarnation);
+    if (target == NULL) {
+        target = add_target(host, incarnation);
+    }
     if (target != NULL) {
         target->used_us = host_now_us(host);
     }
@@ -106,6 +111,7 @@ void target_step(struct host *host, struct target *target)
     if (target->moves > 0 || has_bar) {
         target->used_us = now_us;
     }
+
     if (target->used_us + KEEP_US <= now_us) {
         target_free(host, target);
     } else if ((target->is_asked || has_bar) && !host->is_closing) {
@@ -128,7 +134,7 @@ static void hurry_asking_moves(struct host_type *type, const struct target *targ
 }
 
 /* Releases the lock meanwhile. */
-static void take_answer(struct host *host, struct target *target)
+static void on_ping_answered(struct host *host, struct target *target)
 {
     target->is_asked = false;
     for (struct host_type *type = host->types; type < host->types + host->options.type_count; type++) {
@@ -147,10 +153,12 @@ void host_ping_ended(struct host *host, uint64_t incarnation, bool is_answered)
     struct target *target = find_target(host, incarnation);
     const int64_t now_us = host_now_us(host);
     QVT_ASSERT(target != NULL);
+
     target->is_pinged = false;
     if (is_answered) {
-        take_answer(host, target);
+        on_ping_answered(host, target);
     }
+
     const bool is_awaited = target->is_asked && now_us < target->asked_us + host_ping_timeout_us(host);
     step_at(host, target, now_us + (is_awaited ? PING_SOON_US : PING_LATER_US));
     pthread_mutex_unlock(&host->lock);
@@ -161,7 +169,11 @@ void targets_follow(struct host_type *type, qvt_slice first_block)
     struct host *host = type->host;
     home_links_read(first_block, &type->links);
     for (const struct home_link *link = type->links.list; link < type->links.list + type->links.count; link++) {
-        struct target *target = type_bars(type, link->target) ? target_get(host, link->target) : NULL;
+        if (!type_bars(type, link->target)) {
+            continue;
+        }
+
+        struct target *target = target_get(host, link->target);
         if (target != NULL) {
             step_at(host, target, host_now_us(host));
         }

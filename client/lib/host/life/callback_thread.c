@@ -25,7 +25,7 @@ static qvt_silo_report read_report(struct qvt_silo *silo)
 }
 
 /* Calls on_progress with the report as it is. */
-static void tell_progress(struct qvt_silo *silo)
+static void notify_progress(struct qvt_silo *silo)
 {
     if (silo->options.on_progress != NULL) {
         qvt_silo_report report = read_report(silo);
@@ -56,11 +56,15 @@ void qvt_deactivation_done(qvt_deactivation *deactivation, qvt_status status)
         return;
     }
     facts_end_save(&silo->client->facts, &deactivation->save, status != QVT_OK);
+
     pthread_mutex_lock(&silo->lock);
     QVT_ASSERT(!deactivation->is_done);
     deactivation->is_done = true;
-    silo->report.deactivated += status == QVT_OK;
-    silo->report.failed += status != QVT_OK;
+    if (status == QVT_OK) {
+        silo->report.deactivated++;
+    } else {
+        silo->report.failed++;
+    }
     silo->report.unfinished--;
     silo->under_way--;
     pthread_cond_broadcast(&silo->changed);
@@ -81,10 +85,12 @@ static qvt_deactivation *new_deactivation(struct qvt_silo *silo, const qvt_actor
     if (deactivation == NULL) {
         return NULL;
     }
+
     *deactivation = (qvt_deactivation){.silo = silo, .actor = *actor};
     int len = snprintf(deactivation->key, key_size, "%zu %s%s", type_size, actor->actor_type, actor->actor_id);
     deactivation->actor.actor_id = deactivation->key + (size_t)len - strlen(actor->actor_id);
     deactivation->actor.actor_type = memcpy(deactivation->key + key_size, actor->actor_type, type_size);
+
     if (table_find_named(&silo->asked, deactivation_key, deactivation->key) != NULL ||
         table_add_named(&silo->asked, deactivation->key, deactivation) != QVT_OK) {
         free(deactivation);
@@ -93,13 +99,14 @@ static qvt_deactivation *new_deactivation(struct qvt_silo *silo, const qvt_actor
     return deactivation;
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static bool is_over(const struct qvt_silo *silo)
 {
     return silo->has_given_up || silo->is_called_off;
 }
 
-/* Waits until fewer than `most` are under way. False: the silo has given up, or the drain is called off. With the lock. */
+/* Waits until fewer than `most` deactivations are under way. False: the silo has given up, or the drain is called off.
+ * The caller holds the lock. */
 static bool wait_for_room(struct qvt_silo *silo, unsigned most)
 {
     while (silo->under_way >= most && !is_over(silo)) {
@@ -140,7 +147,7 @@ static void end_progress(struct qvt_silo *silo)
     pthread_mutex_unlock(&silo->lock);
 }
 
-/* False: the silo has given up, or the drain is called off. */
+/* Asks the application to deactivate the actor. False: the silo has given up, or the drain is called off. */
 static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
 {
     qvt_deactivation *deactivation = new_deactivation(silo, actor);
@@ -152,12 +159,14 @@ static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
         free(deactivation);
         return false;
     }
+
     facts_begin_save(&silo->client->facts, &deactivation->save, deactivation->actor.actor_type);
     silo->options.deactivate(silo->options.data, &deactivation->actor, deactivation);
+
     if (!begin_progress(silo)) {
         return false;
     }
-    tell_progress(silo);
+    notify_progress(silo);
     end_progress(silo);
     return true;
 }
@@ -170,6 +179,7 @@ static bool ask_all(struct qvt_silo *silo, const qvt_activity_list *list)
             return false;
         }
     }
+
     pthread_mutex_lock(&silo->lock);
     bool goes_on = wait_for_room(silo, 1);
     pthread_mutex_unlock(&silo->lock);
@@ -204,11 +214,13 @@ static void return_to_work(struct qvt_silo *silo)
     while (silo->under_way > 0 && !silo->has_given_up && !silo->is_leaving) {
         pthread_cond_wait(&silo->changed, &silo->lock);
     }
+
     const bool returns = silo->under_way == 0 && !silo->is_leaving;
     if (returns) {
         silo->report = (qvt_silo_report){.actors = 0};
     }
     pthread_mutex_unlock(&silo->lock);
+
     if (returns) {
         callback_thread_forget_actors(silo);
     }
@@ -222,7 +234,7 @@ static void carry_out(struct qvt_silo *silo, enum callback_task task)
     if (task == TASK_WARM_UP && options->on_warm_up != NULL) {
         options->on_warm_up(options->data);
     } else if (task == TASK_PROGRESS) {
-        tell_progress(silo);
+        notify_progress(silo);
     } else if (task == TASK_EMPTY) {
         empty_silo(silo);
     } else if (task == TASK_RETURN) {
@@ -242,6 +254,7 @@ static void *work(void *data)
             pthread_cond_wait(&silo->changed, &silo->lock);
             continue;
         }
+
         enum callback_task task = silo->task;
         pthread_mutex_unlock(&silo->lock);
         carry_out(silo, task);
@@ -249,11 +262,13 @@ static void *work(void *data)
         silo->task = TASK_NONE;
         sem_post(&silo->wake);
     }
+
     while (silo->under_way > 0) {
         pthread_cond_wait(&silo->changed, &silo->lock);
     }
     bool is_owner = silo->is_abandoned;
     pthread_mutex_unlock(&silo->lock);
+
     if (is_owner) {
         life_destroy(silo);
     }
@@ -292,6 +307,7 @@ void callback_thread_do(struct qvt_silo *silo, enum callback_task task)
         carry_out(silo, task);
         return;
     }
+
     while (!callback_thread_is_idle(silo)) {
         (void)sem_wait(&silo->wake);
     }
@@ -309,7 +325,7 @@ void callback_thread_give_up(struct qvt_silo *silo)
     pthread_mutex_unlock(&silo->lock);
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static bool has_unfinished(const struct qvt_silo *silo)
 {
     return silo->under_way > 0 || silo->task != TASK_NONE;

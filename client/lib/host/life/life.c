@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/minmax.h"
 #include "qvt/actor_type.h"
 #include "base/check.h"
 #include "base/portable.h"
@@ -42,7 +43,7 @@ void life_signal(struct qvt_silo *silo)
     qvt_silo_stop(silo);
 }
 
-/* Delivery stops before the application or another thread hears of it. */
+/* A superseded silo stops delivering before the application or the silo's thread is notified. */
 static void on_silo_state(void *data, qvt_silo_state state, const qvt_error *why)
 {
     qvt_silo *silo = data;
@@ -109,12 +110,14 @@ static qvt_status copy_silo(qvt_silo *silo, qvt_error *error)
     if (silo->options.silo == NULL) {
         return qvt_error_field(error, "silo", "silo is missing: who the silo is, and where");
     }
+
     QVT_TRY(options_read(&options, sizeof options, silo->options.silo, "qvt_silo_options", error));
     if (options.version_count == 0) {
         QVT_TRY(qvt_declared_types_new(&types, error));
         options.versions = qvt_declared_types_versions(types);
         options.version_count = qvt_declared_types_count(types);
     }
+
     qvt_status status = silo_copy_new(&silo->copy, &options);
     if (status == QVT_OK) {
         silo->copy->are_declared = types != NULL;
@@ -129,6 +132,7 @@ static qvt_status make_client(qvt_silo *silo, qvt_error *error)
 {
     silo->user = (qvt_client_options)QVT_CLIENT_OPTIONS_INIT;
     QVT_TRY(options_read(&silo->user, sizeof silo->user, silo->options.client, "qvt_client_options", error));
+
     qvt_client_options options = silo->user;
     options.on_silo_state = on_silo_state;
     options.on_lease_lost = on_lease_lost;
@@ -136,6 +140,7 @@ static qvt_status make_client(qvt_silo *silo, qvt_error *error)
     options.on_drain = on_drain;
     options.on_log = silo->user.on_log != NULL ? on_log : NULL;
     options.data = silo;
+
     QVT_TRY(qvt_client_new(&silo->client, &options, error));
     qvt_client_set_activity(silo->client, silo->options.activity);
     return QVT_OK;
@@ -155,13 +160,15 @@ static qvt_status check(const qvt_life_options *options, qvt_error *error)
 static qvt_status prepare(qvt_silo *silo, qvt_error *error)
 {
     QVT_TRY(check(&silo->options, error));
-    /* Before the declared types are read, so that no library is missed. */
+
+    /* The silo listens before it reads the declared types, so that it misses no library. */
     modules_listen(&silo->modules);
     QVT_TRY(copy_silo(silo, error));
     QVT_TRY(make_client(silo, error));
     QVT_TRY(homes_start(&silo->homes, silo->client, silo->options.homes, silo->copy, error));
     atomic_store(&silo->is_alone,
                  silo->options.lease_lost == QVT_LEASE_LOST_CONTINUE || qvt_client_is_local(silo->client));
+
     if (!silo->options.ignores_signals) {
         QVT_TRY(life_take_signals(silo, error));
     }
@@ -177,6 +184,7 @@ void life_destroy(struct qvt_silo *silo)
     if (silo->client != NULL) {
         client_free_within(silo->client, silo->report.is_late ? 1 : silo->client->options.default_timeout_ms);
     }
+
     homes_free(silo->homes);
     callback_thread_forget_actors(silo);
     silo_copy_free(silo->copy);
@@ -201,6 +209,7 @@ static void on_silence(struct job *job)
     silo->user.on_lease_lost = NULL;
     silo->user.on_lease_held = NULL;
     silo->user.on_drain = NULL;
+
     registration_stop(&silo->client->registration);
     uv_sem_post(&silencing->is_done);
 }
@@ -216,20 +225,23 @@ static void silence_client(qvt_silo *silo)
     qvt_client_set_activity(silo->client, NULL);
 }
 
-/* After the silo's thread has ended, or when there never was one. */
+/* Runs after the silo's thread has ended, or if it never started. */
 static void release(qvt_silo *silo)
 {
     life_give_signals(silo);
     modules_forget(&silo->modules);
     homes_stop(silo->homes);
+
     /* If the application's threads have left calls of end or on_returned, these still need the client. */
     while (silo->homes != NULL && silo->homes->host != NULL && host_work(silo->homes->host)) {}
+
     if (callback_thread_is_stuck(silo)) {
         silence_client(silo);
         if (callback_thread_take_silo(silo)) {
             return;
         }
     }
+
     callback_thread_end(silo);
     life_destroy(silo);
 }
@@ -241,12 +253,14 @@ static qvt_silo *new_silo(void)
     if (silo == NULL) {
         return NULL;
     }
+
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&silo->changed, &monotonic);
     pthread_condattr_destroy(&monotonic);
     pthread_mutex_init(&silo->lock, NULL);
     sem_init(&silo->wake, 0, 0);
+
     qvt_error_clear(&silo->error);
     atomic_store(&silo->phase, QVT_PHASE_JOINING);
     list_init(&silo->modules.node);
@@ -258,7 +272,7 @@ struct timespec life_moment(int64_t after_us)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    int64_t until_us = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000 + (after_us > 0 ? after_us : 0);
+    int64_t until_us = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000 + longer_of(after_us, 0);
     return (struct timespec){(time_t)(until_us / 1000000), (long)(until_us % 1000000) * 1000};
 }
 
@@ -273,6 +287,7 @@ static qvt_status await_active(qvt_silo *silo, qvt_error *error)
     }
     qvt_error found = silo->error;
     pthread_mutex_unlock(&silo->lock);
+
     if (found.status != QVT_OK && error != NULL) {
         *error = found;
     }
@@ -385,7 +400,10 @@ qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *act
     if (!runs_here(silo)) {
         return QVT_FAILED_PRECONDITION;
     }
-    return silo->homes == NULL ? QVT_NOT_FOUND : host_post(silo->homes->host, actor_type, actor_id, bytes, context);
+    if (silo->homes == NULL) {
+        return QVT_NOT_FOUND;
+    }
+    return host_post(silo->homes->host, actor_type, actor_id, bytes, context);
 }
 
 void qvt_silo_work(qvt_silo *silo)
@@ -403,6 +421,7 @@ qvt_status qvt_silo_read_homes(qvt_silo *silo, qvt_homes_report *out)
     if (!runs_here(silo)) {
         return QVT_FAILED_PRECONDITION;
     }
+
     if (silo->homes != NULL) {
         report = host_count(silo->homes->host).report;
         report.has_taker = peers_have_taker(silo->homes, silo->copy);
@@ -418,6 +437,7 @@ void qvt_silo_wait(qvt_silo *silo, qvt_silo_report *report)
         }
         return;
     }
+
     pthread_mutex_lock(&silo->lock);
     while (!silo->is_ended) {
         pthread_cond_wait(&silo->changed, &silo->lock);
@@ -438,6 +458,7 @@ void qvt_silo_free(qvt_silo *silo)
         life_give_signals(silo);
         return;
     }
+
     qvt_silo_stop(silo);
     pthread_join(silo->thread, NULL);
     release(silo);

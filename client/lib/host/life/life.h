@@ -25,29 +25,29 @@ enum life_drain { LIFE_WORKING, LIFE_EMPTYING, LIFE_EMPTIED, LIFE_RETURNING };
 
 struct qvt_silo {
     qvt_life_options options; /* its client and silo may be gone after the start */
-    qvt_client_options user;  /* the application's; the callbacks in life.c call its callbacks */
+    qvt_client_options user;  /* the application's options; the callbacks in life.c forward to theirs */
     struct silo_copy *copy;
     qvt_client *client;
     struct homes *homes; /* NULL: it has no homed types */
     struct module_listener modules;
     pthread_t thread;
     sem_t wake; /* posted when something below changes; also by signal handlers */
-    pid_t pid;  /* of the process whose signals it handles */
+    pid_t pid;  /* the process whose signals the silo handles */
     atomic_bool is_stopping;
     atomic_bool is_signalled;
-    atomic_bool is_hurried; /* by a second signal: it waits for no actor any more */
+    atomic_bool is_hurried; /* a second signal came, so the silo waits for no actor any more */
     atomic_bool is_superseded;
     atomic_bool is_lease_lost;
     atomic_bool is_alone; /* no other process of the silo id delivers, or that does not matter */
     atomic_bool has_new_modules;
     _Atomic(int) drain_phase;     /* qvt_drain_phase, as the tracker says */
-    atomic_uint answers;          /* how many of the `told` requests the tracker has answered */
-    _Atomic(qvt_status) answered; /* the last one */
+    atomic_uint answers;          /* how many of the announcements the tracker has answered */
+    _Atomic(qvt_status) answered; /* the status of the last answer */
     _Atomic(int) phase;
     pthread_mutex_t lock; /* guards what follows */
     pthread_cond_t changed;
     qvt_silo_report report;
-    unsigned under_way; /* deactivations */
+    unsigned under_way; /* how many deactivations are under way */
     enum callback_task task;
     bool is_in_progress_callback; /* on_progress is under way while the silo is emptied */
     bool has_given_up;            /* the callback thread begins no callback any more */
@@ -58,11 +58,11 @@ struct qvt_silo {
     bool is_ended;
     qvt_error error; /* why it never became ACTIVE */
     int64_t stopped_us;
-    /* The silo's thread alone: */
+    /* Only the silo's thread uses these members: */
     enum life_drain drain;
-    uint32_t pause_ms;           /* before the last attempt; 0: it succeeded */
-    int64_t deadline_us;         /* for leaving */
-    unsigned told;               /* how often it told the tracker something while it left */
+    uint32_t pause_ms;           /* the pause before the last attempt; 0: that attempt succeeded */
+    int64_t deadline_us;         /* the deadline for leaving */
+    unsigned announcements;      /* how many phases the silo has announced to the tracker while leaving */
     int64_t looked_us;           /* when it last looked for a predecessor */
     uint32_t predecessor_ttl_ms; /* the lease time of the process that had the silo id; 0: there was none */
     /* The callback thread: */
@@ -94,7 +94,7 @@ QVT_MUST_CHECK qvt_status callback_thread_start(struct qvt_silo *silo);
  * function and the next three. */
 bool callback_thread_begin(struct qvt_silo *silo, enum callback_task task);
 
-/* Whether the callback thread has done its task. silo->wake tells when. */
+/* Whether the callback thread has done its task. It posts silo->wake when it has. */
 bool callback_thread_is_idle(struct qvt_silo *silo);
 
 /* Has the task done, and waits for it. If the silo has given up, the calling thread does the task itself. */

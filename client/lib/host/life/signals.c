@@ -10,11 +10,11 @@
  * install handlers of its own meanwhile; those stay, and may call this one. */
 
 static _Atomic(struct qvt_silo *) owner;
-static atomic_uint users; /* of what owner points to; it is not freed before they are done */
+static atomic_uint users; /* how many threads use the owner; it is not freed before they are done */
 static struct sigaction before_term, before_int;
 
 /* Puts back what handled the signal before. False: somebody else has replaced our handler. */
-static bool give(int number);
+static bool restore_handler(int number);
 
 /* If this process has no silo, the previous handler gets the signal. This happens in a forked process, which has the
  * handler but not the silo's thread. It also happens if the application puts our handler back after the silo has ended. */
@@ -25,7 +25,7 @@ static void on_signal(int number)
     struct qvt_silo *silo = atomic_load(&owner);
     if (silo != NULL && silo->pid == getpid()) {
         life_signal(silo);
-    } else if (give(number)) {
+    } else if (restore_handler(number)) {
         raise(number);
     }
     atomic_fetch_sub(&users, 1);
@@ -37,14 +37,17 @@ static bool is_ours(const struct sigaction *action)
     return (action->sa_flags & SA_SIGINFO) == 0 && action->sa_handler == on_signal;
 }
 
-static bool give(int number)
+static bool restore_handler(int number)
 {
     struct sigaction now;
     sigaction(number, NULL, &now);
-    return is_ours(&now) && sigaction(number, number == SIGTERM ? &before_term : &before_int, NULL) == 0;
+    if (!is_ours(&now)) {
+        return false;
+    }
+    return sigaction(number, number == SIGTERM ? &before_term : &before_int, NULL) == 0;
 }
 
-static void take(int number, struct sigaction *before)
+static void install_handler(int number, struct sigaction *before)
 {
     struct sigaction action = {.sa_flags = SA_RESTART, .sa_handler = on_signal}, old;
     sigemptyset(&action.sa_mask);
@@ -70,8 +73,10 @@ static bool become_owner(struct qvt_silo *silo)
 {
     struct qvt_silo *holder = NULL;
     atomic_fetch_add(&users, 1);
-    bool is_owner = atomic_compare_exchange_strong(&owner, &holder, silo) ||
-                    (holder->pid != silo->pid && atomic_compare_exchange_strong(&owner, &holder, silo));
+    bool is_owner = atomic_compare_exchange_strong(&owner, &holder, silo);
+    if (!is_owner && holder->pid != silo->pid) {
+        is_owner = atomic_compare_exchange_strong(&owner, &holder, silo);
+    }
     atomic_fetch_sub(&users, 1);
     return is_owner;
 }
@@ -83,8 +88,9 @@ qvt_status life_take_signals(struct qvt_silo *silo, qvt_error *error)
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
                              "another silo of this process handles its signals; set ignores_signals");
     }
-    take(SIGTERM, &before_term);
-    take(SIGINT, &before_int);
+
+    install_handler(SIGTERM, &before_term);
+    install_handler(SIGINT, &before_int);
     return QVT_OK;
 }
 
@@ -93,8 +99,9 @@ void life_give_signals(struct qvt_silo *silo)
     if (atomic_load(&owner) != silo) {
         return;
     }
-    (void)give(SIGTERM);
-    (void)give(SIGINT);
+
+    (void)restore_handler(SIGTERM);
+    (void)restore_handler(SIGINT);
     atomic_store(&owner, NULL);
     while (atomic_load(&users) > 0) {
         (void)sched_yield();

@@ -9,6 +9,7 @@
  * application does not answer. A second signal shortens it. */
 #include <string.h>
 
+#include "base/minmax.h"
 #include "qvt/actor_type.h"
 #include "base/backoff.h"
 #include "base/check.h"
@@ -58,6 +59,7 @@ static qvt_status look_for_predecessor(struct qvt_silo *silo, uint32_t timeout_m
     if (atomic_load(&silo->is_alone)) {
         return QVT_OK;
     }
+
     silo->looked_us = monotonic_us();
     QVT_TRY(id_owner_find(&owner, silo->client, silo->copy->options.silo_id, timeout_ms, error));
     if (is_another(&owner, silo->client) && owner.lease_ttl_ms > silo->predecessor_ttl_ms) {
@@ -86,17 +88,20 @@ static void log_predecessor(qvt_client *client, const char *silo_id, uint32_t wa
         log_text("message", "another process may have this silo id; this one delivers when the other's lease is over"));
 }
 
-/* Right after the registration: waits until that process has stopped for sure. False: the silo has to leave before. */
+/* Runs right after the registration, and waits until the predecessor has certainly stopped. False: the silo has to
+ * leave before that. */
 static bool await_predecessor(struct qvt_silo *silo)
 {
     if (atomic_load(&silo->is_alone)) {
         return true;
     }
+
     uint32_t wait_ms = time_to_wait_ms(silo);
     if (wait_ms > 0) {
         log_predecessor(silo->client, silo->copy->options.silo_id, wait_ms);
     }
-    int64_t until_us = monotonic_us() + (int64_t)(wait_ms > SETTLE_MS ? wait_ms : SETTLE_MS) * 1000;
+
+    int64_t until_us = monotonic_us() + (int64_t)max_u32(wait_ms, SETTLE_MS) * 1000;
     while (!atomic_load(&silo->is_stopping) && !atomic_load(&silo->is_superseded) && sleep_until(silo, until_us)) {}
     return monotonic_us() >= until_us;
 }
@@ -121,7 +126,7 @@ static void await_local_slots(struct qvt_silo *silo)
            wait_a_moment(silo, until_us)) {}
 }
 
-/* Heartbeats keep more than half of the lease. If less than a third is left, the tracker is out of reach, and the silo
+/* Heartbeats keep more than half of the lease. If less than a third is left, the tracker is unreachable, and the silo
  * needs that time to save its actors. */
 static bool is_lease_ending(struct qvt_silo *silo, const struct host_counts *counts)
 {
@@ -132,7 +137,8 @@ static bool is_lease_ending(struct qvt_silo *silo, const struct host_counts *cou
 
 static bool expects_moves(struct qvt_silo *silo)
 {
-    const bool is_refused = atomic_load(&silo->answers) == silo->told && atomic_load(&silo->answered) != QVT_OK;
+    const bool is_refused =
+        atomic_load(&silo->answers) == silo->announcements && atomic_load(&silo->answered) != QVT_OK;
     const struct host_counts counts = host_count(silo->homes->host);
     return !is_refused && !is_lease_ending(silo, &counts) && !atomic_load(&silo->is_superseded) &&
            (counts.report.moving_slots > 0 || peers_have_taker(silo->homes, silo->copy));
@@ -195,7 +201,7 @@ static void begin_drain_step(struct qvt_silo *silo, enum life_drain drain, enum 
 }
 
 /* The callback thread is free. False: there is nothing to do now. */
-static bool take_drain_step(struct qvt_silo *silo)
+static bool run_drain_step(struct qvt_silo *silo)
 {
     const bool must = must_be_empty(silo);
     switch (silo->drain) {
@@ -222,6 +228,7 @@ static bool take_drain_step(struct qvt_silo *silo)
         return !must;
     case LIFE_RETURNING: break;
     }
+
     silo->drain = LIFE_WORKING;
     enter_phase(silo, QVT_PHASE_ACTIVE);
     return true;
@@ -235,7 +242,7 @@ static void follow_drain(struct qvt_silo *silo)
         if (silo->drain == LIFE_EMPTYING && !must_be_empty(silo)) {
             call_off(silo, true);
         }
-    } while (callback_thread_is_idle(silo) && take_drain_step(silo));
+    } while (callback_thread_is_idle(silo) && run_drain_step(silo));
 }
 
 /* The silo leaves now. The callback thread deactivates its actors, even if the drain was cancelled. */
@@ -271,13 +278,13 @@ static bool is_over(const qvt_silo *silo)
     return atomic_load(&silo->is_stopping) || atomic_load(&silo->is_superseded);
 }
 
-/* The pause doubles up to reconnect_max_ms. After a call that ran out of time it starts anew, because that call was a
+/* The pause doubles up to reconnect_max_ms. After a call that ran out of time it starts over, because that call was a
  * pause itself. */
 static uint32_t next_pause_ms(qvt_silo *silo, const qvt_error *error)
 {
     uint32_t last_ms = error->status == QVT_DEADLINE_EXCEEDED ? 0 : silo->pause_ms;
     silo->pause_ms = backoff_next_ms(last_ms, PAUSE_FIRST_MS, silo->user.reconnect_max_ms);
-    return error->retry_delay_ms > silo->pause_ms ? error->retry_delay_ms : silo->pause_ms;
+    return max_u32(error->retry_delay_ms, silo->pause_ms);
 }
 
 /* Logs the failed attempt, and sleeps until the next one is due or something happens. */
@@ -286,6 +293,7 @@ static void rest(qvt_silo *silo, const char *event, const qvt_error *error)
     if (is_over(silo)) {
         return;
     }
+
     uint32_t pause_ms = next_pause_ms(silo, error);
     log_attempt(silo->client, event, error, pause_ms);
     (void)sleep_until(silo, monotonic_us() + (int64_t)pause_ms * 1000);
@@ -317,7 +325,7 @@ static bool has_crashed(const qvt_silo *silo)
     return atomic_load(&silo->client->facts.has_crashed);
 }
 
-/* Even a silo that is stopped at once makes one attempt. Otherwise the tracker would not hear of a crash at the start. */
+/* Even a silo that is stopped at once makes one attempt. Otherwise the tracker would miss a crash at the start. */
 static bool join_cluster(qvt_silo *silo)
 {
     const struct version_set *versions = silo->copy->versions;
@@ -331,6 +339,7 @@ static bool join_cluster(qvt_silo *silo)
             silo->pause_ms = 0;
             return true;
         }
+
         if (refusal_is_final(&error)) {
             log_attempt(silo->client, "silo refused", &error, 0);
             settle(silo, &error);
@@ -348,11 +357,17 @@ static qvt_status offer_declared_types(qvt_silo *silo, qvt_error *error)
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     call.error = error;
     call.timeout_ms = ATTEMPT_MS;
+
     QVT_TRY(qvt_declared_types_new(&types, error));
     const qvt_actor_version *versions = qvt_declared_types_versions(types);
     size_t count = qvt_declared_types_count(types);
-    qvt_status status =
-        count > 0 ? qvt_client_set_versions(silo->client, versions, count, &call) : register_with(silo, NULL, 0, error);
+    qvt_status status;
+    if (count > 0) {
+        status = qvt_client_set_versions(silo->client, versions, count, &call);
+    } else {
+        status = register_with(silo, NULL, 0, error);
+    }
+
     qvt_declared_types_free(types);
     return status;
 }
@@ -365,6 +380,7 @@ static bool renew_types(qvt_silo *silo)
     if (!atomic_exchange(&silo->has_new_modules, false) || !silo->copy->are_declared) {
         return true;
     }
+
     if (offer_declared_types(silo, &error) == QVT_OK) {
         silo->pause_ms = 0;
         return true;
@@ -373,13 +389,14 @@ static bool renew_types(qvt_silo *silo)
         log_attempt(silo->client, "actor types refused", &error, 0);
         return true;
     }
+
     atomic_store(&silo->has_new_modules, true);
     rest(silo, "actor types not registered", &error);
     return false;
 }
 
-/* The time for leaving begins when the silo's thread sees that it has to. */
-static void note_stop(qvt_silo *silo)
+/* The time for leaving begins when the silo's thread first sees that the silo must stop. */
+static void start_leave_deadline(qvt_silo *silo)
 {
     if (silo->stopped_us == 0) {
         silo->stopped_us = monotonic_us();
@@ -393,12 +410,13 @@ static void warm_up(qvt_silo *silo)
     bool has_time = callback_thread_begin(silo, TASK_WARM_UP);
     while (has_time && !callback_thread_is_idle(silo)) {
         if (is_over(silo)) {
-            note_stop(silo);
+            start_leave_deadline(silo);
             has_time = !atomic_load(&silo->is_hurried) && sleep_until(silo, silo->deadline_us);
         } else {
             (void)sem_wait(&silo->wake);
         }
     }
+
     if (!has_time) {
         callback_thread_give_up(silo);
     }
@@ -409,10 +427,12 @@ static bool become_active(qvt_silo *silo)
     qvt_error error;
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     call.error = &error;
+
     await_local_slots(silo);
     if (await_predecessor(silo)) {
         warm_up(silo);
     }
+
     while (!is_over(silo)) {
         if (!renew_types(silo)) {
             continue;
@@ -443,7 +463,7 @@ static void serve(qvt_silo *silo)
 static uint32_t left_ms(const qvt_silo *silo)
 {
     int64_t left_us = silo->deadline_us - monotonic_us();
-    return left_us <= 1000 ? 1 : left_us > ATTEMPT_MS * 1000 ? ATTEMPT_MS : (uint32_t)(left_us / 1000);
+    return (uint32_t)shorter_of(longer_of(left_us / 1000, 1), ATTEMPT_MS);
 }
 
 static void on_answer(void *data, const qvt_error *error)
@@ -459,18 +479,26 @@ static bool announce(qvt_silo *silo, qvt_phase phase)
 {
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     call.timeout_ms = left_ms(silo);
-    qvt_status status = phase == QVT_PHASE_ENDED
-                            ? qvt_client_unregister_async(silo->client, &call, on_answer, silo)
-                            : qvt_client_enter_phase_async(silo->client, phase, &call, on_answer, silo);
-    silo->told += status == QVT_OK;
-    return status == QVT_OK;
+
+    qvt_status status;
+    if (phase == QVT_PHASE_ENDED) {
+        status = qvt_client_unregister_async(silo->client, &call, on_answer, silo);
+    } else {
+        status = qvt_client_enter_phase_async(silo->client, phase, &call, on_answer, silo);
+    }
+    if (status != QVT_OK) {
+        return false;
+    }
+
+    silo->announcements++;
+    return true;
 }
 
 /* Waits for the answer, but no longer than until the deadline or a second signal. Answers come in the order of the
  * questions. was_hurried: that signal had come before the question. */
 static bool await_answer(qvt_silo *silo, bool was_hurried)
 {
-    while (atomic_load(&silo->answers) < silo->told) {
+    while (atomic_load(&silo->answers) < silo->announcements) {
         if ((!was_hurried && atomic_load(&silo->is_hurried)) || !sleep_until(silo, silo->deadline_us)) {
             return false;
         }
@@ -478,7 +506,7 @@ static bool await_answer(qvt_silo *silo, bool was_hurried)
     return atomic_load(&silo->answered) == QVT_OK;
 }
 
-static bool tell_tracker(qvt_silo *silo, qvt_phase phase)
+static bool announce_and_wait(qvt_silo *silo, qvt_phase phase)
 {
     const bool was_hurried = atomic_load(&silo->is_hurried);
     return announce(silo, phase) && await_answer(silo, was_hurried);
@@ -503,7 +531,7 @@ static bool drain(qvt_silo *silo, int64_t until_us)
     return is_empty;
 }
 
-static void log_end_unheard(qvt_client *client, const char *silo_id)
+static void log_end_without_tracker(qvt_client *client, const char *silo_id)
 {
     const struct log log = log_of(client);
     log_write(&log, LOG_WARN, "silo ends without a tracker", log_text("silo_id", silo_id),
@@ -515,37 +543,43 @@ static bool is_unanswered(qvt_status status)
     return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
 }
 
-/* If the tracker is out of reach, the silo still leaves: its lease ends by itself. A silo that was superseded has
- * nothing more to say, because another process has its id. */
+/* If the tracker is unreachable, the silo still leaves: its lease ends by itself. A silo that was superseded sends
+ * nothing more, because another process has its id. */
 static void leave(qvt_silo *silo)
 {
-    bool is_unregistered = false;
-    uint32_t farewell_ms = silo->options.deadline_ms / 10;
-    farewell_ms = farewell_ms < FAREWELL_MAX_MS ? farewell_ms : FAREWELL_MAX_MS;
+    const uint32_t farewell_ms = min_u32(silo->options.deadline_ms / 10, FAREWELL_MAX_MS);
     stop_following_drain(silo);
     if (silo->drain == LIFE_WORKING) {
         enter_phase(silo, QVT_PHASE_DRAINING);
     }
+
     const bool was_hurried = atomic_load(&silo->is_hurried);
-    const bool is_announced =
-        !atomic_load(&silo->is_superseded) && !has_crashed(silo) && announce(silo, QVT_PHASE_DRAINING);
+    bool is_announced = false;
+    if (!atomic_load(&silo->is_superseded) && !has_crashed(silo)) {
+        is_announced = announce(silo, QVT_PHASE_DRAINING);
+    }
+
     /* Half of the time is kept for saving the actors that cannot move. */
     close_homes(silo, is_announced ? (silo->stopped_us + silo->deadline_us) / 2 : 0);
     if (!await_answer(silo, was_hurried) && is_announced && is_unanswered(atomic_load(&silo->answered))) {
-        log_end_unheard(silo->client, silo->copy->options.silo_id);
+        log_end_without_tracker(silo->client, silo->copy->options.silo_id);
     }
+
     const int64_t empty_by_us = silo->deadline_us - (int64_t)farewell_ms * 1000;
     const bool is_empty = drain(silo, empty_by_us) && await_homes(silo, empty_by_us);
     if (atomic_load(&silo->is_hurried)) {
         silo->deadline_us = monotonic_us() + (int64_t)farewell_ms * 1000;
     }
+
+    bool is_unregistered = false;
     if (!atomic_load(&silo->is_superseded)) {
         enter_phase(silo, QVT_PHASE_SHUTTING_DOWN);
         if (is_empty && !has_crashed(silo)) {
-            (void)tell_tracker(silo, QVT_PHASE_SHUTTING_DOWN);
+            (void)announce_and_wait(silo, QVT_PHASE_SHUTTING_DOWN);
         }
-        is_unregistered = tell_tracker(silo, QVT_PHASE_ENDED) && !atomic_load(&silo->is_superseded);
+        is_unregistered = announce_and_wait(silo, QVT_PHASE_ENDED) && !atomic_load(&silo->is_superseded);
     }
+
     pthread_mutex_lock(&silo->lock);
     silo->report.is_unregistered = is_unregistered;
     silo->report.is_late = !is_empty || atomic_load(&silo->is_hurried) || monotonic_us() > silo->deadline_us;
@@ -556,14 +590,17 @@ static void end(qvt_silo *silo)
 {
     life_give_signals(silo);
     homes_stop(silo->homes);
+
     pthread_mutex_lock(&silo->lock);
     silo->report.phase = QVT_PHASE_ENDED;
     silo->report.is_superseded = atomic_load(&silo->is_superseded);
     silo->report.took_ms = silo->stopped_us == 0 ? 0 : (uint32_t)((monotonic_us() - silo->stopped_us) / 1000);
     pthread_mutex_unlock(&silo->lock);
+
     atomic_store(&silo->phase, QVT_PHASE_ENDED);
     callback_thread_do(silo, TASK_END);
     settle(silo, NULL);
+
     pthread_mutex_lock(&silo->lock);
     silo->is_ended = true;
     pthread_cond_broadcast(&silo->changed);
@@ -579,7 +616,8 @@ void *silo_thread_run(void *data)
         settle(silo, NULL);
         serve(silo);
     }
-    note_stop(silo);
+
+    start_leave_deadline(silo);
     if (is_joined) {
         leave(silo);
     }
