@@ -47,9 +47,9 @@ QVT_API void qvt_actor_release(qvt_actor *actor);
  * entry for its type and id. Handles on the old entry stay valid until they are released. The last release frees it. */
 QVT_API void qvt_actor_end(qvt_actor *actor);
 
-/* Keeps a pointer of the application with the actor, for example to the object that runs it. The library never follows it.
- * All handles on the actor share it, and lists show it. It is NULL at first, and again after the actor has ended or
- * qvt_activity_clean has forgotten it. Takes no lock. */
+/* Keeps a pointer of the application with the actor, for example to the object that runs it. The library never
+ * dereferences it. All handles on the actor share it, and lists show it. It is NULL at first, and again after the actor
+ * has ended or qvt_activity_clean has forgotten it. Takes no lock. */
 QVT_API void qvt_actor_set_data(qvt_actor *actor, void *data);
 QVT_API void *qvt_actor_data(const qvt_actor *actor);
 
@@ -75,10 +75,10 @@ typedef struct qvt_actor_activity {
     uint32_t queue_depth;
     uint32_t calls_in_flight;
     uint32_t streams;
-    uint64_t idle_ms; /* since the last event */
+    uint64_t idle_ms; /* the time since the last event */
     double score;     /* 0 idle to 1 busy */
     bool is_hot;      /* score > 0.5, or a call in flight, or a message waiting */
-    void *data;       /* of qvt_actor_set_data */
+    void *data;       /* the pointer from qvt_actor_set_data */
 } qvt_actor_activity;
 
 /* The score: min(queue/10, 0.4) + min(calls/5, 0.3) + (streams > 0 ? 0.2 : 0) + 0.1·max(0, 1 − idle/60 s), at most 1.

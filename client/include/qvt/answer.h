@@ -24,7 +24,7 @@ typedef struct qvt_position {
 typedef struct qvt_answer {
     qvt_position position;
     uint32_t cache_ttl_ms; /* how long you may use the answer before you ask again */
-    bool is_aged;          /* the tracker or its store is out of reach; age_ms says how old the answer is */
+    bool is_aged;          /* the tracker or its store is unreachable; age_ms says how old the answer is */
     uint32_t age_ms;
     /* The store has lost silos, and they are registering again. For one lease time, the answer still has those that are
      * missing. What was decided since the loss is in the answer too. */

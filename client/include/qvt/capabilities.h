@@ -59,7 +59,7 @@ QVT_API const qvt_actor_version *qvt_capabilities_find(const qvt_capabilities *c
 /* The position and age of the answer; after several round trips, those of the last one. Borrowed. */
 QVT_API const qvt_answer *qvt_capabilities_answer(const qvt_capabilities *capabilities);
 
-/* Frees the object. Any thread, also after the client is freed. NULL is fine. */
+/* Frees the object. Any thread, even after the client is freed. NULL is fine. */
 QVT_API void qvt_capabilities_free(qvt_capabilities *capabilities);
 
 #ifdef __cplusplus

@@ -84,7 +84,7 @@ typedef struct qvt_client_options {
     /* The client is gone, after qvt_client_free was called in a callback. This is the last callback, and the thread
      * ends with it. May be NULL. Background thread. */
     void (*on_freed)(void *data);
-    uint32_t connect_timeout_ms; /* of one attempt at one endpoint; default 2000 */
+    uint32_t connect_timeout_ms; /* the limit for one attempt to connect to one endpoint; default 2000 */
     /* These actor types are watched from the start. For other types, the first find asks the tracker and begins a
      * watch. The library answers later finds from its own snapshot, which the watch keeps current. */
     const char *const *cached_types;
@@ -92,8 +92,7 @@ typedef struct qvt_client_options {
     bool without_cache; /* every find asks the tracker */
     /* The client uses TLS if any of the next five is set. If the endpoints come from $QVT_ENDPOINTS, these variables
      * count as well: QVT_CLIENT_TLS=true, QVT_CLIENT_TLS_CA, _CERT, _KEY and _SERVER_NAME. Files are PEM and read once. */
-    const char *tls_authority_file;   /* the authorities that may sign the tracker's certificate; NULL: those that
-                                       * the system trusts */
+    const char *tls_authority_file;   /* the CAs that may sign the tracker's certificate; NULL: the system's CAs */
     const char *tls_certificate_file; /* shown to a tracker that asks for one; needs tls_key_file too */
     const char *tls_key_file;
     const char *tls_server_name; /* the name in the tracker's certificate; NULL: the endpoint's host */
@@ -128,8 +127,7 @@ typedef struct qvt_call_options {
     uint32_t timeout_ms; /* from now; 0: the client's default_timeout_ms */
     bool fail_fast;      /* true: the call fails with UNAVAILABLE when an attempt to connect fails; false: it waits
                           * for a connection until its deadline */
-    qvt_error *error;    /* receives how the call ended, also if OK; belongs to the caller; NULL: only the status is
-                          * returned */
+    qvt_error *error;    /* receives the outcome, even if OK; the caller owns it; NULL: only the status is returned */
     /* The W3C `traceparent` of the work that makes this call. The tracker logs it and keeps it with the change. Copied. NULL,
      * or a text that is not valid: none. */
     const char *traceparent;
@@ -140,7 +138,7 @@ typedef struct qvt_call_options {
         sizeof(qvt_call_options), 0, false, NULL, NULL                                                                 \
     }
 
-/* Makes a client and starts its thread. The client connects by itself, also if the tracker starts later. All options
+/* Makes a client and starts its thread. The client connects by itself, even if the tracker starts later. All options
  * are copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
  *   INVALID_ARGUMENT for a bad endpoint, cluster or size, NO_MEMORY, UNAVAILABLE without threads. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, qvt_error *error);

@@ -43,7 +43,7 @@ typedef struct qvt_find_request {
     const char *range;      /* the versions that may serve, such as "^2.1"; NULL: as the mode says */
     const char *actor_id;   /* decides the actor's home, and its version in a rollout */
     bool has_contract_fingerprint;
-    uint64_t contract_fingerprint; /* of the caller's contract; the mode STRICT compares it */
+    uint64_t contract_fingerprint; /* the fingerprint of the caller's contract; the mode STRICT compares it */
     qvt_compatibility mode;
     qvt_selector selector;
     bool explain;                     /* also list the silos that were ruled out, and why */
@@ -113,7 +113,7 @@ typedef struct qvt_dropped_silo {
 typedef struct qvt_home {
     uint64_t term;
     uint32_t slot;
-    bool is_moving; /* to another silo; messages wait until the move has ended */
+    bool is_moving; /* the slot is moving to another silo; messages wait until the move has ended */
     bool is_here;   /* the silo of this client holds the slot */
 } qvt_home;
 
@@ -121,8 +121,8 @@ typedef struct qvt_home {
 typedef struct qvt_find_result qvt_find_result;
 
 /* Finds the silos that can serve the request, best match first. *out is freed by the caller. If no silo is found, the
- * function returns OK, and the result says why. If a tracker goes away before it answers, the next one is asked, unless
- * the call has fail_fast. call may be NULL.
+ * function returns OK, and the result says why. If a tracker becomes unreachable before it answers, the library asks
+ * the next one, unless the call has fail_fast. call may be NULL.
  *
  * For an actor id of a type with homes, the result has only the silo that runs the actor. While the actor moves, the call
  * waits for the new silo. At its deadline, with fail_fast, or in a callback, it returns the old silo with is_moving.
@@ -173,7 +173,7 @@ QVT_API const qvt_home *qvt_find_result_home(const qvt_find_result *result);
 /* The position that the result shows, and how old it is. Borrowed. */
 QVT_API const qvt_answer *qvt_find_result_answer(const qvt_find_result *result);
 
-/* Frees the result. Any thread, also after the client is freed. NULL is fine. */
+/* Frees the result. Any thread, even after the client is freed. NULL is fine. */
 QVT_API void qvt_find_result_free(qvt_find_result *result);
 
 #ifdef __cplusplus

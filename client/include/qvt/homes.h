@@ -27,7 +27,7 @@ typedef struct qvt_homed_actor {
     const char *actor_type;
     const char *actor_id;
     uint64_t term; /* higher than the term of every earlier owner; storage can use it as a fence */
-    void *data;    /* of qvt_homes_options */
+    void *data;    /* the pointer from qvt_homes_options.data */
     void *object;  /* yours: restore sets it, and end frees it */
 } qvt_homed_actor;
 
@@ -41,7 +41,7 @@ typedef struct qvt_homed_state {
 /* A message, or a timer that fires. Borrowed. Made by the library; later versions may append members. */
 typedef struct qvt_homed_message {
     qvt_slice bytes;   /* not aligned; a NUL follows them. Empty for a timer */
-    void *context;     /* of qvt_silo_post; NULL for a timer, and for a message that came from another silo */
+    void *context;     /* as passed to qvt_silo_post; NULL for a timer, and for a message from another silo */
     const char *timer; /* the name of the timer; NULL for a message */
 } qvt_homed_message;
 
@@ -99,7 +99,7 @@ typedef struct qvt_returned_message {
     const char *actor_type;
     const char *actor_id;
     qvt_slice bytes;
-    void *context;                /* of qvt_silo_post; NULL for a message that came from another silo */
+    void *context;                /* as passed to qvt_silo_post; NULL for a message that came from another silo */
     const qvt_found_silo *holder; /* the silo that has the actor now; NULL: unknown, so the sender tries again later */
     bool has_travelled;           /* the target took it in a packet, and handles it if the move succeeds */
 } qvt_returned_message;
@@ -107,7 +107,7 @@ typedef struct qvt_returned_message {
 /* The steps of a slot's move. */
 typedef enum qvt_move_step {
     QVT_MOVE_BEGUN,    /* on the holder: it stops the actors; if the target did not answer, the end follows at once */
-    QVT_MOVE_PACKED,   /* they are saved, and their packets are being sent */
+    QVT_MOVE_PACKED,   /* the actors are saved, and their packets are being sent */
     QVT_MOVE_SENT,     /* the target has all packets; the holder asks the tracker for the release */
     QVT_MOVE_LEFT,     /* the end: another silo holds the slot */
     QVT_MOVE_STAYED,   /* the end: the move was given up, or its target is gone */
@@ -120,8 +120,8 @@ typedef struct qvt_move {
     qvt_move_step step;
     const char *actor_type;
     uint32_t slot;
-    uint64_t term;   /* of the target; it names the move */
-    uint32_t actors; /* of the slot */
+    uint64_t term;   /* the target's term, which names the move */
+    uint32_t actors; /* how many actors the slot has */
 } qvt_move;
 
 /* The slots of one type that a silo holds, and that are not moving away. Borrowed. Made by the library; later versions may
@@ -129,7 +129,7 @@ typedef struct qvt_move {
 typedef struct qvt_held_slots {
     const char *actor_type;
     const bool *is_held;    /* for each of the 1,024 slots */
-    int64_t lease_until_us; /* by CLOCK_MONOTONIC; after it, other silos may get them */
+    int64_t lease_until_us; /* the end of the lease by CLOCK_MONOTONIC; then other silos may get the slots */
 } qvt_held_slots;
 
 /* Slots that the silo got without packets. Borrowed. Made by the library; later versions may append members. */
@@ -143,29 +143,31 @@ typedef struct qvt_homes_options {
     uint32_t size;               /* sizeof this struct */
     const qvt_homed_type *types; /* none: those that the macros declare. The silo must have a version of each */
     size_t type_count;
-    /* Gets each message that handle does not get here, in order. If it has travelled, a repeat may double it. Runs inside
-     * qvt_silo_post or qvt_silo_work. NULL: such messages are dropped without notice. */
+    /* Gets each message that handle does not get here, in order. If a message has travelled, sending it again may
+     * deliver it twice. Runs inside qvt_silo_post or qvt_silo_work. NULL: such messages are dropped without notice. */
     void (*on_returned)(void *data, const qvt_returned_message *message);
-    /* Tells of each step of a move, before another process learns of it. May be NULL. Background thread. */
+    /* Called for each step of a move, before another process learns of it. May be NULL. Background thread. */
     void (*on_move)(void *data, const qvt_move *move);
     void *data;
-    const char *peer_listen;     /* "ADDR:PORT" where packets arrive; NULL: a free port on the silo's address */
-    uint32_t peer_port;          /* the port that other silos connect to; 0: the one that this silo listens on */
-    uint32_t max_waiting;        /* messages of one actor; default 4096 */
-    uint32_t call_timeout_ms;    /* a move that a call or its target holds up for so long is given up; default 10000 */
-    uint64_t max_slot_bytes;     /* of the packets of a slot; states beyond it are read from storage; default 256 MiB */
-    uint64_t max_arriving_bytes; /* of packets that wait here; further slots wait at their holders; default 1 GiB */
-    uint32_t
-        ping_timeout_ms; /* if the target of a move does not answer for so long, the move is given up; default 2000 */
-    /* Called for a type when its slots or the lease may have changed. The silo releases no slot before this has told that the
-     * slot is no longer held. May be NULL. Background thread. */
+    const char *peer_listen;  /* "ADDR:PORT" where packets arrive; NULL: a free port on the silo's address */
+    uint32_t peer_port;       /* the port that other silos connect to; 0: the one that this silo listens on */
+    uint32_t max_waiting;     /* how many messages may wait for one actor; default 4096 */
+    uint32_t call_timeout_ms; /* a move that a call or its target holds up for so long is given up; default 10000 */
+    /* The limit for the packets of one slot; states beyond it are read from storage; default 256 MiB. */
+    uint64_t max_slot_bytes;
+    /* The limit for all packets that wait here; further slots wait at their holders; default 1 GiB. */
+    uint64_t max_arriving_bytes;
+    /* If the target of a move does not answer for so long, the move is given up; default 2000. */
+    uint32_t ping_timeout_ms;
+    /* Called for a type when its slots or the lease may have changed. The silo releases a slot only after this callback
+     * has shown it as no longer held. May be NULL. Background thread. */
     void (*on_held)(void *data, const qvt_held_slots *held);
     /* A file that only this silo's processes use. It is made with its folders if it is missing, and locked until
      * qvt_silo_free. If another process has the lock, the silo takes it when it is free. The next process with this silo id
      * then proves that this one has ended, and its slots need not wait for the lease. NULL: none. */
     const char *lock_file;
-    /* Tells of slots that the silo got without packets, so their timers and waiting messages may be lost. Read your storage,
-     * and post a message to each actor that must run. A slot may be told more than once. After any status but OK, the
+    /* Gets the slots that came without packets, so their timers and waiting messages may be lost. Read your storage,
+     * and post a message to each actor that must run. A slot may be passed more than once. After any status but OK, the
      * call is repeated a second later. Runs inside qvt_silo_work, one call at a time, and may block. May be NULL. */
     qvt_status (*on_slots)(void *data, const qvt_unwoken_slots *slots);
     double weight; /* the size of this silo, 0.001 to 1000: with twice the weight it gets twice the load; default 1 */
@@ -193,7 +195,7 @@ typedef struct qvt_homes_options {
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of
  * handle and on_returned gets the message with its context, possibly before the function returns. This silo handles the
  * messages of one thread in order. While the actor moves, they wait. They are returned at once if this silo does not
- * hold the actor's slot, or has ended. Any thread, also inside the functions of an actor, until you call qvt_silo_free.
+ * hold the actor's slot, or has ended. Any thread, even inside the functions of an actor, until you call qvt_silo_free.
  *   NOT_FOUND if the type has no homes in this silo, INVALID_ARGUMENT for the id, RESOURCE_EXHAUSTED if max_waiting
  *   messages wait, FAILED_PRECONDITION in a process that was forked after the start, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id,
@@ -217,8 +219,7 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_homed_pack(qvt_homed_actor *actor, const q
 /* Sets the actor's timer of this name, or replaces it. handle gets it after delay_ms, and then every period_ms unless that
  * is 0. If the actor is busy or moving for several periods, the timer fires once for all of them. A timer travels with the
  * time that it has left. It is lost when the actor ends or its silo dies. Only a message starts the actor again
- * (on_slots). In
- * restore, set a timer only if state is NULL, or you replace the one that travelled.
+ * (on_slots). In restore, set a timer only if state is NULL, or you replace the one that travelled.
  *   INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_set_timer(qvt_homed_actor *actor, const char *name, uint32_t delay_ms,
                                                       uint32_t period_ms);
@@ -232,15 +233,15 @@ QVT_API void qvt_homed_retire(qvt_homed_actor *actor);
 /* The homed actors of a silo, now and since its start. */
 typedef struct qvt_homes_report {
     uint32_t size;           /* sizeof this struct, set by the caller */
-    uint32_t slots;          /* that the silo holds now, of all types */
-    uint32_t moving_slots;   /* that are moving away from it or to it now */
-    uint32_t actors;         /* that run here now */
-    uint64_t actors_left;    /* moved to other silos */
-    uint64_t actors_arrived; /* moved here */
-    uint64_t actors_saved;   /* were saved and ended here, because they retired or the silo ended */
-    uint64_t saves_failed;   /* also because storage had another etag */
+    uint32_t slots;          /* slots of all types that the silo holds now */
+    uint32_t moving_slots;   /* slots that are moving from or to the silo now */
+    uint32_t actors;         /* actors that run here now */
+    uint64_t actors_left;    /* actors that moved to other silos */
+    uint64_t actors_arrived; /* actors that moved here */
+    uint64_t actors_saved;   /* actors that were saved and ended here, because they retired or the silo ended */
+    uint64_t saves_failed;   /* includes the saves that failed because storage had another etag */
     uint64_t moves_stayed;   /* moves that ended with QVT_MOVE_STAYED */
-    uint64_t actors_unsaved; /* were ended without a save: it failed, or the lease or the deadline was over */
+    uint64_t actors_unsaved; /* actors that ended without a save: it failed, or the lease or the deadline was over */
     bool has_taker;          /* the silo holds slots, and another silo could take them now */
 } qvt_homes_report;
 

@@ -19,7 +19,7 @@
  * qvt_life_options.data points to must stay valid as long, which is up to you.
  *
  * Start the silo after fork or daemon, because a child has none of its threads. In a child, the parent's silo is ENDED.
- * The first function that reads its state or waits for it there logs why, also one that otherwise takes no lock. */
+ * The first function that reads its state or waits for it there logs why, even one that otherwise takes no lock. */
 #ifndef QVT_LIFE_H
 #define QVT_LIFE_H
 
@@ -62,14 +62,14 @@ QVT_API qvt_deactivation_reason qvt_deactivation_why(const qvt_deactivation *dea
 /* How far the end of the silo is, or how it went. Its layout is final. */
 typedef struct qvt_silo_report {
     qvt_phase phase;
-    uint32_t actors;      /* handed to deactivate so far */
-    uint32_t deactivated; /* deactivated and saved */
-    uint32_t failed;      /* could not be saved */
-    uint32_t unfinished;  /* not finished yet, or not before the deadline */
+    uint32_t actors;      /* actors that were handed to deactivate so far */
+    uint32_t deactivated; /* actors that were deactivated and saved */
+    uint32_t failed;      /* actors that could not be saved */
+    uint32_t unfinished;  /* deactivations that are not finished yet, or missed the deadline */
     bool is_superseded;   /* another process took the silo id */
     bool is_late;         /* the deadline passed, or a second signal came, before all was done */
     bool is_unregistered; /* the silo is unregistered at the tracker */
-    uint32_t took_ms;     /* since the silo was told to stop */
+    uint32_t took_ms;     /* the time since the silo was told to stop */
 } qvt_silo_report;
 
 typedef enum qvt_lease_lost {
@@ -91,9 +91,9 @@ typedef struct qvt_life_options {
     uint32_t start_timeout_ms;      /* how long qvt_silo_start waits until the silo is ACTIVE; default 5000 */
     void (*on_warm_up)(void *data); /* called while the silo is JOINING; may be NULL */
     qvt_deactivate *deactivate;     /* NULL: the silo does not wait for actors */
-    void (*on_progress)(void *data, const qvt_silo_report *report); /* called for each phase and each actor; may be
-                                                                     * NULL */
-    void (*on_end)(void *data, const qvt_silo_report *report);      /* the last callback, called once; may be NULL */
+    /* Called for each phase and each actor; may be NULL. */
+    void (*on_progress)(void *data, const qvt_silo_report *report);
+    void (*on_end)(void *data, const qvt_silo_report *report); /* the last callback, called once; may be NULL */
     void *data;
     const struct qvt_homes_options *homes; /* for actor types with homes (qvt/homes.h); NULL: the defaults */
 } qvt_life_options;

@@ -9,7 +9,10 @@
  *   {
  *       // activity is that of qvt_life_options. deactivate gets only the actors that are in it
  *       qvt_status status = qvt_activity_actor(&actor->handle, activity, type, id);
- *       return status != QVT_OK ? status : qvt_mailbox_new(&actor->mailbox, 1024, actor->handle);
+ *       if (status != QVT_OK) {
+ *           return status;
+ *       }
+ *       return qvt_mailbox_new(&actor->mailbox, 1024, actor->handle);
  *   }
  *
  *   // If the actor's state cannot be loaded, count a failed call: qvt_actor_note_call(actor->handle, took_us, true)
@@ -83,12 +86,12 @@ typedef struct qvt_mailbox qvt_mailbox;
  * outlive the mailbox. NULL: nothing is counted. INVALID_ARGUMENT, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_mailbox_new(qvt_mailbox **out, uint32_t capacity, qvt_actor *actor);
 
-/* Frees the mailbox, but not the messages in it. NULL is fine. No thread may be inside a call of it: a sender may still be
- * when its message was handled already. */
+/* Frees the mailbox, but not the messages in it. NULL is fine. No thread may be inside a function of the mailbox. A
+ * sender may still be inside one after its message was handled. */
 QVT_API void qvt_mailbox_free(qvt_mailbox *mailbox);
 
 /* Puts a message, which must not be NULL. Messages of one sender stay in order. If *was_empty is true, no message waited.
- * A receiver that sleeps only when qvt_mailbox_take says NOT_FOUND must then be woken. was_empty is true also while a
+ * A receiver that sleeps only when qvt_mailbox_take says NOT_FOUND must then be woken. was_empty is true even while a
  * receiver handles the last message, so a pool of threads uses qvt_mailbox_post instead. was_empty may be NULL. Any
  * thread.
  *   RESOURCE_EXHAUSTED: the mailbox is full, and the sender must hold back.
@@ -124,7 +127,7 @@ typedef enum qvt_mailbox_next {
     QVT_MAILBOX_CLOSED /* closed, and every message is handled. Nobody schedules it until qvt_mailbox_reopen */
 } qvt_mailbox_next;
 
-/* Ends the turn of the worker that the mailbox was scheduled for. The worker may leave at any time, also while messages
+/* Ends the turn of the worker that the mailbox was scheduled for. The worker may leave at any time, even while messages
  * wait. */
 QVT_API QVT_MUST_CHECK qvt_mailbox_next qvt_mailbox_leave(qvt_mailbox *mailbox);
 

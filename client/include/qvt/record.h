@@ -54,10 +54,10 @@ typedef struct qvt_silo_info {
     const char *build_id;
     uint64_t deploy_epoch;
     int64_t registered_at_us; /* since 1970 */
-    uint64_t mod_revision;    /* of the record's last change */
+    uint64_t mod_revision;    /* the revision of the record's last change */
     const char *etag;
     uint32_t peer_port;           /* where other silos send it actors; 0: it has no types with homes */
-    const char *peer_certificate; /* by which they recognise it */
+    const char *peer_certificate; /* other silos recognise the silo by this certificate */
     const char *service;          /* "": it names none */
 } qvt_silo_info;
 

@@ -154,7 +154,8 @@ QVT_API void qvt_client_note_method(qvt_client *client, const char *actor_type, 
 /* Counts many calls at once whose latency is not known, as qvt_client_note_call counts one. Any thread. */
 QVT_API void qvt_client_note_calls(qvt_client *client, const char *actor_type, uint64_t succeeded, uint64_t failed);
 
-/* Sends the next heartbeat now, unless one is under way. Its answer tells of a drain. Does not wait. Any thread. */
+/* Sends the next heartbeat now, unless one is under way. Its answer says whether the silo drains. Does not wait. Any
+ * thread. */
 QVT_API void qvt_client_heartbeat(qvt_client *client);
 
 /* Writes the version at which this process serves an actor type, as registered. Does not use the network. Writes at
@@ -171,9 +172,8 @@ typedef struct qvt_registration {
     uint64_t incarnation;        /* 0: never registered */
     uint32_t lease_ttl_ms;       /* the lease time that the tracker gave */
     uint32_t lease_remaining_ms; /* the rest of the lease when the tracker last confirmed it */
-    uint32_t registrations;      /* how often the tracker accepted the silo, also when the library registered it
-                                  * again */
-    uint32_t renewals;           /* how often it renewed the lease */
+    uint32_t registrations;      /* how often the tracker accepted the silo, including the library's own repeats */
+    uint32_t renewals;           /* how often the tracker renewed the lease */
     bool is_lease_held;          /* changes with qvt_client_options.on_lease_lost and on_lease_held */
 } qvt_registration;
 

@@ -28,8 +28,8 @@ typedef struct qvt_watch qvt_watch;
 /* The beginning of a walk. Made by the library; later versions may append members. */
 typedef struct qvt_watch_reset {
     qvt_position position; /* the records of the walk are at least as new as this */
-    /* The store is another one than before: its records were lost or replaced. Living silos register again within their
-     * lease time. Until then, your old records may be better than the new ones. */
+    /* The tracker has a new store: its records were lost or replaced. Living silos register again within their lease
+     * time. Until then, your old records may be better than the new ones. */
     bool is_new_store;
 } qvt_watch_reset;
 
@@ -47,8 +47,9 @@ typedef struct qvt_watch_options {
     const char *const *silo_id_prefixes;
     size_t silo_id_prefix_count;
     const qvt_position *resume_after; /* go on after this position; NULL: begin with a walk */
-    uint32_t silence_ms;       /* if no message comes for this time, the library makes a new connection. Default 15000;
-                          * should be above 4000, because the tracker sends a message at least every 4 s. 0: never */
+    /* If no message comes for this time, the library makes a new connection. Default 15000; should be above 4000,
+     * because the tracker sends a message at least every 4 s. 0: never. */
+    uint32_t silence_ms;
     bool acknowledges_by_hand; /* true: only qvt_watch_acknowledge acknowledges; false: the library acknowledges a
                                 * message when its callback has returned */
 
