@@ -77,5 +77,5 @@ qvt_status qvt_client_new(qvt_client **out, const qvt_client_options *options, q
     qvt_error_clear(&why);
 
     const qvt_status status = client_new(out, options, open_link, &why);
-    return log_unless_taken(options, "client not made", status, &why, error);
+    return pass_or_log_error(options, "client not made", status, &why, error);
 }

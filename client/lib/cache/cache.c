@@ -430,7 +430,7 @@ static bool keep_query(struct cache *cache, struct cached_query *query)
     return true;
 }
 
-void cache_note(struct cached_query *query)
+void cache_add_query(struct cached_query *query)
 {
     struct cache *cache = query->cache;
     const char *actor_type = query->request.actor_type;

@@ -122,7 +122,7 @@ struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_reques
 /* Posts the find to the loop thread, which watches its type and prepares it. It counts as demand only if it was answered here,
  * because the tracker counts the finds that it answers. Does nothing if memory is out or too many finds are waiting; a later
  * find is then posted instead. */
-void cache_tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered);
+void cache_post_query(struct cache *cache, const qvt_find_request *request, bool is_answered);
 
 /* A silo from the snapshot, with one reference. Sets *answer to the snapshot's position and age. NULL: the snapshot
  * does not have the silo. */
@@ -147,7 +147,7 @@ void cache_unpublish(struct cache *cache);
 
 /* Takes over a query, and watches its actor type. If the query is new, the cache prepares its answer. Otherwise
  * the cache adds the query's count to the equal query that it has. */
-void cache_note(struct cached_query *query);
+void cache_add_query(struct cached_query *query);
 
 /* Tells the tracker how often each query was asked, and forgets those that nobody asks any more. */
 void cache_report(struct cache *cache);

@@ -3,38 +3,38 @@
 #include <stdlib.h>
 #include <string.h>
 
-qvt_status cached_service_new(struct cached_service **out, const char *name, const struct told_service *told)
+qvt_status cached_service_new(struct cached_service **out, const char *name, const struct watched_service *watched)
 {
     const size_t name_size = strlen(name) + 1;
     struct cached_service *service =
-        calloc(1, sizeof *service + told->build_count * sizeof service->builds[0] + name_size);
+        calloc(1, sizeof *service + watched->build_count * sizeof service->builds[0] + name_size);
     if (service == NULL) {
         return QVT_NO_MEMORY;
     }
 
     list_init(&service->adopting);
     atomic_init(&service->refs, 1);
-    service->name = memcpy(service->builds + told->build_count, name, name_size);
+    service->name = memcpy(service->builds + watched->build_count, name, name_size);
     service->unlisted =
         (struct placement_build){.service = service, .trust = PLACEMENT_UNLISTED, .standing = STANDING_UNTRIED};
-    service->rollout = told->rollout;
-    service->target = told->target;
-    service->count = told->build_count;
+    service->rollout = watched->rollout;
+    service->target = watched->target;
+    service->count = watched->build_count;
 
-    for (uint32_t i = 0; i < told->build_count; i++) {
-        const struct told_build *build = &told->builds[i];
+    for (uint32_t i = 0; i < watched->build_count; i++) {
+        const struct watched_build *build = &watched->builds[i];
         if (build->is_unnamed) {
             service->unnamed = &service->builds[i];
         }
         service->builds[i].key = build->key;
         service->builds[i].placement = (struct placement_build){
             .service = service,
-            .slot_order = told->slot_order,
+            .slot_order = watched->slot_order,
             .first_rank = build->first_rank,
             .slots = build->slots,
             .trust = i,
             .standing = (enum proto_standing)build->standing,
-            .is_target = told->rollout != 0 && told->target == build->key,
+            .is_target = watched->rollout != 0 && watched->target == build->key,
             .lacks_states = build->lacks_states,
             .is_unnamed = build->is_unnamed,
         };

@@ -27,7 +27,7 @@ struct cached_service {
 
 /* A copy with one reference. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status cached_service_new(struct cached_service **out, const char *name,
-                                             const struct told_service *told);
+                                             const struct watched_service *watched);
 
 /* What the service says of the build with this key. It lives as long as the service. */
 const struct placement_build *cached_service_build(const struct cached_service *service, uint64_t key);

@@ -155,7 +155,7 @@ static void on_record(void *data, const qvt_record *record)
     }
 }
 
-static void on_state(void *data, const struct told_state *state)
+static void on_state(void *data, const struct watched_state *state)
 {
     struct feed *feed = data;
     if (!feed->is_broken) {
@@ -228,7 +228,7 @@ static void on_change(void *data, const qvt_change *change)
     struct feed *feed = data;
     for (size_t i = 0; i < change->put_count && !feed->is_broken; i++) {
         break_on_error(feed, mirror_put(feed->mirror, &change->puts[i]));
-        lease_see(&feed->cache->client->registration.lease, change->puts[i].silo);
+        lease_on_silo_record(&feed->cache->client->registration.lease, change->puts[i].silo);
     }
     for (size_t i = 0; i < change->delete_count; i++) {
         mirror_remove(feed->mirror, &change->deletes[i]);

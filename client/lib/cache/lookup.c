@@ -89,10 +89,10 @@ static void on_query_posted(struct job *job)
 {
     struct cached_query *query = LIST_ENTRY(job, struct cached_query, posting);
     atomic_fetch_sub_explicit(&query->cache->posted_queries, 1, memory_order_relaxed);
-    cache_note(query);
+    cache_add_query(query);
 }
 
-void cache_tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered)
+void cache_post_query(struct cache *cache, const qvt_find_request *request, bool is_answered)
 {
     struct cached_query *query = NULL;
     if (atomic_fetch_add_explicit(&cache->posted_queries, 1, memory_order_relaxed) < POSTED_QUERIES_MAX) {
@@ -120,14 +120,14 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
 
     struct type_table *table = cache_borrow_table(cache, request, &answer);
     if (table == NULL) {
-        cache_tell_loop(cache, request, false);
+        cache_post_query(cache, request, false);
         return false;
     }
 
     qvt_status status = found_answer(&found, table, request, error);
     type_table_unref(table);
     if (status == QVT_OK) {
-        cache_tell_loop(cache, request, true);
+        cache_post_query(cache, request, true);
         status = result_new(out, found, &answer);
     }
     if (status == QVT_OK && found->verdicts != NULL) {

@@ -278,9 +278,9 @@ static void set_state(struct mirror *mirror, const char *actor_type, struct roll
     set_dirty(mirror, type);
 }
 
-static qvt_status put_homes(struct mirror *mirror, const struct told_state *told)
+static qvt_status put_homes(struct mirror *mirror, const struct watched_state *watched)
 {
-    struct mirror_type *type = mirror_type(mirror, told->actor_type);
+    struct mirror_type *type = mirror_type(mirror, watched->actor_type);
     if (type == NULL) {
         return QVT_OK;
     }
@@ -292,7 +292,8 @@ static qvt_status put_homes(struct mirror *mirror, const struct told_state *told
         }
     }
 
-    memcpy(&type->slots[(size_t)told->block * HOME_BLOCK_SLOTS], told->slots, HOME_BLOCK_SLOTS * sizeof *told->slots);
+    memcpy(&type->slots[(size_t)watched->block * HOME_BLOCK_SLOTS], watched->slots,
+           HOME_BLOCK_SLOTS * sizeof *watched->slots);
     set_dirty(mirror, type);
     return QVT_OK;
 }
@@ -373,11 +374,11 @@ static void remove_service(struct mirror *mirror, const char *name)
     }
 }
 
-static qvt_status put_service(struct mirror *mirror, const struct told_state *told)
+static qvt_status put_service(struct mirror *mirror, const struct watched_state *watched)
 {
     struct cached_service *service;
-    remove_service(mirror, told->actor_type);
-    QVT_TRY(cached_service_new(&service, told->actor_type, told->service));
+    remove_service(mirror, watched->actor_type);
+    QVT_TRY(cached_service_new(&service, watched->actor_type, watched->service));
     if (table_add_named(&mirror->services, service->name, service) != QVT_OK) {
         free_service(service);
         return QVT_NO_MEMORY;
@@ -394,29 +395,29 @@ static qvt_status put_service(struct mirror *mirror, const struct told_state *to
 
 static bool has_number(const void *item, const void *number)
 {
-    return ((const struct told_rollout *)item)->number == *(const uint64_t *)number;
+    return ((const struct watched_rollout *)item)->number == *(const uint64_t *)number;
 }
 
-static struct told_rollout *find_rollout(const struct mirror *mirror, uint64_t number)
+static struct watched_rollout *find_rollout(const struct mirror *mirror, uint64_t number)
 {
     return table_find(&mirror->rollouts, number, has_number, &number);
 }
 
 /* The mirror keeps only open rollouts, so kept is NULL for the others. */
-static bool is_rollout_unchanged(const struct told_rollout *kept, const struct told_rollout *told)
+static bool is_rollout_unchanged(const struct watched_rollout *kept, const struct watched_rollout *watched)
 {
     if (kept == NULL) {
-        return !told->is_open;
+        return !watched->is_open;
     }
-    return told->is_open && told->is_one_way == kept->is_one_way && told->is_for_testers == kept->is_for_testers &&
-           strcmp(told->tester_token, kept->tester_token) == 0;
+    return watched->is_open && watched->is_one_way == kept->is_one_way &&
+           watched->is_for_testers == kept->is_for_testers && strcmp(watched->tester_token, kept->tester_token) == 0;
 }
 
 /* Most changes of a rollout are notes, which need no new tables. */
-static qvt_status put_rollout(struct mirror *mirror, const struct told_rollout *told)
+static qvt_status put_rollout(struct mirror *mirror, const struct watched_rollout *watched)
 {
-    struct told_rollout *kept = find_rollout(mirror, told->number);
-    if (is_rollout_unchanged(kept, told)) {
+    struct watched_rollout *kept = find_rollout(mirror, watched->number);
+    if (is_rollout_unchanged(kept, watched)) {
         return QVT_OK;
     }
 
@@ -426,7 +427,7 @@ static qvt_status put_rollout(struct mirror *mirror, const struct told_rollout *
         free(kept);
     }
 
-    if (told->is_open) {
+    if (watched->is_open) {
         if (table_reserve(&mirror->rollouts, 1) != QVT_OK) {
             return QVT_NO_MEMORY;
         }
@@ -434,7 +435,7 @@ static qvt_status put_rollout(struct mirror *mirror, const struct told_rollout *
         if (kept == NULL) {
             return QVT_NO_MEMORY;
         }
-        *kept = *told;
+        *kept = *watched;
         table_add(&mirror->rollouts, kept->number, kept);
     }
     return QVT_OK;
@@ -456,7 +457,7 @@ static void add_rollouts(const struct mirror *mirror, struct type_table *table)
         table->max_load = max_load_of(mirror, "");
     }
 
-    const struct told_rollout *open = NULL;
+    const struct watched_rollout *open = NULL;
     if (placement_has_rollout(state)) {
         open = find_rollout(mirror, state->rollout);
     }
@@ -559,21 +560,21 @@ void mirror_take_lost(struct mirror *mirror, struct mirror *earlier)
 
 /* ---- records and tables ---- */
 
-qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told)
+qvt_status mirror_put_state(struct mirror *mirror, const struct watched_state *watched)
 {
     struct rollout_state *state;
-    if (told->of_rollout.number != 0) {
-        return put_rollout(mirror, &told->of_rollout);
+    if (watched->of_rollout.number != 0) {
+        return put_rollout(mirror, &watched->of_rollout);
     }
-    if (told->service != NULL) {
-        return put_service(mirror, told);
+    if (watched->service != NULL) {
+        return put_service(mirror, watched);
     }
-    if (told->slots != NULL) {
-        return put_homes(mirror, told);
+    if (watched->slots != NULL) {
+        return put_homes(mirror, watched);
     }
 
-    QVT_TRY(rollout_state_new(&state, told));
-    set_state(mirror, told->actor_type, state);
+    QVT_TRY(rollout_state_new(&state, watched));
+    set_state(mirror, watched->actor_type, state);
     return QVT_OK;
 }
 

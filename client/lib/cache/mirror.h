@@ -26,7 +26,7 @@ struct mirror {
     struct table silos;
     struct table policies;
     struct table services;
-    struct table rollouts; /* the open ones, each a struct told_rollout */
+    struct table rollouts; /* the open ones, each a struct watched_rollout */
     struct list adopters;  /* the services that count silos without a service as a build */
     struct table types;
     struct list dirty;
@@ -54,7 +54,7 @@ QVT_MUST_CHECK qvt_status mirror_put(struct mirror *mirror, const qvt_record *re
 void mirror_remove(struct mirror *mirror, const qvt_record_key *key);
 
 /* Copies a service, a rollout, the state of an actor type, or a block of its homes. Ignores types that are not watched. NO_MEMORY, as above. */
-QVT_MUST_CHECK qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told);
+QVT_MUST_CHECK qvt_status mirror_put_state(struct mirror *mirror, const struct watched_state *watched);
 
 /* Moves the silos of `earlier` that the mirror lacks into it. If there are any, it also moves the policies, services, states
  * and homes that it lacks, because finds must judge these silos as before. Later changes replace them as usual. A record

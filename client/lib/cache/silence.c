@@ -26,7 +26,7 @@ static struct silence *entry_for(struct silences *silences, uint64_t incarnation
     return found;
 }
 
-void silence_note(struct silences *silences, uint64_t incarnation)
+void silence_record(struct silences *silences, uint64_t incarnation)
 {
     const int64_t until_us = monotonic_us() + LASTS_US;
     struct silence *silence;
@@ -44,7 +44,7 @@ void silence_note(struct silences *silences, uint64_t incarnation)
 void qvt_client_note_silence(qvt_client *client, uint64_t incarnation)
 {
     if (incarnation != 0) {
-        silence_note(&client->silences, incarnation);
+        silence_record(&client->silences, incarnation);
     }
 }
 

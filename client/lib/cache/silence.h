@@ -25,7 +25,7 @@ static inline bool silence_is_known(const struct silences *silences)
 }
 
 /* The silo with this incarnation is silent from now on. Any thread. */
-void silence_note(struct silences *silences, uint64_t incarnation);
+void silence_record(struct silences *silences, uint64_t incarnation);
 
 /* How many silos to ask for, so that the request's limit can be met without the silent ones. An explained find keeps its limit,
  * because it lists each silo that the limit ruled out. */

@@ -34,14 +34,14 @@ static const struct semver *keep_version(struct state_room *room, qvt_slice text
     return room->next++;
 }
 
-qvt_status rollout_state_new(struct rollout_state **out, const struct told_state *told)
+qvt_status rollout_state_new(struct rollout_state **out, const struct watched_state *watched)
 {
-    const qvt_slice current = qvt_slice_text(told->current_version);
-    const qvt_slice target = qvt_slice_text(told->target_version);
-    const size_t versions = told->rolled_back_count + 2;
+    const qvt_slice current = qvt_slice_text(watched->current_version);
+    const qvt_slice target = qvt_slice_text(watched->target_version);
+    const size_t versions = watched->rolled_back_count + 2;
     size_t texts_size = current.len + target.len;
-    for (size_t i = 0; i < told->rolled_back_count; i++) {
-        texts_size += told->rolled_back[i].len;
+    for (size_t i = 0; i < watched->rolled_back_count; i++) {
+        texts_size += watched->rolled_back[i].len;
     }
 
     struct rollout_state *state = calloc(1, sizeof *state + versions * sizeof state->versions[0] + texts_size);
@@ -54,15 +54,15 @@ qvt_status rollout_state_new(struct rollout_state **out, const struct told_state
     state->placement = (struct placement_state){
         .current = keep_version(&room, current),
         .target = keep_version(&room, target),
-        .basis_points = told->basis_points,
-        .state_floor = told->state_floor,
-        .rollout = told->rollout,
-        .overflows = told->overflows,
+        .basis_points = watched->basis_points,
+        .state_floor = watched->state_floor,
+        .rollout = watched->rollout,
+        .overflows = watched->overflows,
     };
 
     state->placement.rolled_back = room.next;
-    for (size_t i = 0; i < told->rolled_back_count; i++) {
-        if (keep_version(&room, told->rolled_back[i]) != NULL) {
+    for (size_t i = 0; i < watched->rolled_back_count; i++) {
+        if (keep_version(&room, watched->rolled_back[i]) != NULL) {
             state->placement.rolled_back_count++;
         }
     }

@@ -23,7 +23,7 @@ struct rollout_state {
 };
 
 /* A copy with one reference. Versions that cannot be parsed are left out. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_state_new(struct rollout_state **out, const struct told_state *told);
+QVT_MUST_CHECK qvt_status rollout_state_new(struct rollout_state **out, const struct watched_state *watched);
 
 struct rollout_state *rollout_state_ref(struct rollout_state *state); /* NULL is fine, here and below */
 void rollout_state_unref(struct rollout_state *state);                /* any thread */

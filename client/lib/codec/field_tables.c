@@ -201,23 +201,23 @@ static const struct bind_row setting_rows[] = {
 const struct bind_table setting_fields = {TABLE(qvt_setting, setting_rows)};
 
 static const struct bind_row build_rows[] = {
-    {BUILD_FIELD_KEY, MEMBER(struct told_build, FIXED64, key)},
-    {BUILD_FIELD_STANDING, MEMBER(struct told_build, ENUM, standing), .last = STANDING_REJECTED},
-    {BUILD_FIELD_FIRST_RANK, MEMBER(struct told_build, UINT32, first_rank)},
-    {BUILD_FIELD_SLOTS, MEMBER(struct told_build, UINT32, slots)},
-    {BUILD_FIELD_UNNAMED, MEMBER(struct told_build, BOOL, is_unnamed)},
-    {BUILD_FIELD_LACKS_STATES, MEMBER(struct told_build, BOOL, lacks_states)},
+    {BUILD_FIELD_KEY, MEMBER(struct watched_build, FIXED64, key)},
+    {BUILD_FIELD_STANDING, MEMBER(struct watched_build, ENUM, standing), .last = STANDING_REJECTED},
+    {BUILD_FIELD_FIRST_RANK, MEMBER(struct watched_build, UINT32, first_rank)},
+    {BUILD_FIELD_SLOTS, MEMBER(struct watched_build, UINT32, slots)},
+    {BUILD_FIELD_UNNAMED, MEMBER(struct watched_build, BOOL, is_unnamed)},
+    {BUILD_FIELD_LACKS_STATES, MEMBER(struct watched_build, BOOL, lacks_states)},
 };
-static const struct bind_table build_fields = {TABLE(struct told_build, build_rows)};
+static const struct bind_table build_fields = {TABLE(struct watched_build, build_rows)};
 
 static const struct bind_row service_rows[] = {
     {SERVICE_FIELD_BUILDS, .kind = BIND_LIST, .nested = &build_fields,
-     .offset = ARRAY_OFFSET(struct told_service, builds, build_count)},
-    {SERVICE_FIELD_ROLLOUT, MEMBER(struct told_service, UINT64, rollout)},
-    {SERVICE_FIELD_TARGET, MEMBER(struct told_service, FIXED64, target)},
-    {SERVICE_FIELD_SLOT_ORDER, MEMBER(struct told_service, UINT64, slot_order)},
+     .offset = ARRAY_OFFSET(struct watched_service, builds, build_count)},
+    {SERVICE_FIELD_ROLLOUT, MEMBER(struct watched_service, UINT64, rollout)},
+    {SERVICE_FIELD_TARGET, MEMBER(struct watched_service, FIXED64, target)},
+    {SERVICE_FIELD_SLOT_ORDER, MEMBER(struct watched_service, UINT64, slot_order)},
 };
-const struct bind_table service_fields = {TABLE(struct told_service, service_rows)};
+const struct bind_table service_fields = {TABLE(struct watched_service, service_rows)};
 
 static const struct bind_row record_key_rows[] = {
     {RECORD_KEY_FIELD_KIND, MEMBER(qvt_record_key, ENUM, kind), .last = QVT_RECORD_SERVICE},

@@ -55,11 +55,11 @@ static bool decode_policy(pb_istream_t *stream, qvt_policy *out)
     return binder_merge(stream, &policy_fields, out);
 }
 
-static bool decode_state(pb_istream_t *stream, struct told_state *out)
+static bool decode_state(pb_istream_t *stream, struct watched_state *out)
 {
     struct decode_list rolled_back = {.count = 0};
     void *array;
-    *out = (struct told_state){.current_version = "", .target_version = ""};
+    *out = (struct watched_state){.current_version = "", .target_version = ""};
     quark_version_v1_ActorTypeState state = quark_version_v1_ActorTypeState_init_zero;
     state.current_version = decode_text(&out->current_version);
     state.target_version = decode_text(&out->target_version);
@@ -81,18 +81,18 @@ static bool decode_state(pb_istream_t *stream, struct told_state *out)
     return true;
 }
 
-static bool decode_homes(pb_istream_t *stream, struct told_state *out)
+static bool decode_homes(pb_istream_t *stream, struct watched_state *out)
 {
     const qvt_slice block = rest_of(stream);
     struct home_slot *slots = decode_alloc(stream, HOME_BLOCK_SLOTS * sizeof *slots);
-    *out = (struct told_state){.slots = slots, .encoded = block};
+    *out = (struct watched_state){.slots = slots, .encoded = block};
     return slots != NULL && home_block_read(block, slots) && pb_read(stream, NULL, block.len);
 }
 
-static bool decode_service(pb_istream_t *stream, struct told_state *out)
+static bool decode_service(pb_istream_t *stream, struct watched_state *out)
 {
-    struct told_service *service = decode_alloc(stream, sizeof *service);
-    *out = (struct told_state){.service = service};
+    struct watched_service *service = decode_alloc(stream, sizeof *service);
+    *out = (struct watched_state){.service = service};
     return service != NULL && binder_decode(stream, &service_fields, service);
 }
 
@@ -109,7 +109,7 @@ static struct wire_field first_field(qvt_slice message, uint32_t number)
 }
 
 /* nanopb skips the rollout of a record. Proxies put the token into their commands, so only hex digits pass. */
-static bool read_rollout(qvt_slice record, struct told_rollout *out)
+static bool read_rollout(qvt_slice record, struct watched_rollout *out)
 {
     const qvt_slice encoded = first_field(record, RECORD_FIELD_ROLLOUT).bytes;
     const qvt_slice first_step = first_field(encoded, ROLLOUT_FIELD_STEPS).bytes;
@@ -120,7 +120,7 @@ static bool read_rollout(qvt_slice record, struct told_rollout *out)
     }
 
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout[ROLLOUT_FIELD_STATE].value;
-    *out = (struct told_rollout){
+    *out = (struct watched_rollout){
         .number = rollout[ROLLOUT_FIELD_NUMBER].value,
         .is_open = rollout_is_open(state),
         .is_one_way = rollout[ROLLOUT_FIELD_ONE_WAY].value != 0,
@@ -138,7 +138,7 @@ static bool read_rollout(qvt_slice record, struct told_rollout *out)
 
 struct record_reader {
     qvt_record *record;
-    struct told_state state;
+    struct watched_state state;
     bool has_state;
 };
 
@@ -330,7 +330,7 @@ qvt_status watch_message_decode(struct watch_message *out, qvt_slice wire, struc
     response.cb_event = decode_each(read_event, &reader);
     QVT_TRY(decode_message(wire, arena, quark_version_v1_WatchResponse_fields, &response, error));
 
-    if (decode_list_flatten(&reader.states, arena, sizeof(struct told_state), &states) != QVT_OK) {
+    if (decode_list_flatten(&reader.states, arena, sizeof(struct watched_state), &states) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a message");
     }
     out->states = states;

@@ -10,7 +10,7 @@
 #include "rules/rollouts/rollout_plan.h"
 
 /* What finds need of a Build and of a Service. */
-struct told_build {
+struct watched_build {
     uint64_t key;
     uint32_t standing;
     uint32_t first_rank;
@@ -18,8 +18,8 @@ struct told_build {
     bool lacks_states;
     bool is_unnamed;
 };
-struct told_service {
-    const struct told_build *builds;
+struct watched_service {
+    const struct watched_build *builds;
     size_t build_count;
     uint64_t rollout;
     uint64_t target;
@@ -27,7 +27,7 @@ struct told_service {
 };
 
 /* What proxies need of a Rollout. */
-struct told_rollout {
+struct watched_rollout {
     uint64_t number;
     bool is_open;
     bool is_one_way;
@@ -37,11 +37,11 @@ struct told_rollout {
 
 /* A Service, a Rollout, or a record about an actor type: one HomeBlock, or its ActorTypeState. Only the library uses these records. They are not
  * part of qvt_record, because programs read arrays of that struct, so it cannot grow. All pointers are borrowed. */
-struct told_state {
-    const char *actor_type;             /* or the name of the service */
-    const struct told_service *service; /* NULL: the record is about an actor type */
-    const struct home_slot *slots;      /* the HomeBlock's slots; NULL: the record is no HomeBlock */
-    qvt_slice encoded;                  /* the HomeBlock; may be empty if it has no links */
+struct watched_state {
+    const char *actor_type;                /* or the name of the service */
+    const struct watched_service *service; /* NULL: the record is about an actor type */
+    const struct home_slot *slots;         /* the HomeBlock's slots; NULL: the record is no HomeBlock */
+    qvt_slice encoded;                     /* the HomeBlock; may be empty if it has no links */
     uint32_t block;
     const char *current_version; /* "": not set */
     const char *target_version;  /* "": not set */
@@ -51,7 +51,7 @@ struct told_state {
     uint32_t basis_points;
     uint32_t state_floor;
     bool overflows;
-    struct told_rollout of_rollout; /* if it has a number, the record is a Rollout, and nothing else is set */
+    struct watched_rollout of_rollout; /* if it has a number, the record is a Rollout, and nothing else is set */
 };
 
 /* One message of the tracker; texts and arrays are in the arena it was decoded into. */
@@ -72,7 +72,7 @@ struct watch_message {
     qvt_record record;
     qvt_record_key removed;
     qvt_change change;
-    const struct told_state *states; /* the records about services and actor types in `record` or `change` */
+    const struct watched_state *states; /* the records about services and actor types in `record` or `change` */
     size_t state_count;
 };
 
@@ -80,7 +80,7 @@ struct watch_message {
 QVT_MUST_CHECK qvt_status watch_message_decode(struct watch_message *out, qvt_slice wire, struct arena *arena,
                                                qvt_error *error);
 
-/* Decodes a Change from a stream that ends with it, and appends each struct told_state in it to the list. False: the stream
+/* Decodes a Change from a stream that ends with it, and appends each struct watched_state in it to the list. False: the stream
  * has the error. */
 bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *states);
 

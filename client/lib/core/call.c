@@ -52,7 +52,7 @@ qvt_status call_begin(struct call *call, qvt_client *client, const qvt_call_opti
 
 qvt_status call_finish(struct call *call)
 {
-    client_note_error(call->client, call->error);
+    client_record_error(call->client, call->error);
     return call->error->status;
 }
 

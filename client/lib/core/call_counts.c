@@ -124,7 +124,7 @@ struct call_type *call_counts_next(struct call_counts *counts, const struct call
 
 /* ---- counting ---- */
 
-void call_type_note(struct call_type *type, uint64_t latency_us, bool failed)
+void call_type_add(struct call_type *type, uint64_t latency_us, bool failed)
 {
     if (mine.stripe == 0) {
         mine.stripe = 1 + atomic_fetch_add(&callers, 1) % CALL_STRIPES;
@@ -139,15 +139,15 @@ void call_type_note(struct call_type *type, uint64_t latency_us, bool failed)
     }
 }
 
-void call_counts_note(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed)
+void call_counts_add(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed)
 {
     struct call_type *type = call_counts_type(counts, actor_type);
     if (type != NULL) {
-        call_type_note(type, latency_us, failed);
+        call_type_add(type, latency_us, failed);
     }
 }
 
-void call_counts_note_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed)
+void call_counts_add_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed)
 {
     struct call_type *type = call_counts_type(counts, actor_type);
     if (type != NULL) {

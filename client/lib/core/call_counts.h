@@ -106,13 +106,13 @@ static inline bool call_is_overdue(const struct call_counts *counts, uint64_t la
 }
 
 /* Counts one call. */
-void call_type_note(struct call_type *type, uint64_t latency_us, bool failed);
+void call_type_add(struct call_type *type, uint64_t latency_us, bool failed);
 
-/* As call_type_note, by the name of the type. The call is lost if memory is out. */
-void call_counts_note(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed);
+/* As call_type_add, by the name of the type. The call is lost if memory is out. */
+void call_counts_add(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed);
 
 /* The same for many calls of unknown latency. */
-void call_counts_note_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed);
+void call_counts_add_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed);
 
 /* The moment at which a call begins, for call_clock_latency_us. 0: its latency is not measured. Reading the clock costs more
  * than counting. So a thread that begins many calls measures some of them, chosen at random. now_ms: coarse_now_ms. */

@@ -6,7 +6,7 @@
 
 /* ---- gathering ---- */
 
-void call_report_take(struct call_counts *counts, struct call_counts *from, int64_t now_ms)
+void call_report_collect(struct call_counts *counts, struct call_counts *from, int64_t now_ms)
 {
     for (struct call_type *type = NULL; (type = call_counts_next(from, type)) != NULL;) {
         struct call_type *own = call_counts_own_type(counts, type->name);
@@ -43,7 +43,7 @@ static void gather(struct call_counts *counts, int64_t now_ms)
     if (methods != NULL) {
         methods->take(methods);
     }
-    call_report_take(counts, counts, now_ms);
+    call_report_collect(counts, counts, now_ms);
     for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
         count_hung_once(type);
     }

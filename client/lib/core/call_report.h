@@ -26,7 +26,7 @@ QVT_MUST_CHECK qvt_status call_report_open(struct call_report *report, struct ca
 
 /* Moves the counts of `from` into the client's counts, for the next report. Any thread, but not at the same time as
  * call_report_open. */
-void call_report_take(struct call_counts *counts, struct call_counts *from, int64_t now_ms);
+void call_report_collect(struct call_counts *counts, struct call_counts *from, int64_t now_ms);
 
 /* Tells the next report that so many calls of the type hang now. It counts each of them as failed only once. */
 void call_report_add_hanging(struct call_counts *counts, const char *actor_type, uint32_t calls);

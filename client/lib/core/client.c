@@ -249,7 +249,7 @@ qvt_status client_foreign_error(qvt_error *error)
                          "the client was made before this process was forked: make one in this process");
 }
 
-void client_note_error(qvt_client *client, const qvt_error *error)
+void client_record_error(qvt_client *client, const qvt_error *error)
 {
     if (error->status != QVT_OK && !client_is_foreign(client)) {
         facts_set_error(&client->facts, error);

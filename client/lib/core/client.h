@@ -74,7 +74,7 @@ void client_free_within(qvt_client *client, uint32_t farewell_ms);
 qvt_status client_foreign_error(qvt_error *error);
 
 /* Keeps an error as the client's last one. Does nothing for OK, or in a forked process. Any thread. */
-void client_note_error(qvt_client *client, const qvt_error *error);
+void client_record_error(qvt_client *client, const qvt_error *error);
 
 /* The client's log, for log_write. Any thread; on_log is called on the loop thread. */
 struct log log_of(qvt_client *client);

@@ -49,11 +49,11 @@ void log_failure(const qvt_client_options *given, const char *event, const qvt_e
     log_write_error(&log, event, error, 0);
 }
 
-qvt_status log_unless_taken(const qvt_client_options *options, const char *event, qvt_status status,
-                            const qvt_error *why, qvt_error *taken)
+qvt_status pass_or_log_error(const qvt_client_options *options, const char *event, qvt_status status,
+                             const qvt_error *why, qvt_error *out)
 {
-    if (taken != NULL) {
-        *taken = *why;
+    if (out != NULL) {
+        *out = *why;
     } else if (status != QVT_OK) {
         log_failure(options, event, why);
     }

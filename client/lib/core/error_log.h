@@ -15,9 +15,9 @@ void log_write_error(const struct log *log, const char *event, const qvt_error *
  * options are the application's, and may be NULL. */
 void log_failure(const qvt_client_options *options, const char *event, const qvt_error *error);
 
-/* Ends a public constructor, and returns status. Copies `why` to the caller's error `taken`. If that is NULL, it logs a
+/* Ends a public constructor, and returns status. Copies `why` to the caller's error `out`. If that is NULL, it logs a
  * failure as log_failure does. */
-qvt_status log_unless_taken(const qvt_client_options *options, const char *event, qvt_status status,
-                            const qvt_error *why, qvt_error *taken);
+qvt_status pass_or_log_error(const qvt_client_options *options, const char *event, qvt_status status,
+                             const qvt_error *why, qvt_error *out);
 
 #endif

@@ -113,7 +113,7 @@ void facts_set_activity(struct facts *facts, struct hooks *activity)
 {
     uv_mutex_lock(&facts->activity_lock);
     if (facts->activity != NULL) {
-        call_report_take(&facts->counts, facts->activity->counts, coarse_now_ms());
+        call_report_collect(&facts->counts, facts->activity->counts, coarse_now_ms());
     }
     facts->activity = activity;
     share_hang_time(facts);
@@ -148,7 +148,7 @@ static bool save_hangs(const struct facts *facts, const struct running_save *sav
 static void fail_save(struct facts *facts, struct running_save *save)
 {
     list_remove(&save->node);
-    call_counts_note(&facts->counts, save->actor_type, CALL_LATENCY_UNKNOWN, true);
+    call_counts_add(&facts->counts, save->actor_type, CALL_LATENCY_UNKNOWN, true);
 }
 
 void facts_end_save(struct facts *facts, struct running_save *save, bool failed)

@@ -68,7 +68,7 @@ void lease_post_hurry(struct lease *lease)
     }
 }
 
-void lease_follow_channel(struct lease *lease)
+void lease_move_stream(struct lease *lease)
 {
     if (stream_is_open(&lease->stream)) {
         stream_drop(&lease->stream);
@@ -77,7 +77,7 @@ void lease_follow_channel(struct lease *lease)
     }
 }
 
-void lease_see(struct lease *lease, const qvt_silo_info *silo)
+void lease_on_silo_record(struct lease *lease, const qvt_silo_info *silo)
 {
     const struct silo_copy *own = lease->registration->silo;
     if (silo != NULL && silo->scheduling == QVT_SCHEDULING_DRAINING && own != NULL &&
@@ -289,7 +289,7 @@ static void plan_next_heartbeat(struct lease *lease, const struct silo_pulse_ans
     }
 
     if ((is_running_out || answer->is_aged) && reconnect_after_fault(client_of(lease), lease->stream.connection)) {
-        lease_follow_channel(lease);
+        lease_move_stream(lease);
     }
 }
 

@@ -57,11 +57,11 @@ void lease_post_hurry(struct lease *lease);
 
 /* The channel has moved to another tracker. If the stream to the previous one is still open, this drops it and sends
  * the next heartbeat now. */
-void lease_follow_channel(struct lease *lease);
+void lease_move_stream(struct lease *lease);
 
 /* A watch delivered this record, which may be NULL. If it says that the client's silo drains, the next heartbeat is due
  * now, because its answer has the phase of the drain and the time left. */
-void lease_see(struct lease *lease, const qvt_silo_info *silo);
+void lease_on_silo_record(struct lease *lease, const qvt_silo_info *silo);
 
 /* As lease_retry, and logs the error of what failed. */
 void lease_retry_after(struct lease *lease, const char *event, const qvt_error *error);

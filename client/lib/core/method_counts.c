@@ -225,13 +225,13 @@ static void add_vote(struct method *method, const char *actor_id, uint64_t laten
 }
 
 /* An overdue call votes, but only its type counts it. An earlier report may have counted it while it hung. */
-void method_counts_note(struct call_counts *counts, const char *actor_type, const char *actor_id, const char *name,
-                        uint64_t latency_us, bool failed)
+void method_counts_add(struct call_counts *counts, const char *actor_type, const char *actor_id, const char *name,
+                       uint64_t latency_us, bool failed)
 {
     struct call_type *type = call_counts_own_type(counts, actor_type);
     struct method_counts *all = methods_of(counts);
     if (type == NULL || all == NULL) {
-        call_counts_note(counts, actor_type, latency_us, failed);
+        call_counts_add(counts, actor_type, latency_us, failed);
         return;
     }
 
@@ -244,7 +244,7 @@ void method_counts_note(struct call_counts *counts, const char *actor_type, cons
     }
 
     if (method == NULL || is_overdue) {
-        call_type_note(type, latency_us, failed);
+        call_type_add(type, latency_us, failed);
     } else {
         method->calls[call_bucket(latency_us)]++;
         method->failed[call_bucket(latency_us)] += failed;

@@ -13,9 +13,9 @@ enum {
     METHOD_VOTES_MAX = 128 /* for one method, in one report */
 };
 
-/* As call_counts_note. The call counts without its method if the name is not valid, if all places have busier methods, or if
+/* As call_counts_add. The call counts without its method if the name is not valid, if all places have busier methods, or if
  * memory is out. No text may be NULL. Any thread. */
-void method_counts_note(struct call_counts *counts, const char *actor_type, const char *actor_id, const char *name,
-                        uint64_t latency_us, bool failed);
+void method_counts_add(struct call_counts *counts, const char *actor_type, const char *actor_id, const char *name,
+                       uint64_t latency_us, bool failed);
 
 #endif

@@ -2,7 +2,7 @@
 
 static void finish(struct query *query, const qvt_error *error)
 {
-    client_note_error(query->client, error);
+    client_record_error(query->client, error);
     query->on_done(query, error);
 }
 

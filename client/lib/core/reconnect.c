@@ -34,7 +34,7 @@ static void leave_tracker(qvt_client *client)
     reconnect_pace_count(&client->reconnect.pace, reconnect_burst_of(client), now_ms());
     qvt_rpc_channel_try_next(client->link.channel);
     watch_restart_all(client);
-    lease_follow_channel(&client->registration.lease);
+    lease_move_stream(&client->registration.lease);
 }
 
 bool reconnect_after_fault(qvt_client *client, unsigned connection)

@@ -26,7 +26,7 @@ struct pending_write {
 static void on_written(struct write *write, const qvt_error *error)
 {
     struct pending_write *pending = LIST_ENTRY(write, struct pending_write, write);
-    client_note_error(pending->client, error);
+    client_record_error(pending->client, error);
     silo_copy_free(write->silo);
     version_set_free(write->versions);
     pending->on_done(pending->data, error);
@@ -187,7 +187,7 @@ void qvt_client_set_empty(qvt_client *client, bool is_empty)
 void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t latency_us, bool failed)
 {
     if (actor_type != NULL && !client_is_foreign(client)) {
-        call_counts_note(&client->facts.counts, actor_type, latency_us, failed);
+        call_counts_add(&client->facts.counts, actor_type, latency_us, failed);
     }
 }
 
@@ -198,14 +198,14 @@ void qvt_client_note_method(qvt_client *client, const char *actor_type, const ch
     if (atomic_load_explicit(&counts->skips_methods, memory_order_relaxed) || actor_id == NULL || method == NULL) {
         qvt_client_note_call(client, actor_type, latency_us, failed);
     } else if (actor_type != NULL && !client_is_foreign(client)) {
-        method_counts_note(counts, actor_type, actor_id, method, latency_us, failed);
+        method_counts_add(counts, actor_type, actor_id, method, latency_us, failed);
     }
 }
 
 void qvt_client_note_calls(qvt_client *client, const char *actor_type, uint64_t succeeded, uint64_t failed)
 {
     if (actor_type != NULL && !client_is_foreign(client)) {
-        call_counts_note_many(&client->facts.counts, actor_type, succeeded, failed);
+        call_counts_add_many(&client->facts.counts, actor_type, succeeded, failed);
     }
 }
 

@@ -267,7 +267,7 @@ static void close_refused(struct qvt_watch *watch, const qvt_error *error)
 {
     uv_timer_stop(&watch->timer);
     watch->is_refused = true;
-    client_note_error(watch->client, error);
+    client_record_error(watch->client, error);
     log_attempt(watch->client, "watch refused", error, 0);
     WATCH_NOTIFY(watch, on_closed, error);
 }

@@ -21,7 +21,7 @@
 #include "client/lib/codec/watch_message.h"
 
 /* Gets what a record or a change says of an actor type, before the callback for that record or change. */
-typedef void watch_on_state(void *data, const struct told_state *state);
+typedef void watch_on_state(void *data, const struct watched_state *state);
 
 /* A watch is in client->watches until it is closed. While it is PAUSED, its timer ends the pause. While it is OPEN, the
  * timer says when to leave a tracker that is silent or cut from its store. */

@@ -350,7 +350,7 @@ static void add_to_report(struct hooks *hooks, struct call_counts *counts, int64
 {
     qvt_activity *activity = LIST_ENTRY(hooks, qvt_activity, hooks);
     struct hang_search search = {counts, now_ms - HANG_MARGIN_MS, call_counts_hang_ms(&activity->counts)};
-    call_report_take(counts, &activity->counts, now_ms);
+    call_report_collect(counts, &activity->counts, now_ms);
     (void)visit_table(activity, check_hanging, &search);
 }
 
@@ -650,9 +650,9 @@ void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed)
     struct call_type *counts = actor->counts;
 
     if (has_hung) {
-        call_type_note(counts, took_ms * 1000, failed);
+        call_type_add(counts, took_ms * 1000, failed);
     } else {
-        call_type_note(counts, call_clock_latency_us(began_us), failed);
+        call_type_add(counts, call_clock_latency_us(began_us), failed);
     }
 }
 
@@ -660,6 +660,6 @@ void qvt_actor_note_call(qvt_actor *actor, uint64_t latency_us, bool failed)
 {
     if (actor != NULL) {
         census_add(&actor->counts->sketch, actor->hash);
-        call_type_note(actor->counts, latency_us, failed);
+        call_type_add(actor->counts, latency_us, failed);
     }
 }

@@ -259,7 +259,7 @@ qvt_status qvt_declared_types_new(qvt_declared_types **out, qvt_error *error)
     qvt_error_clear(&why);
 
     const qvt_status status = new_declared_types(out, &why);
-    return log_unless_taken(NULL, "actor types not collected", status, &why, error);
+    return pass_or_log_error(NULL, "actor types not collected", status, &why, error);
 }
 
 size_t qvt_declared_types_count(const qvt_declared_types *types)

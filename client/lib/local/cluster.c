@@ -232,10 +232,10 @@ static void commit(struct local_cluster *cluster, const struct local_change *cha
     cluster->change_bytes += bytes;
     cluster->head = change->position;
 
-    local_cluster_tell(cluster);
+    local_cluster_notify(cluster);
 }
 
-void local_cluster_tell(struct local_cluster *cluster)
+void local_cluster_notify(struct local_cluster *cluster)
 {
     for (struct list *node = cluster->listeners.next; node != &cluster->listeners; node = node->next) {
         struct local_listener *listener = LIST_ENTRY(node, struct local_listener, node);
@@ -344,7 +344,7 @@ qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event eve
 
 /* The incarnation serves as the term, because both follow the clock. */
 bool local_homes_record(const struct local_cluster *cluster, size_t index, struct home_slot room[HOME_BLOCK_SLOTS],
-                        struct told_state *out)
+                        struct watched_state *out)
 {
     if (cluster->holder == 0 || index / HOME_BLOCKS >= cluster->homes->type_count) {
         return false;
@@ -353,7 +353,7 @@ bool local_homes_record(const struct local_cluster *cluster, size_t index, struc
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
         room[i] = (struct home_slot){.holder = cluster->holder, .term = cluster->holder};
     }
-    *out = (struct told_state){
+    *out = (struct watched_state){
         .actor_type = cluster->homes->types[index / HOME_BLOCKS].actor_type,
         .slots = room,
         .block = (uint32_t)(index % HOME_BLOCKS),

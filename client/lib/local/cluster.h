@@ -110,7 +110,7 @@ void local_silo_unref(struct local_silo *silo); /* NULL is fine */
 struct local_entry *local_cluster_find(const struct local_cluster *cluster, const char *silo_id);
 
 /* Calls the listeners. */
-void local_cluster_tell(struct local_cluster *cluster);
+void local_cluster_notify(struct local_cluster *cluster);
 
 /* The change with that revision; NULL: it is not kept, or not made yet. */
 const struct local_change *local_cluster_change(const struct local_cluster *cluster, uint64_t revision);
@@ -132,6 +132,6 @@ QVT_MUST_CHECK qvt_status local_cluster_put(struct local_cluster *cluster, qvt_c
 
 /* Sets *out to the cluster's record of homes with this index, and writes its slots to the room. False: there are fewer records. */
 bool local_homes_record(const struct local_cluster *cluster, size_t index, struct home_slot room[HOME_BLOCK_SLOTS],
-                        struct told_state *out);
+                        struct watched_state *out);
 
 #endif

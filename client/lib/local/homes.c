@@ -19,7 +19,7 @@ void local_homes_hold(struct local_cluster *cluster, uint64_t incarnation)
 {
     local_lock();
     cluster->holder = incarnation;
-    local_cluster_tell(cluster);
+    local_cluster_notify(cluster);
     local_unlock();
 }
 
@@ -29,7 +29,7 @@ void local_homes_give(struct local_cluster *cluster, const qvt_homes_options *op
     if (cluster->homes == options) {
         cluster->homes = NULL;
         cluster->holder = 0;
-        local_cluster_tell(cluster);
+        local_cluster_notify(cluster);
     }
     local_unlock();
 }

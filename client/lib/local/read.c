@@ -56,7 +56,7 @@ static qvt_status check_min_position(const struct local_cluster *cluster, const 
 static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster *cluster, const char *actor_type)
 {
     struct home_slot slots[HOME_BLOCK_SLOTS];
-    struct told_state homes;
+    struct watched_state homes;
     QVT_TRY(mirror_add_type(mirror, actor_type));
     for (size_t i = 0; local_homes_record(cluster, i, slots, &homes); i++) {
         QVT_TRY(mirror_put_state(mirror, &homes));

@@ -212,18 +212,18 @@ static qvt_status emit_walk_end(struct local_watch *watch, struct buf *out)
     return emit_empty_event(watch, quark_version_v1_WatchResponse_walk_end_tag, out);
 }
 
-static qvt_status write_homes(const struct told_state *told, struct buf *out)
+static qvt_status write_homes(const struct watched_state *watched, struct buf *out)
 {
     size_t record, field;
     QVT_TRY(wire_open(out, quark_version_v1_WatchResponse_record_tag, &record));
     QVT_TRY(wire_put_uint(out, quark_version_v1_Record_kind_tag, QVT_RECORD_HOMES));
 
     QVT_TRY(wire_open(out, quark_version_v1_Record_key_tag, &field));
-    QVT_TRY(home_key_write(out, qvt_slice_text(told->actor_type), told->block));
+    QVT_TRY(home_key_write(out, qvt_slice_text(watched->actor_type), watched->block));
     QVT_TRY(wire_close(out, field));
 
     QVT_TRY(wire_open(out, quark_version_v1_Record_homes_tag, &field));
-    QVT_TRY(home_block_write(out, told->slots));
+    QVT_TRY(home_block_write(out, watched->slots));
     QVT_TRY(wire_close(out, field));
     return wire_close(out, record);
 }
@@ -232,11 +232,11 @@ static qvt_status write_homes(const struct told_state *told, struct buf *out)
 static qvt_status emit_homes_or_end(struct local_watch *watch, struct buf *out)
 {
     struct home_slot slots[HOME_BLOCK_SLOTS];
-    struct told_state told;
+    struct watched_state watched;
     if (watch->wants_homes) {
         const size_t index = watch->homes_at++;
-        if (local_homes_record(watch->cluster, index, slots, &told)) {
-            return write_homes(&told, out);
+        if (local_homes_record(watch->cluster, index, slots, &watched)) {
+            return write_homes(&watched, out);
         }
     }
     return emit_walk_end(watch, out);
@@ -256,10 +256,10 @@ static qvt_status write_change(const struct local_watch *watch, const struct loc
 
     for (size_t i = 0; i < change->put_count; i++) {
         const struct local_put *put = &change->puts[i];
-        const enum watch_report told = classify_put(watch, put);
-        if (told == WATCH_REPORTS_PUT) {
+        const enum watch_report report = classify_put(watch, put);
+        if (report == WATCH_REPORTS_PUT) {
             QVT_TRY(write_record(out, quark_version_v1_Change_puts_tag, &put->after->info));
-        } else if (told == WATCH_REPORTS_DELETE) {
+        } else if (report == WATCH_REPORTS_DELETE) {
             const qvt_record_key key = {QVT_RECORD_SILO, put->before->info.silo_id};
             QVT_TRY(binder_append(out, quark_version_v1_Change_deletes_tag, &record_key_fields, &key, NULL));
         }

@@ -136,12 +136,12 @@ static void on_reset(void *data, const qvt_watch_reset *reset)
     }
 }
 
-static void on_state(void *data, const struct told_state *state)
+static void on_state(void *data, const struct watched_state *state)
 {
     const struct homes *homes = data;
     if (state->slots != NULL) {
         host_see(homes->host, homes->watch->store_id, state->actor_type, state->block, state->slots);
-        host_tell_held(homes->host, state->actor_type);
+        host_notify_held(homes->host, state->actor_type);
     }
     if (state->slots != NULL && state->block == 0) {
         host_see_links(homes->host, homes->watch->store_id, state->actor_type, state->encoded);
@@ -174,7 +174,7 @@ static void on_change(void *data, const qvt_change *change)
     const struct homes *homes = data;
     for (size_t i = 0; i < change->put_count; i++) {
         on_record(data, &change->puts[i]);
-        lease_see(&homes->client->registration.lease, change->puts[i].silo);
+        lease_on_silo_record(&homes->client->registration.lease, change->puts[i].silo);
     }
     for (size_t i = 0; i < change->delete_count; i++) {
         on_removed(data, &change->deletes[i]);
@@ -288,7 +288,7 @@ static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *ou
 static void notify_all_held(const struct homes *homes)
 {
     for (size_t i = 0; i < homes->options.type_count; i++) {
-        host_tell_held(homes->host, homes->options.types[i].actor_type);
+        host_notify_held(homes->host, homes->options.types[i].actor_type);
     }
 }
 

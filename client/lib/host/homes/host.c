@@ -268,7 +268,7 @@ void host_see_links(struct host *host, const char *store_id, const char *actor_t
     struct host_type *type = host_type_find(host, actor_type);
     if (type != NULL && has_claims(host, store_id)) {
         pthread_mutex_lock(&host->lock);
-        targets_follow(type, first_block);
+        targets_apply_links(type, first_block);
         pthread_mutex_unlock(&host->lock);
     }
 }
@@ -483,7 +483,7 @@ struct host_counts host_count(struct host *host)
     return counts;
 }
 
-void host_tell_held(struct host *host, const char *actor_type)
+void host_notify_held(struct host *host, const char *actor_type)
 {
     if (host->options.on_held == NULL) {
         return;

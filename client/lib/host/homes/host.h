@@ -157,7 +157,7 @@ struct host_counts host_count(struct host *host);
 void host_survey(struct host *host, struct call_counts *counts);
 
 /* Calls on_held for the type, if the application has that callback. */
-void host_tell_held(struct host *host, const char *actor_type);
+void host_notify_held(struct host *host, const char *actor_type);
 
 /* How many slots of the type the silo holds. */
 uint32_t host_slots_of(struct host *host, const char *actor_type);

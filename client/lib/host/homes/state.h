@@ -283,7 +283,7 @@ void target_rest(struct host *host, struct target *target);
 void target_step(struct host *host, struct target *target);
 
 /* Reads the links of the encoded HomeBlock, and pings the targets that they bar. */
-void targets_follow(struct host_type *type, qvt_slice first_block);
+void targets_apply_links(struct host_type *type, qvt_slice first_block);
 
 /* --- actor.c --- */
 

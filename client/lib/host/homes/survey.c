@@ -8,7 +8,7 @@ static void count_hanging(struct host *host, struct call_counts *counts)
         struct actor *actor = LIST_ENTRY(node, struct actor, in_ready);
         const bool hangs = (uint64_t)(now_us - actor->began_us) / 1000 >= call_counts_hang_ms(counts);
         if (hangs && !atomic_exchange_explicit(&actor->is_counted, true, memory_order_relaxed)) {
-            call_counts_note(counts, actor->shown.actor_type, CALL_LATENCY_UNKNOWN, true);
+            call_counts_add(counts, actor->shown.actor_type, CALL_LATENCY_UNKNOWN, true);
         }
     }
 }

@@ -164,7 +164,7 @@ void host_ping_ended(struct host *host, uint64_t incarnation, bool is_answered)
     pthread_mutex_unlock(&host->lock);
 }
 
-void targets_follow(struct host_type *type, qvt_slice first_block)
+void targets_apply_links(struct host_type *type, qvt_slice first_block)
 {
     struct host *host = type->host;
     home_links_read(first_block, &type->links);

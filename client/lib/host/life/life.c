@@ -324,7 +324,7 @@ qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *given, qvt_err
     if (status == QVT_OK) {
         status = launch_silo(&silo, &options, &why);
     }
-    (void)log_unless_taken(options.client, "silo not started", status, &why, error);
+    (void)pass_or_log_error(options.client, "silo not started", status, &why, error);
     if (silo == NULL) {
         return status;
     }

@@ -120,12 +120,12 @@ static void each_report_has_the_calls_since_the_one_before(void)
 {
     begin();
     qvt_actor *actor = order(1);
-    call_counts_note(&facts.counts, "Order", 10, false);
+    call_counts_add(&facts.counts, "Order", 10, false);
     qvt_actor_note_call(actor, 10, true);
     struct heard heard = report();
     EXPECT_TEXT(heard.types, "Order=2.1.0 ");
     CU_ASSERT(has_calls(heard, 1, 1) && sent.number == 1);
-    call_counts_note(&facts.counts, "Order", 10, false);
+    call_counts_add(&facts.counts, "Order", 10, false);
     CU_ASSERT(has_calls(report(), 1, 0) && sent.number == 2);
     CU_ASSERT(has_calls(report(), 0, 0) && sent.number == 3);
     call_report_answered(&sent, 2);
@@ -164,7 +164,7 @@ static void call_is_in_the_first_bucket_above_its_latency(void)
     begin();
     facts_set_hang_time(&facts, UINT64_MAX);
     for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
-        call_type_note(call_counts_type(&facts.counts, "Cart"), TABLE[i].latency_us, i % 2 == 0);
+        call_type_add(call_counts_type(&facts.counts, "Cart"), TABLE[i].latency_us, i % 2 == 0);
         struct heard heard = report();
         EXPECT_TEXT(heard.buckets, TABLE[i].buckets);
         CU_ASSERT_EQUAL(heard.ok + heard.failed, 1);
@@ -175,7 +175,7 @@ static void call_is_in_the_first_bucket_above_its_latency(void)
 static void types_that_the_silo_does_not_serve_are_not_reported(void)
 {
     begin();
-    call_type_note(call_counts_type(&facts.counts, "Stranger"), 10, false);
+    call_type_add(call_counts_type(&facts.counts, "Stranger"), 10, false);
     EXPECT_TEXT(report().types, "");
     end();
 }
@@ -192,7 +192,7 @@ static void names_without_end_do_not_fill_the_memory(void)
     struct call_type *other = call_counts_type(&facts.counts, "Order");
     CU_ASSERT_PTR_NOT_EQUAL(other, last);
     CU_ASSERT_PTR_EQUAL(other, call_counts_type(&facts.counts, "Cart"));
-    call_type_note(other, 10, false);
+    call_type_add(other, 10, false);
     EXPECT_TEXT(report().types, "");
     end();
 }
@@ -201,7 +201,7 @@ static void *count_on(void *data)
 {
     struct call_counts *counts = data;
     for (unsigned i = 0; i < CALLS; i++) {
-        call_type_note(call_counts_type(counts, served[i % 2].actor_type), i, i % 10 == 0);
+        call_type_add(call_counts_type(counts, served[i % 2].actor_type), i, i % 10 == 0);
     }
     return NULL;
 }
@@ -266,7 +266,7 @@ static void call_that_hangs_fails_once_and_not_again_when_it_ends(void)
         CU_ASSERT(has_calls(report_in(2 * LATE_MS), 0, 0));
         qvt_actor_call_ended(actor);
         if (by_client) {
-            call_counts_note(&facts.counts, "Order", LATE_US, false);
+            call_counts_add(&facts.counts, "Order", LATE_US, false);
         } else {
             qvt_actor_note_call(actor, LATE_US, true);
         }
@@ -282,8 +282,8 @@ static void long_call_that_ends_between_two_reports_fails_beside_one_that_hangs(
     qvt_actor *actor = order(1);
     qvt_actor_call_began(actor);
     CU_ASSERT(has_calls(report_in(LATE_MS), 0, 1));
-    call_counts_note(&facts.counts, "Order", LATE_US, false);
-    call_counts_note(&facts.counts, "Order", 29999999, false);
+    call_counts_add(&facts.counts, "Order", LATE_US, false);
+    call_counts_add(&facts.counts, "Order", 29999999, false);
     CU_ASSERT(has_calls(report_in(LATE_MS), 1, 1));
     qvt_actor_release(actor);
     end();
@@ -380,7 +380,7 @@ static void report_says_about_how_many_actors_were_called_in_the_last_minute(voi
 static void actors_that_the_library_does_not_know_are_left_out(void)
 {
     begin();
-    call_counts_note(&facts.counts, "Order", 10, false);
+    call_counts_add(&facts.counts, "Order", 10, false);
     CU_ASSERT_EQUAL(report().actors, 0);
     end();
 }

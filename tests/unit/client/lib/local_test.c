@@ -148,13 +148,13 @@ static void bad_cluster_is_refused_as_by_a_tracker(void)
     qvt_client_free(client);
 }
 
-static qvt_silo_state told_state;
+static qvt_silo_state watched_state;
 
 static void on_silo_state(void *data, qvt_silo_state state, const qvt_error *why)
 {
     (void)data;
     begin();
-    told_state = state;
+    watched_state = state;
     CU_ASSERT(state != QVT_SILO_SUPERSEDED || (why != NULL && strcmp(why->reason, "SUPERSEDED") == 0));
     end();
 }
@@ -171,7 +171,7 @@ static void second_client_with_a_silo_id_supersedes_the_first(void)
     qvt_client *first = connect_to(NULL, tell_states), *second = connect_to(NULL, NULL);
     CU_ASSERT_EQUAL(enter(first, "silo-1", "1.0.0", NULL), QVT_OK);
     CU_ASSERT_EQUAL(enter(second, "silo-1", "2.0.0", NULL), QVT_OK);
-    AWAIT(told_state == QVT_SILO_SUPERSEDED);
+    AWAIT(watched_state == QVT_SILO_SUPERSEDED);
     CU_ASSERT_EQUAL(enter(first, "silo-1", "1.0.0", &error), QVT_ABORTED);
     EXPECT_TEXT(error.reason, "SUPERSEDED");
     qvt_client_free(first);

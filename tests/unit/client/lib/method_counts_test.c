@@ -69,7 +69,7 @@ static void note(const char *actor_type, unsigned actor, const char *method, uin
 {
     char id[16];
     snprintf(id, sizeof id, "%u", actor);
-    method_counts_note(&counts, actor_type, id, method, latency_us, failed);
+    method_counts_add(&counts, actor_type, id, method, latency_us, failed);
 }
 
 static bool has_vote(method_calls method, size_t index, const char *order_id, uint32_t time_ms, bool failed)
@@ -88,7 +88,7 @@ static void slot_votes_with_its_first_answer_in_each_report(void)
     note("Order", 2, "Pay", 2001, true);
     note("Order", 3, "Pay", CALL_LATENCY_UNKNOWN, false);
     note("Cart", 1, "Pay", 10, false);
-    call_counts_note(&counts, "Order", 10, false);
+    call_counts_add(&counts, "Order", 10, false);
     report();
     const method_calls pay = of_method("Order", "Pay");
     CU_ASSERT(pay.calls == 4 && pay.failed == 2 && pay.n_votes == 3);

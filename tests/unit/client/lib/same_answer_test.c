@@ -183,7 +183,7 @@ static uint64_t follow(struct mirror *mirror, const struct scene *scene, uint64_
         states = (struct decode_list){.count = 0};
         CU_ASSERT_FATAL(decode_change(&stream, &told, &states));
         for (const struct decode_node *node = states.first; node != NULL; node = node->next) {
-            CU_ASSERT_EQUAL_FATAL(mirror_put_state(mirror, (const struct told_state *)node->item), QVT_OK);
+            CU_ASSERT_EQUAL_FATAL(mirror_put_state(mirror, (const struct watched_state *)node->item), QVT_OK);
         }
         for (size_t i = 0; i < told.put_count; i++) {
             CU_ASSERT_EQUAL_FATAL(mirror_put(mirror, &told.puts[i]), QVT_OK);

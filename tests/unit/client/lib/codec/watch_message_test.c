@@ -101,7 +101,7 @@ static void state_of_an_actor_type_comes_beside_its_record(void)
     CU_ASSERT_EQUAL(message.record.kind, QVT_RECORD_ACTOR_TYPE);
     CU_ASSERT(message.record.silo == NULL && message.record.policy == NULL && message.record.setting == NULL);
     CU_ASSERT_EQUAL_FATAL(message.state_count, 1);
-    const struct told_state *state = message.states;
+    const struct watched_state *state = message.states;
     EXPECT_TEXT(state->actor_type, "Order");
     EXPECT_TEXT(state->current_version, "1.0.0");
     EXPECT_TEXT(state->target_version, "2.0.0");
