@@ -43,8 +43,9 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_activity_actor(qvt_actor **out, qvt_activi
                                                      const char *actor_id);
 QVT_API void qvt_actor_release(qvt_actor *actor);
 
-/* Says that the actor is no longer active here. Lists and totals leave it out at once, and qvt_activity_actor makes a new
- * entry for its type and id. Handles on the old entry stay valid until they are released. The last release frees it. */
+/* Says that the actor is no longer active here. Lists and totals leave it out at once, and qvt_activity_actor makes a
+ * new entry for its type and id. Handles on the old entry stay valid until they are released. The last release frees
+ * it. */
 QVT_API void qvt_actor_end(qvt_actor *actor);
 
 /* Keeps a pointer of the application with the actor, for example to the object that runs it. The library never
@@ -54,8 +55,9 @@ QVT_API void qvt_actor_set_data(qvt_actor *actor, void *data);
 QVT_API void *qvt_actor_data(const qvt_actor *actor);
 
 /* Events of an actor: a message begins and ends to wait, a call begins and ends, a stream opens and closes. Counters
- * never go below 0. A call that has not ended after qvt_silo_options.hang_ms counts once as failed in a rollout. If calls of
- * one actor overlap, that time begins again whenever one of them ends. Takes no lock and makes no system call. */
+ * never go below 0. A call that has not ended after qvt_silo_options.hang_ms counts once as failed in a rollout. If
+ * calls of one actor overlap, that time begins again whenever one of them ends. Takes no lock and makes no system
+ * call. */
 QVT_API void qvt_actor_enqueued(qvt_actor *actor);
 QVT_API void qvt_actor_dequeued(qvt_actor *actor);
 QVT_API void qvt_actor_call_began(qvt_actor *actor);
@@ -63,9 +65,9 @@ QVT_API void qvt_actor_call_ended(qvt_actor *actor);
 QVT_API void qvt_actor_stream_opened(qvt_actor *actor);
 QVT_API void qvt_actor_stream_closed(qvt_actor *actor);
 
-/* Counts a call that has ended, as qvt_client_note_call does. Call it after qvt_actor_call_ended. If the call was counted
- * while it hung, it is not counted again. Heartbeats also report about how many different actors were called. qvt_mailbox
- * counts the messages that it hands out by itself. Takes no lock and makes no system call. */
+/* Counts a call that has ended, as qvt_client_note_call does. Call it after qvt_actor_call_ended. If the call was
+ * counted while it hung, it is not counted again. Heartbeats also report about how many different actors were called.
+ * qvt_mailbox counts the messages that it hands out by itself. Takes no lock and makes no system call. */
 QVT_API void qvt_actor_note_call(qvt_actor *actor, uint64_t latency_us, bool failed);
 
 /* One actor at one moment. Made by the library; later versions may append members. */

@@ -91,7 +91,8 @@ typedef struct qvt_client_options {
     size_t cached_type_count;
     bool without_cache; /* every find asks the tracker */
     /* The client uses TLS if any of the next five is set. If the endpoints come from $QVT_ENDPOINTS, these variables
-     * count as well: QVT_CLIENT_TLS=true, QVT_CLIENT_TLS_CA, _CERT, _KEY and _SERVER_NAME. Files are PEM and read once. */
+     * count as well: QVT_CLIENT_TLS=true, QVT_CLIENT_TLS_CA, _CERT, _KEY and _SERVER_NAME. Files are PEM and read
+     * once. */
     const char *tls_authority_file;   /* the CAs that may sign the tracker's certificate; NULL: the system's CAs */
     const char *tls_certificate_file; /* shown to a tracker that asks for one; needs tls_key_file too */
     const char *tls_key_file;
@@ -101,17 +102,18 @@ typedef struct qvt_client_options {
      * endpoints come from $QVT_ENDPOINTS, the first line of the file $QVT_TOKEN_FILE, else $QVT_TOKEN. The client reads
      * that file again when it changes, and the files of TLS too. */
     const char *token;
-    /* The tracker drains the silo, and the drain is in another phase than before. left_ms is how long the silo may still take.
-     * From UNREACHABLE on, save the actors, refuse calls that would activate new ones, and then call qvt_client_set_empty. A
-     * qvt_silo does this by itself. NONE: the silo goes back to work. May be NULL. Background thread. */
+    /* The tracker drains the silo, and the drain is in another phase than before. left_ms is how long the silo may
+     * still take. From UNREACHABLE on, save the actors, refuse calls that would activate new ones, and then call
+     * qvt_client_set_empty. A qvt_silo does this by itself. NONE: the silo goes back to work. May be NULL. Background
+     * thread. */
     void (*on_drain)(void *data, qvt_drain_phase phase, uint32_t left_ms);
     bool without_local_tracker; /* true: if no tracker is named, qvt_client_new fails */
-    /* A file whose first line is the token. It counts if token is NULL, and comes before the variables. The client reads it
-     * again when it changes. May be NULL. */
+    /* A file whose first line is the token. It counts if token is NULL, and comes before the variables. The client
+     * reads it again when it changes. May be NULL. */
     const char *token_file;
-    /* The snapshot that answers finds may have changed. If this is set, the library does not tell the tracker by itself that
-     * it has a change. Drains then wait for qvt_client_acknowledge (qvt/routes.h), at most for the cache time. May be NULL.
-     * Background thread. */
+    /* The snapshot that answers finds may have changed. If this is set, the library does not tell the tracker by itself
+     * that it has a change. Drains then wait for qvt_client_acknowledge (qvt/routes.h), at most for the cache time. May
+     * be NULL. Background thread. */
     void (*on_snapshot)(void *data);
 } qvt_client_options;
 
@@ -128,8 +130,8 @@ typedef struct qvt_call_options {
     bool fail_fast;      /* true: the call fails with UNAVAILABLE when an attempt to connect fails; false: it waits
                           * for a connection until its deadline */
     qvt_error *error;    /* receives the outcome, even if OK; the caller owns it; NULL: only the status is returned */
-    /* The W3C `traceparent` of the work that makes this call. The tracker logs it and keeps it with the change. Copied. NULL,
-     * or a text that is not valid: none. */
+    /* The W3C `traceparent` of the work that makes this call. The tracker logs it and keeps it with the change. Copied.
+     * NULL, or a text that is not valid: none. */
     const char *traceparent;
 } qvt_call_options;
 

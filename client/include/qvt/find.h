@@ -124,8 +124,9 @@ typedef struct qvt_find_result qvt_find_result;
  * function returns OK, and the result says why. If a tracker becomes unreachable before it answers, the library asks
  * the next one, unless the call has fail_fast. call may be NULL.
  *
- * For an actor id of a type with homes, the result has only the silo that runs the actor. While the actor moves, the call
- * waits for the new silo. At its deadline, with fail_fast, or in a callback, it returns the old silo with is_moving.
+ * For an actor id of a type with homes, the result has only the silo that runs the actor. While the actor moves, the
+ * call waits for the new silo. At its deadline, with fail_fast, or in a callback, it returns the old silo with
+ * is_moving.
  *   INVALID_ARGUMENT, ABORTED with reason HISTORY_LOST (for min_position), UNAVAILABLE, DEADLINE_EXCEEDED. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client,
                                                   const qvt_find_request *request, const qvt_call_options *call);
@@ -138,8 +139,8 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_find_async(qvt_client *client, cons
                                                         const qvt_call_options *call, qvt_find_done *on_done,
                                                         void *data);
 
-/* Says that the silo with this incarnation (qvt_found_silo) did not answer. Finds of this client then list it behind the
- * others for 10 seconds, or until a new process registers the silo. Takes no lock and makes no system call. */
+/* Says that the silo with this incarnation (qvt_found_silo) did not answer. Finds of this client then list it behind
+ * the others for 10 seconds, or until a new process registers the silo. Takes no lock and makes no system call. */
 QVT_API void qvt_client_note_silence(qvt_client *client, uint64_t incarnation);
 
 /* How many silos were found. */
@@ -157,8 +158,8 @@ QVT_API const qvt_dropped_silo *qvt_find_result_dropped(const qvt_find_result *r
 /* Why no silo was found. QVT_EMPTY_NOT if there are silos. */
 QVT_API qvt_empty_reason qvt_find_result_empty_reason(const qvt_find_result *result);
 
-/* The names that the docs and qvtctl use, such as "NO_COMPATIBLE_VERSION" and "CORDONED". Static. A value that the enum does
- * not have gives "UNKNOWN". */
+/* The names that the docs and qvtctl use, such as "NO_COMPATIBLE_VERSION" and "CORDONED". Static. A value that the enum
+ * does not have gives "UNKNOWN". */
 QVT_API const char *qvt_empty_reason_name(qvt_empty_reason reason);
 QVT_API const char *qvt_drop_reason_name(qvt_drop_reason reason);
 

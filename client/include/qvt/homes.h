@@ -1,10 +1,10 @@
-/* Actors with homes: each one runs on one silo, and moves to another with its state, its waiting messages and its timers.
- * docs/actors/homes.md has the rules and a whole program.
+/* Actors with homes: each one runs on one silo, and moves to another with its state, its waiting messages and its
+ * timers. docs/actors/homes.md has the rules and a whole program.
  *
  *     QVT_ACTOR_TYPE_HOMED(Counter, QVT_WITHOUT_LEASE_STOP, restore, handle, save, end);
  *
- * The library keeps the actors and a mailbox for each. You pass it messages with qvt_silo_post, and lend it threads with
- * qvt_silo_work. It calls your functions on these threads, one at a time for each actor. They may block. */
+ * The library keeps the actors and a mailbox for each. You pass it messages with qvt_silo_post, and lend it threads
+ * with qvt_silo_work. It calls your functions on these threads, one at a time for each actor. They may block. */
 #ifndef QVT_HOMES_H
 #define QVT_HOMES_H
 
@@ -31,7 +31,8 @@ typedef struct qvt_homed_actor {
     void *object;  /* yours: restore sets it, and end frees it */
 } qvt_homed_actor;
 
-/* The state that travels with an actor. The library passes it from save to restore, and reads none of it. Its layout is final. */
+/* The state that travels with an actor. The library passes it from save to restore, and reads none of it. Its layout is
+ * final. */
 typedef struct qvt_homed_state {
     qvt_slice bytes;  /* not aligned: copy numbers out with memcpy */
     const char *etag; /* the version of the state in your storage; NULL travels as "" */
@@ -56,19 +57,19 @@ typedef enum qvt_without_lease {
 typedef struct qvt_homed_type {
     const char *actor_type;
     qvt_without_lease without_lease;
-    /* Starts the actor from the state that came with it, or from storage if state is NULL. If it fails with a state, the
-     * library calls it again with NULL. If it fails with NULL, the waiting messages are returned, and a rollout counts a
-     * failed call. */
+    /* Starts the actor from the state that came with it, or from storage if state is NULL. If it fails with a state,
+     * the library calls it again with NULL. If it fails with NULL, the waiting messages are returned, and a rollout
+     * counts a failed call. */
     qvt_status (*restore)(qvt_homed_actor *actor, const qvt_homed_state *state);
-    /* Handles one message. Return ABORTED if storage has another etag: the actor then ends without save, and starts from
-     * storage for its next message. Every status but OK counts as a failed call in a rollout. */
+    /* Handles one message. Return ABORTED if storage has another etag: the actor then ends without save, and starts
+     * from storage for its next message. Every status but OK counts as a failed call in a rollout. */
     qvt_status (*handle)(qvt_homed_actor *actor, const qvt_homed_message *message);
     /* Writes the state to storage under the etag that the actor last read, and then calls qvt_homed_pack. The actor may
-     * go on afterwards. Return ABORTED if storage has another etag: the actor then ends, and nothing of it travels. After
-     * any other error, the silo gives the move up. Every status but OK counts as a failed call in a rollout. */
+     * go on afterwards. Return ABORTED if storage has another etag: the actor then ends, and nothing of it travels.
+     * After any other error, the silo gives the move up. Every status but OK counts as a failed call in a rollout. */
     qvt_status (*save)(qvt_homed_actor *actor);
-    /* Frees the object, and writes nothing, because the actor may run elsewhere by now. Called once for each restore that
-     * succeeded. */
+    /* Frees the object, and writes nothing, because the actor may run elsewhere by now. Called once for each restore
+     * that succeeded. */
     void (*end)(qvt_homed_actor *actor);
 } qvt_homed_type;
 
@@ -124,8 +125,8 @@ typedef struct qvt_move {
     uint32_t actors; /* how many actors the slot has */
 } qvt_move;
 
-/* The slots of one type that a silo holds, and that are not moving away. Borrowed. Made by the library; later versions may
- * append members. */
+/* The slots of one type that a silo holds, and that are not moving away. Borrowed. Made by the library; later versions
+ * may append members. */
 typedef struct qvt_held_slots {
     const char *actor_type;
     const bool *is_held;    /* for each of the 1,024 slots */
@@ -163,26 +164,28 @@ typedef struct qvt_homes_options {
      * has shown it as no longer held. May be NULL. Background thread. */
     void (*on_held)(void *data, const qvt_held_slots *held);
     /* A file that only this silo's processes use. It is made with its folders if it is missing, and locked until
-     * qvt_silo_free. If another process has the lock, the silo takes it when it is free. The next process with this silo id
-     * then proves that this one has ended, and its slots need not wait for the lease. NULL: none. */
+     * qvt_silo_free. If another process has the lock, the silo takes it when it is free. The next process with this
+     * silo id then proves that this one has ended, and its slots need not wait for the lease. NULL: none. */
     const char *lock_file;
     /* Gets the slots that came without packets, so their timers and waiting messages may be lost. Read your storage,
      * and post a message to each actor that must run. A slot may be passed more than once. After any status but OK, the
      * call is repeated a second later. Runs inside qvt_silo_work, one call at a time, and may block. May be NULL. */
     qvt_status (*on_slots)(void *data, const qvt_unwoken_slots *slots);
     double weight; /* the size of this silo, 0.001 to 1000: with twice the weight it gets twice the load; default 1 */
-    /* For state that belongs to a slot as a whole, and not to an actor. The holder calls this in each move, after it has saved
-     * the actors. It must not block. While it returns UNAVAILABLE, it is called again, with no limit of time. After OK, the
-     * bytes that it has put into *state are copied and travel with the slot. If state->data stays NULL, nothing travels. After
-     * any other status, the move is given up; DEADLINE_EXCEEDED says that a call took too long, and the others that a save
-     * failed. May be NULL. Background thread. */
+    /* For state that belongs to a slot as a whole, and not to an actor. The holder calls this in each move, after it
+     * has saved the actors. It must not block. While it returns UNAVAILABLE, it is called again, with no limit of time.
+     * After OK, the bytes that it has put into *state are copied and travel with the slot. If state->data stays NULL,
+     * nothing travels. After any other status, the move is given up; DEADLINE_EXCEEDED says that a call took too long,
+     * and the others that a save failed. May be NULL. Background thread. */
     qvt_status (*give_slot)(void *data, const qvt_move *move, qvt_slice *state);
-    /* Gets that state on the target, before the holder releases the slot. The state is borrowed. It must not block. While it
-     * returns UNAVAILABLE, it is called again, for up to the holder's call_timeout_ms. After any other status but OK, the move is
-     * given up. It may be called again after OK. NULL: the silo drops such a state, and sends none. Background thread. */
+    /* Gets that state on the target, before the holder releases the slot. The state is borrowed. It must not block.
+     * While it returns UNAVAILABLE, it is called again, for up to the holder's call_timeout_ms. After any other status
+     * but OK, the move is given up. It may be called again after OK. NULL: the silo drops such a state, and sends none.
+     * Background thread. */
     qvt_status (*take_slot)(void *data, const qvt_move *move, qvt_slice state);
-    /* Answers a proxy's KeepSlots (silo_peer.proto), and returns `late`. Both arrays have a byte for each slot, and busy may be
-     * NULL. It may clear bytes of kept. It must not block. NULL: the silo does not serve that method. Background thread. */
+    /* Answers a proxy's KeepSlots (silo_peer.proto), and returns `late`. Both arrays have a byte for each slot, and
+     * busy may be NULL. It may clear bytes of kept. It must not block. NULL: the silo does not serve that method.
+     * Background thread. */
     bool (*keep_slots)(void *data, const char *actor_type, const uint8_t *busy, uint8_t *kept);
 } qvt_homes_options;
 
@@ -192,10 +195,11 @@ typedef struct qvt_homes_options {
             NULL, NULL, 1, NULL, NULL, NULL                                                                            \
     }
 
-/* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one of
- * handle and on_returned gets the message with its context, possibly before the function returns. This silo handles the
- * messages of one thread in order. While the actor moves, they wait. They are returned at once if this silo does not
- * hold the actor's slot, or has ended. Any thread, even inside the functions of an actor, until you call qvt_silo_free.
+/* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one
+ * of handle and on_returned gets the message with its context, possibly before the function returns. This silo handles
+ * the messages of one thread in order. While the actor moves, they wait. They are returned at once if this silo does
+ * not hold the actor's slot, or has ended. Any thread, even inside the functions of an actor, until you call
+ * qvt_silo_free.
  *   NOT_FOUND if the type has no homes in this silo, INVALID_ARGUMENT for the id, RESOURCE_EXHAUSTED if max_waiting
  *   messages wait, FAILED_PRECONDITION in a process that was forked after the start, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id,
@@ -206,20 +210,21 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_silo_post(qvt_silo *silo, const char *acto
 QVT_API uint32_t qvt_homed_slot(const char *actor_type, const char *actor_id);
 
 /* Runs actors on this thread until the silo has ended. Call it from each thread of your pool: without it, no actor runs
- * or moves. Moves leave one of several threads to the other actors, and half of them while calls wait. All these calls must have returned before you call qvt_silo_free. */
+ * or moves. Moves leave one of several threads to the other actors, and half of them while calls wait. All these calls
+ * must have returned before you call qvt_silo_free. */
 QVT_API void qvt_silo_work(qvt_silo *silo);
 
-/* Inside handle: names the method of this call, as qvt_client_note_method does. message is the pointer that handle got. The
- * name is copied. */
+/* Inside handle: names the method of this call, as qvt_client_note_method does. message is the pointer that handle got.
+ * The name is copied. */
 QVT_API void qvt_homed_name_method(const qvt_homed_message *message, const char *method);
 
 /* Inside save: sets the state that travels. Copied. Without it, the actor starts from storage. NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_pack(qvt_homed_actor *actor, const qvt_homed_state *state);
 
-/* Sets the actor's timer of this name, or replaces it. handle gets it after delay_ms, and then every period_ms unless that
- * is 0. If the actor is busy or moving for several periods, the timer fires once for all of them. A timer travels with the
- * time that it has left. It is lost when the actor ends or its silo dies. Only a message starts the actor again
- * (on_slots). In restore, set a timer only if state is NULL, or you replace the one that travelled.
+/* Sets the actor's timer of this name, or replaces it. handle gets it after delay_ms, and then every period_ms unless
+ * that is 0. If the actor is busy or moving for several periods, the timer fires once for all of them. A timer travels
+ * with the time that it has left. It is lost when the actor ends or its silo dies. Only a message starts the actor
+ * again (on_slots). In restore, set a timer only if state is NULL, or you replace the one that travelled.
  *   INVALID_ARGUMENT if the name is empty or not UTF-8, NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_homed_set_timer(qvt_homed_actor *actor, const char *name, uint32_t delay_ms,
                                                       uint32_t period_ms);
@@ -227,7 +232,8 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_homed_set_timer(qvt_homed_actor *actor, co
 /* Removes the timer, if the actor has one of this name. */
 QVT_API void qvt_homed_cancel_timer(qvt_homed_actor *actor, const char *name);
 
-/* Saves and ends the actor after this call, for example because it was idle. Its next message starts it from storage. */
+/* Saves and ends the actor after this call, for example because it was idle. Its next message starts it from
+ * storage. */
 QVT_API void qvt_homed_retire(qvt_homed_actor *actor);
 
 /* The homed actors of a silo, now and since its start. */
@@ -250,8 +256,8 @@ typedef struct qvt_homes_report {
         sizeof(qvt_homes_report), 0, 0, 0, 0, 0, 0, 0, 0, 0, false                                                     \
     }
 
-/* Writes the report. After the silo has ended, it is final. Any thread, callbacks too. INVALID_ARGUMENT for a wrong size,
- * FAILED_PRECONDITION in a process that was forked after the start. */
+/* Writes the report. After the silo has ended, it is final. Any thread, callbacks too. INVALID_ARGUMENT for a wrong
+ * size, FAILED_PRECONDITION in a process that was forked after the start. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_silo_read_homes(qvt_silo *silo, qvt_homes_report *out);
 
 #ifdef __cplusplus

@@ -16,8 +16,8 @@
 extern "C" {
 #endif
 
-/* For languages that cannot use macros: each function fills a struct as the _INIT of its type does. Pass the size that the
- * struct has in your program. A newer library then writes nothing behind it. */
+/* For languages that cannot use macros: each function fills a struct as the _INIT of its type does. Pass the size that
+ * the struct has in your program. A newer library then writes nothing behind it. */
 QVT_API void qvt_activity_options_init(qvt_activity_options *out, size_t size);
 QVT_API void qvt_client_options_init(qvt_client_options *out, size_t size);
 QVT_API void qvt_call_options_init(qvt_call_options *out, size_t size);

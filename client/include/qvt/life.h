@@ -5,8 +5,8 @@
  *   any --superseded--> DRAINING --every actor deactivated--> ENDED
  *   all of it within deadline_ms from the signal; a second signal ends it at once
  *
- * If somebody else drains the silo, for example with `qvtctl silo drain`, the library deactivates every actor too, once no caller
- * should call the silo any more. The silo then tells the tracker that it is empty, and stays registered:
+ * If somebody else drains the silo, for example with `qvtctl silo drain`, the library deactivates every actor too, once
+ * no caller should call the silo any more. The silo then tells the tracker that it is empty, and stays registered:
  *
  *   ACTIVE --drained--> DRAINING --the drain is cancelled--> ACTIVE
  *
@@ -14,8 +14,8 @@
  * deactivates only one actor at a time. A silo that drains does not say that it is empty while on_progress blocks.
  *
  * The silo does not wait for a deactivate or on_warm_up that is unfinished at the deadline. on_end is then called on
- * another thread, and qvt_silo_wait and qvt_silo_free return, while the callback goes on. Its arguments, the silo and its
- * client stay valid until it has returned and, for deactivate, qvt_deactivation_done was called. What
+ * another thread, and qvt_silo_wait and qvt_silo_free return, while the callback goes on. Its arguments, the silo and
+ * its client stay valid until it has returned and, for deactivate, qvt_deactivation_done was called. What
  * qvt_life_options.data points to must stay valid as long, which is up to you.
  *
  * Start the silo after fork or daemon, because a child has none of its threads. In a child, the parent's silo is ENDED.
@@ -40,8 +40,8 @@ typedef struct qvt_silo qvt_silo;
 typedef struct qvt_deactivation qvt_deactivation;
 
 /* A callback that saves an actor's state and ends the actor. It calls qvt_deactivation_done exactly once, at once or
- * later. actor is borrowed until then. Each actor is handed over once, so do not activate it again, unless the silo becomes
- * ACTIVE again (qvt_silo_may_activate). Then actors that have ended may be handed over once more. */
+ * later. actor is borrowed until then. Each actor is handed over once, so do not activate it again, unless the silo
+ * becomes ACTIVE again (qvt_silo_may_activate). Then actors that have ended may be handed over once more. */
 typedef void qvt_deactivate(void *data, const qvt_actor_activity *actor, qvt_deactivation *deactivation);
 
 /* Tells the library that the actor has ended. Any other status than OK means that its state could not be saved. That
@@ -55,8 +55,8 @@ typedef enum qvt_deactivation_reason {
                                  * state only if nobody has saved another one since this process read it */
 } qvt_deactivation_reason;
 
-/* Why the actor is deactivated, as far as the library knows now. STOPPED may become SUPERSEDED until the state is saved.
- * Until qvt_deactivation_done. Any thread. */
+/* Why the actor is deactivated, as far as the library knows now. STOPPED may become SUPERSEDED until the state is
+ * saved. Until qvt_deactivation_done. Any thread. */
 QVT_API qvt_deactivation_reason qvt_deactivation_why(const qvt_deactivation *deactivation);
 
 /* How far the end of the silo is, or how it went. Its layout is final. */
@@ -104,10 +104,10 @@ typedef struct qvt_life_options {
             NULL, NULL, NULL                                                                                           \
     }
 
-/* Starts the silo and waits until it is ACTIVE, at most start_timeout_ms. If no tracker answers in that time, or another
- * process with the silo id must stop first, this is no error: the silo becomes ACTIVE later. If a tracker refuses the
- * silo later, the silo ends, and the log says why. qvt_silo_phase tells whether it is ACTIVE.
- * Options are copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
+/* Starts the silo and waits until it is ACTIVE, at most start_timeout_ms. If no tracker answers in that time, or
+ * another process with the silo id must stop first, this is no error: the silo becomes ACTIVE later. If a tracker
+ * refuses the silo later, the silo ends, and the log says why. qvt_silo_phase tells whether it is ACTIVE. Options are
+ * copied, *out is freed by the caller. If error is NULL, the log says why the function failed.
  *   INVALID_ARGUMENT, ALREADY_EXISTS for types that are declared twice, ABORTED with reason SUPERSEDED,
  *   UNAUTHENTICATED and PERMISSION_DENIED if the tracker does not accept the caller,
  *   FAILED_PRECONDITION if another silo of this process handles signals, NO_MEMORY, UNAVAILABLE without threads. */
@@ -119,9 +119,9 @@ QVT_API qvt_client *qvt_silo_client(qvt_silo *silo);
 /* The phase of the silo. Takes no lock. Any thread, callbacks too. */
 QVT_API qvt_phase qvt_silo_phase(const qvt_silo *silo);
 
-/* Whether calls may be delivered to actors. False once the silo has ended or was superseded. If lease_lost is STOP, also
- * false while the lease is not held or another process with the silo id may still deliver. Takes no lock and makes no
- * system call. */
+/* Whether calls may be delivered to actors. False once the silo has ended or was superseded. If lease_lost is STOP,
+ * also false while the lease is not held or another process with the silo id may still deliver. Takes no lock and makes
+ * no system call. */
 QVT_API bool qvt_silo_may_deliver(const qvt_silo *silo);
 
 /* Whether a call may activate an actor that is not active here. False while the silo is emptied, and whenever
@@ -132,8 +132,8 @@ QVT_API bool qvt_silo_may_activate(const qvt_silo *silo);
 /* Tells the silo to end, as SIGTERM does, and does not wait. Any thread, callback and signal handler. */
 QVT_API void qvt_silo_stop(qvt_silo *silo);
 
-/* As qvt_silo_stop, for a silo that stands for a program that has died. The silo unregisters without a drain, and a rollout
- * counts a crash. Any thread, callback and signal handler. */
+/* As qvt_silo_stop, for a silo that stands for a program that has died. The silo unregisters without a drain, and a
+ * rollout counts a crash. Any thread, callback and signal handler. */
 QVT_API void qvt_silo_crash(qvt_silo *silo);
 
 /* Waits until the silo has ended. report may be NULL. Not from its callbacks. In a process that was forked after the

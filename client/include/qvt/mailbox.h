@@ -2,8 +2,8 @@
  * qvt_activity. For actors that move between silos, use qvt/homes.h instead.
  *
  * If each actor has a thread of its own, senders use qvt_mailbox_put. If a pool of threads runs all actors, they use
- * qvt_mailbox_post: it says when the mailbox must be scheduled, so that one worker at a time is in it. The functions that
- * a pool needs:
+ * qvt_mailbox_post: it says when the mailbox must be scheduled, so that one worker at a time is in it. The functions
+ * that a pool needs:
  *
  *   qvt_status actor_init(struct actor *actor, const char *type, const char *id) // if qvt_silo_may_activate
  *   {
@@ -22,7 +22,7 @@
  *       qvt_deactivation *deactivation = actor->deactivation;
  *       qvt_status status = save(actor);
  *       qvt_actor_end(actor->handle);
- *       actor_remove(actor);                                // yours: after a cancelled drain, a message makes a new actor
+ *       actor_remove(actor); // yours: after a cancelled drain, a message makes a new actor
  *       qvt_deactivation_done(deactivation, status);
  *   }
  *
@@ -48,7 +48,7 @@
  *           switch (qvt_mailbox_leave(actor->mailbox)) {
  *           case QVT_MAILBOX_IDLE: break;                   // the next message schedules it; do not touch it here
  *           case QVT_MAILBOX_READY: run_queue_push(actor); break;
- *           case QVT_MAILBOX_CLOSED: actor_end(actor); break; // the last message is handled, and no other worker is in it
+ *           case QVT_MAILBOX_CLOSED: actor_end(actor); break; // the last message is handled; no other worker is in it
  *           }
  *       }
  *       return NULL;
@@ -90,10 +90,10 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_mailbox_new(qvt_mailbox **out, uint32_t ca
  * sender may still be inside one after its message was handled. */
 QVT_API void qvt_mailbox_free(qvt_mailbox *mailbox);
 
-/* Puts a message, which must not be NULL. Messages of one sender stay in order. If *was_empty is true, no message waited.
- * A receiver that sleeps only when qvt_mailbox_take says NOT_FOUND must then be woken. was_empty is true even while a
- * receiver handles the last message, so a pool of threads uses qvt_mailbox_post instead. was_empty may be NULL. Any
- * thread.
+/* Puts a message, which must not be NULL. Messages of one sender stay in order. If *was_empty is true, no message
+ * waited. A receiver that sleeps only when qvt_mailbox_take says NOT_FOUND must then be woken. was_empty is true even
+ * while a receiver handles the last message, so a pool of threads uses qvt_mailbox_post instead. was_empty may be NULL.
+ * Any thread.
  *   RESOURCE_EXHAUSTED: the mailbox is full, and the sender must hold back.
  *   UNAVAILABLE: the mailbox is closed. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_mailbox_put(qvt_mailbox *mailbox, void *message, bool *was_empty);
@@ -104,8 +104,8 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_mailbox_put(qvt_mailbox *mailbox, void *me
  *   UNAVAILABLE: a sender is just putting a message; try again, or call qvt_mailbox_leave. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_mailbox_take(qvt_mailbox *mailbox, void **out);
 
-/* Says that the message that was taken is handled. The heartbeats of a client that has the activity report how many messages
- * were handled, and how long that took (qvt_client_set_activity). A message that is not handled
+/* Says that the message that was taken is handled. The heartbeats of a client that has the activity report how many
+ * messages were handled, and how long that took (qvt_client_set_activity). A message that is not handled
  * qvt_silo_options.hang_ms after it was taken counts once as failed. */
 QVT_API void qvt_mailbox_done(qvt_mailbox *mailbox);
 
@@ -115,9 +115,9 @@ QVT_API void qvt_mailbox_failed(qvt_mailbox *mailbox);
 /* How many messages wait. Any thread. */
 QVT_API uint32_t qvt_mailbox_depth(const qvt_mailbox *mailbox);
 
-/* Puts a message as qvt_mailbox_put does. If *must_schedule is true, the caller hands the mailbox to a worker, which takes
- * messages and then calls qvt_mailbox_leave. Until the worker has left, no other call says that the mailbox must be
- * scheduled. All senders of the mailbox use this function. Any thread. RESOURCE_EXHAUSTED, UNAVAILABLE. */
+/* Puts a message as qvt_mailbox_put does. If *must_schedule is true, the caller hands the mailbox to a worker, which
+ * takes messages and then calls qvt_mailbox_leave. Until the worker has left, no other call says that the mailbox must
+ * be scheduled. All senders of the mailbox use this function. Any thread. RESOURCE_EXHAUSTED, UNAVAILABLE. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_mailbox_post(qvt_mailbox *mailbox, void *message, bool *must_schedule);
 
 /* What becomes of a mailbox that a worker leaves. */
@@ -132,12 +132,12 @@ typedef enum qvt_mailbox_next {
 QVT_API QVT_MUST_CHECK qvt_mailbox_next qvt_mailbox_leave(qvt_mailbox *mailbox);
 
 /* Refuses messages from now on. Those that were accepted are still handled. After the last one, qvt_mailbox_leave says
- * CLOSED, to one worker and once: it may save the actor. True: the caller schedules the mailbox. If the mailbox is closed
- * already, the function returns false. Any thread. */
+ * CLOSED, to one worker and once: it may save the actor. True: the caller schedules the mailbox. If the mailbox is
+ * closed already, the function returns false. Any thread. */
 QVT_API QVT_MUST_CHECK bool qvt_mailbox_close(qvt_mailbox *mailbox);
 
-/* Accepts messages again. Call it only after qvt_mailbox_leave has said CLOSED, and before the mailbox is used otherwise.
- * True: the caller schedules the mailbox. */
+/* Accepts messages again. Call it only after qvt_mailbox_leave has said CLOSED, and before the mailbox is used
+ * otherwise. True: the caller schedules the mailbox. */
 QVT_API QVT_MUST_CHECK bool qvt_mailbox_reopen(qvt_mailbox *mailbox);
 
 #ifdef __cplusplus

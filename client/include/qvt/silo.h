@@ -93,9 +93,9 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_set_versions(qvt_client *client, co
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_enter_phase(qvt_client *client, qvt_phase phase,
                                                          const qvt_call_options *call);
 
-/* Reports the last calls, takes the silo out of the cluster, and stops renewing its lease. If a process ends without this or
- * qvt_client_free, a rollout counts it as a crash. OK if no silo is registered. After an error, the silo is still registered.
- * call may be NULL. */
+/* Reports the last calls, takes the silo out of the cluster, and stops renewing its lease. If a process ends without
+ * this or qvt_client_free, a rollout counts it as a crash. OK if no silo is registered. After an error, the silo is
+ * still registered. call may be NULL. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_unregister(qvt_client *client, const qvt_call_options *call);
 
 /* How registering, setting versions or unregistering ended. */
@@ -132,22 +132,23 @@ QVT_API void qvt_client_set_activity(qvt_client *client, qvt_activity *activity)
 /* Sets whether heartbeats say that the silo drains and has no actors left. False at first. Any thread. */
 QVT_API void qvt_client_set_empty(qvt_client *client, bool is_empty);
 
-/* Counts a call that this silo has answered: how long it took, and whether it failed. Heartbeats report the counts, and a
- * rollout stops by itself if the new version fails more often or answers more slowly. If an actor cannot be activated or
- * saved, count that as a failed call too. A call that took hang_ms or longer counts as failed. To count a call that never
- * ends, use qvt_actor_call_began.
+/* Counts a call that this silo has answered: how long it took, and whether it failed. Heartbeats report the counts, and
+ * a rollout stops by itself if the new version fails more often or answers more slowly. If an actor cannot be activated
+ * or saved, count that as a failed call too. A call that took hang_ms or longer counts as failed. To count a call that
+ * never ends, use qvt_actor_call_began.
  *
- * Types that the silo does not serve are not reported. Messages of a qvt_mailbox, homed actors and deactivations are counted
- * already. Takes no lock and makes no system call, except for the first call of a type, which allocates memory. Any thread. */
+ * Types that the silo does not serve are not reported. Messages of a qvt_mailbox, homed actors and deactivations are
+ * counted already. Takes no lock and makes no system call, except for the first call of a type, which allocates memory.
+ * Any thread. */
 QVT_API void qvt_client_note_call(qvt_client *client, const char *actor_type, uint64_t latency_us, bool failed);
 
-/* Counts a call in place of qvt_client_note_call or qvt_actor_note_call, and names its method. The rollout of a service then
- * judges each method by itself. With a mailbox, call qvt_actor_call_ended and then this function, in place of
+/* Counts a call in place of qvt_client_note_call or qvt_actor_note_call, and names its method. The rollout of a service
+ * then judges each method by itself. With a mailbox, call qvt_actor_call_ended and then this function, in place of
  * qvt_mailbox_done or qvt_mailbox_failed.
  *
- * method is 1 to 120 bytes of printable UTF-8, such as "Checkout". With any other method, or if method or actor_id is NULL,
- * the call counts without a name. Until the first heartbeat is answered, and while the service has an open rollout, this
- * function takes a lock and may allocate memory. Any thread. */
+ * method is 1 to 120 bytes of printable UTF-8, such as "Checkout". With any other method, or if method or actor_id is
+ * NULL, the call counts without a name. Until the first heartbeat is answered, and while the service has an open
+ * rollout, this function takes a lock and may allocate memory. Any thread. */
 QVT_API void qvt_client_note_method(qvt_client *client, const char *actor_type, const char *actor_id,
                                     const char *method, uint64_t latency_us, bool failed);
 

@@ -115,13 +115,13 @@ void cache_deinit(struct cache *cache);
  * Either way the type is watched and the find prepared from now on. */
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error);
 
-/* The table of the request's type, with one more reference. Sets *answer to the snapshot's position and age. NULL: the snapshot
- * lacks the type, or is not at the request's min_position. */
+/* The table of the request's type, with one more reference. Sets *answer to the snapshot's position and age. NULL: the
+ * snapshot lacks the type, or is not at the request's min_position. */
 struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_request *request, qvt_answer *answer);
 
-/* Posts the find to the loop thread, which watches its type and prepares it. It counts as demand only if it was answered here,
- * because the tracker counts the finds that it answers. Does nothing if memory is out or too many finds are waiting; a later
- * find is then posted instead. */
+/* Posts the find to the loop thread, which watches its type and prepares it. It counts as demand only if it was
+ * answered here, because the tracker counts the finds that it answers. Does nothing if memory is out or too many finds
+ * are waiting; a later find is then posted instead. */
 void cache_post_query(struct cache *cache, const qvt_find_request *request, bool is_answered);
 
 /* A silo from the snapshot, with one reference. Sets *answer to the snapshot's position and age. NULL: the snapshot

@@ -1,5 +1,5 @@
-/* A cached query is a copy of a find without its actor id. The cache prepares an answer for it, and counts how often it is
- * asked. */
+/* A cached query is a copy of a find without its actor id. The cache prepares an answer for it, and counts how often it
+ * is asked. */
 #ifndef QVT_CLIENT_LIB_CACHE_CACHED_QUERY_H
 #define QVT_CLIENT_LIB_CACHE_CACHED_QUERY_H
 
@@ -82,8 +82,8 @@ static inline bool find_has_more(const qvt_find_request *request)
 bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked);
 uint64_t cached_query_hash_more(uint64_t hash, const qvt_find_request *request);
 
-/* All finds of one query have the same hash. actor_type is not NULL. A version is short, so a loop is faster than strlen.
- * The flags are left out, because few queries differ only in those. */
+/* All finds of one query have the same hash. actor_type is not NULL. A version is short, so a loop is faster than
+ * strlen. The flags are left out, because few queries differ only in those. */
 static inline uint64_t cached_query_hash(const qvt_find_request *request)
 {
     uint64_t rest = request->limit + (uint32_t)request->mode * 8 + (uint32_t)request->selector;
@@ -98,9 +98,9 @@ static inline uint64_t cached_query_hash(const qvt_find_request *request)
     return hash;
 }
 
-/* Whether the find belongs to the query. Its actor_type is not NULL. has_actor: whether the find has an actor id. Finds for
- * different actors share one query, because an actor id only chooses among prepared answers. Inlined, because each find in
- * the process runs it. */
+/* Whether the find belongs to the query. Its actor_type is not NULL. has_actor: whether the find has an actor id. Finds
+ * for different actors share one query, because an actor id only chooses among prepared answers. Inlined, because each
+ * find in the process runs it. */
 __attribute__((always_inline)) static inline bool cached_query_is(const struct cached_query *query,
                                                                   const qvt_find_request *asked, bool has_actor)
 {

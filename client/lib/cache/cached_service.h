@@ -32,7 +32,8 @@ QVT_MUST_CHECK qvt_status cached_service_new(struct cached_service **out, const 
 /* What the service says of the build with this key. It lives as long as the service. */
 const struct placement_build *cached_service_build(const struct cached_service *service, uint64_t key);
 
-/* Take and drop a reference to the service of the build. Any thread. NULL is fine, and so is a build without a service. */
+/* Take and drop a reference to the service of the build. Any thread. NULL is fine, and so is a build without a
+ * service. */
 const struct placement_build *cached_build_ref(const struct placement_build *build);
 void cached_build_unref(const struct placement_build *build);
 

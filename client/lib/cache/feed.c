@@ -5,9 +5,9 @@
  * the cache publishes it.
  *
  * If the tracker is silent or cannot reach its store, the snapshot stays, and a timer renews its age. If the tracker
- * has a new store, the cache shows it at once, and adds the silos that it lacks. After one lease time, another walk removes
- * those that have not registered again. If memory runs out, the feed walks again too. If the tracker refuses the watch, the
- * cache withdraws its snapshot, and all finds go to the tracker. */
+ * has a new store, the cache shows it at once, and adds the silos that it lacks. After one lease time, another walk
+ * removes those that have not registered again. If memory runs out, the feed walks again too. If the tracker refuses
+ * the watch, the cache withdraws its snapshot, and all finds go to the tracker. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -77,8 +77,8 @@ static uint32_t ttl_ms(const struct cache *cache)
     return ttl > 0 ? ttl : TTL_DEFAULT_MS;
 }
 
-/* The feed's mirror is about to replace the cache's. After a loss of data it takes over the silos that it lacks, because
- * they need up to a lease time to register again. */
+/* The feed's mirror is about to replace the cache's. After a loss of data it takes over the silos that it lacks,
+ * because they need up to a lease time to register again. */
 static void keep_lost_silos(struct feed *feed)
 {
     struct cache *cache = feed->cache;

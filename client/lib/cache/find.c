@@ -227,8 +227,8 @@ static void free_pursuit(struct pursuit *pursuit)
     }
 }
 
-/* Copies the request. on_done gets the first result that is not moving, or the last one at the call's deadline. NULL: out of
- * memory. Any thread. */
+/* Copies the request. on_done gets the first result that is not moving, or the last one at the call's deadline. NULL:
+ * out of memory. Any thread. */
 static struct pursuit *new_pursuit(const struct call *call, const qvt_find_request *request, qvt_find_done *on_done,
                                    void *data)
 {

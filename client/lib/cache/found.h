@@ -29,7 +29,8 @@ struct found {
     struct found *base;       /* the found that this one borrows from; may be NULL */
 };
 
-/* Makes the placement_question from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be NULL. */
+/* Makes the placement_question from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be
+ * NULL. */
 QVT_MUST_CHECK qvt_status found_read_question(struct placement_asked *out, const struct type_table *table,
                                               const qvt_find_request *request, qvt_error *error);
 
@@ -42,8 +43,8 @@ QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *ta
 QVT_MUST_CHECK qvt_status found_answer_for(struct found **out, struct type_table *table,
                                            const qvt_find_request *request, uint32_t slot);
 
-/* Narrows a result of this found, which has verdicts, to the home of the slot with this index. own: the incarnation of this
- * client's silo, or 0. */
+/* Narrows a result of this found, which has verdicts, to the home of the slot with this index. own: the incarnation of
+ * this client's silo, or 0. */
 static inline void found_locate(const struct found *found, uint32_t index, uint64_t own, qvt_find_result *result)
 {
     const struct type_slot *slot = &found->table->slots[index];

@@ -37,8 +37,8 @@ __attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot
 
 /* NULL: the query was not asked before.
  *
- * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for these
- * addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
+ * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for
+ * these addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
 static inline const struct snapshot_query *prepared_query(struct reader *reader, const struct snapshot *snapshot,
                                                           const qvt_find_request *request, bool has_actor)
 {
@@ -96,7 +96,8 @@ static inline void prepared_count(struct reader *reader, struct cached_query *qu
     }
 }
 
-/* NULL: the find is not prepared, see cache_find. The request has this library's size. has_actor: whether it has an actor id. */
+/* NULL: the find is not prepared, see cache_find. The request has this library's size. has_actor: whether it has an
+ * actor id. */
 static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find_request *request, bool has_actor)
 {
     if (request->explain || request->linearizable || request->actor_type == NULL || !cache->is_on) {

@@ -1,8 +1,8 @@
 /* The records that a watch has delivered so far: silos, policies, services, and for each watched actor type its state
  * and its members. The loop thread keeps them.
  *
- * Invariants: a silo is a member of each watched type that it has; members are in byte order of silo ids; a type is dirty
- * while its table does not show its members, their builds, its rules and its state. */
+ * Invariants: a silo is a member of each watched type that it has; members are in byte order of silo ids; a type is
+ * dirty while its table does not show its members, their builds, its rules and its state. */
 #ifndef QVT_CLIENT_LIB_CACHE_MIRROR_H
 #define QVT_CLIENT_LIB_CACHE_MIRROR_H
 
@@ -53,12 +53,13 @@ const char *mirror_type_name(const void *item);
 QVT_MUST_CHECK qvt_status mirror_put(struct mirror *mirror, const qvt_record *record);
 void mirror_remove(struct mirror *mirror, const qvt_record_key *key);
 
-/* Copies a service, a rollout, the state of an actor type, or a block of its homes. Ignores types that are not watched. NO_MEMORY, as above. */
+/* Copies a service, a rollout, the state of an actor type, or a block of its homes. Ignores types that are not watched.
+ * NO_MEMORY, as above. */
 QVT_MUST_CHECK qvt_status mirror_put_state(struct mirror *mirror, const struct watched_state *watched);
 
-/* Moves the silos of `earlier` that the mirror lacks into it. If there are any, it also moves the policies, services, states
- * and homes that it lacks, because finds must judge these silos as before. Later changes replace them as usual. A record
- * is left out if memory runs out. Afterwards `earlier` may only be freed. */
+/* Moves the silos of `earlier` that the mirror lacks into it. If there are any, it also moves the policies, services,
+ * states and homes that it lacks, because finds must judge these silos as before. Later changes replace them as usual.
+ * A record is left out if memory runs out. Afterwards `earlier` may only be freed. */
 void mirror_take_lost(struct mirror *mirror, struct mirror *earlier);
 
 /* Makes a new table for a dirty type. The caller gets the old one in *old, with its reference. NO_MEMORY: the type

@@ -157,7 +157,8 @@ uint32_t reader_counter_sum(uint32_t counter)
     return sum;
 }
 
-/* Begins a new era. The object is unlinked already, so a thread that enters in this era or a later one cannot find it. */
+/* Begins a new era. The object is unlinked already, so a thread that enters in this era or a later one cannot find
+ * it. */
 void retire_push(struct retire_list *list, struct retired *retired, const void *held_as,
                  void (*free)(struct retired *retired))
 {

@@ -1,8 +1,9 @@
 /* Lets any thread read immutable objects that a loop thread replaces, without lock, allocation, system call or wait.
  *
- * Every thread has a reader. What the thread loads between reader_enter and reader_leave stays until it leaves. What it puts
- * into a hold of its reader stays until the hold is given back. The loop thread gives an object that it has unlinked to
- * retire_push. The object is freed when every thread that entered before has left, and no hold has the object.
+ * Every thread has a reader. What the thread loads between reader_enter and reader_leave stays until it leaves. What it
+ * puts into a hold of its reader stays until the hold is given back. The loop thread gives an object that it has
+ * unlinked to retire_push. The object is freed when every thread that entered before has left, and no hold has the
+ * object.
  *
  * Readers belong to the process. They outlive clients, and later threads take them over. */
 #ifndef QVT_CLIENT_LIB_CACHE_READERS_H

@@ -27,8 +27,8 @@ static inline bool silence_is_known(const struct silences *silences)
 /* The silo with this incarnation is silent from now on. Any thread. */
 void silence_record(struct silences *silences, uint64_t incarnation);
 
-/* How many silos to ask for, so that the request's limit can be met without the silent ones. An explained find keeps its limit,
- * because it lists each silo that the limit ruled out. */
+/* How many silos to ask for, so that the request's limit can be met without the silent ones. An explained find keeps
+ * its limit, because it lists each silo that the limit ruled out. */
 uint32_t silence_limit(struct silences *silences, const qvt_find_request *request);
 
 /* Puts silent silos behind the others, and then leaves out those beyond the limit. NO_MEMORY: the result is freed, and

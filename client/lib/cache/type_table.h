@@ -15,7 +15,8 @@
 #include "rules/placement_rules.h"
 #include "rules/rollouts/rollout_plan.h"
 
-/* What finds need of the state that the tracker keeps for an actor type since its first rollout. Immutable and shared. */
+/* What finds need of the state that the tracker keeps for an actor type since its first rollout. Immutable and
+ * shared. */
 struct rollout_state {
     _Atomic(uint32_t) refs;
     struct placement_state placement;
@@ -72,7 +73,8 @@ struct type_member {
     const struct placement_build *build; /* NULL: the silo belongs to no service; set just before a table is made */
 };
 
-/* A table of these members, with one reference and without a state. Name and rules are copied, with their texts. NO_MEMORY. */
+/* A table of these members, with one reference and without a state. Name and rules are copied, with their texts.
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_table_new(struct type_table **out, const char *actor_type,
                                          const struct type_member *members, uint32_t count,
                                          const struct placement_rules *rules);

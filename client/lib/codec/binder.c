@@ -1,11 +1,12 @@
 /* The binder goes through the rows of a table, and treats each member as the row's kind says.
  *
- * The decoder reads one field after the other with nanopb's stream functions, and stores it straight in the struct. It skips
- * fields without a member. The encoder writes the rows in their order. It measures each nested message before it writes it.
+ * The decoder reads one field after the other with nanopb's stream functions, and stores it straight in the struct. It
+ * skips fields without a member. The encoder writes the rows in their order. It measures each nested message before it
+ * writes it.
  *
- * Decoding fails on a wrong wire type, on a number that is too large for its member, on a text that is not UTF-8 or has a NUL,
- * and when the arena is full. Encoding and copying fail only without memory. After a failure the struct is filled in part, and
- * the arena owns all that was allocated. */
+ * Decoding fails on a wrong wire type, on a number that is too large for its member, on a text that is not UTF-8 or has
+ * a NUL, and when the arena is full. Encoding and copying fail only without memory. After a failure the struct is
+ * filled in part, and the arena owns all that was allocated. */
 #include "client/lib/codec/binder.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-/* The binder decodes, encodes, copies and compares the library's public structs. A table tells it which field of a message
- * belongs to which member of the struct. The tables are in field_tables.c. */
+/* The binder decodes, encodes, copies and compares the library's public structs. A table tells it which field of a
+ * message belongs to which member of the struct. The tables are in field_tables.c. */
 #ifndef QVT_CLIENT_LIB_CODEC_BINDER_H
 #define QVT_CLIENT_LIB_CODEC_BINDER_H
 
@@ -62,8 +62,8 @@ struct bind_array {
 /* Gives all members the values of a message without fields. */
 void binder_clear(const struct bind_table *table, void *object);
 
-/* Decodes the rest of a stream of decode.h into the object. Texts and arrays are in the stream's arena. False: the bytes are
- * no such message, or memory is out; the stream's error says which. */
+/* Decodes the rest of a stream of decode.h into the object. Texts and arrays are in the stream's arena. False: the
+ * bytes are no such message, or memory is out; the stream's error says which. */
 bool binder_decode(pb_istream_t *stream, const struct bind_table *table, void *object);
 
 /* The same, but members keep their values if the message lacks their fields. The object's arrays must be empty. */
@@ -73,8 +73,8 @@ bool binder_merge(pb_istream_t *stream, const struct bind_table *table, void *ob
 QVT_MUST_CHECK qvt_status binder_decode_field(qvt_slice wire, uint32_t number, const struct bind_table *table,
                                               void *object, struct arena *arena, qvt_error *error);
 
-/* Sorts an array of structs by their first member, which is a text. Of items with the same text, only the last one stays. May
- * replace the array by one in the arena. NO_MEMORY. */
+/* Sorts an array of structs by their first member, which is a text. Of items with the same text, only the last one
+ * stays. May replace the array by one in the arena. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status binder_sort_map(struct arena *arena, size_t item_size, struct bind_array *map);
 
 /* Writes an array of objects as the repeated field with this number. False: the stream failed. */
@@ -85,8 +85,8 @@ bool binder_write_array(pb_ostream_t *stream, uint32_t number, const struct bind
 QVT_MUST_CHECK qvt_status binder_append(struct buf *out, uint32_t number, const struct bind_table *table,
                                         const void *object, const void *context);
 
-/* Replace the texts and arrays that an object points to, or a whole array of objects, by deep copies in the arena. NULL texts
- * stay NULL. NO_MEMORY: only some were replaced. */
+/* Replace the texts and arrays that an object points to, or a whole array of objects, by deep copies in the arena. NULL
+ * texts stay NULL. NO_MEMORY: only some were replaced. */
 QVT_MUST_CHECK qvt_status binder_copy(struct arena *arena, const struct bind_table *table, void *object);
 QVT_MUST_CHECK qvt_status binder_copy_array(struct arena *arena, const struct bind_table *table,
                                             struct bind_array *array);

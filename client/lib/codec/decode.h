@@ -1,6 +1,6 @@
-/* Decodes messages with nanopb, and puts their texts and arrays into an arena. nanopb leaves these fields to callbacks, which
- * this file provides. The contract bounds the depth of a message, because no answer contains its own type and nanopb does not
- * look into unknown fields. */
+/* Decodes messages with nanopb, and puts their texts and arrays into an arena. nanopb leaves these fields to callbacks,
+ * which this file provides. The contract bounds the depth of a message, because no answer contains its own type and
+ * nanopb does not look into unknown fields. */
 #ifndef QVT_CLIENT_LIB_CODEC_DECODE_H
 #define QVT_CLIENT_LIB_CODEC_DECODE_H
 
@@ -17,8 +17,8 @@
 /* The memory that a decoded answer may take. A normal message of 4 MiB needs far less; a hostile one is refused. */
 #define DECODE_MEMORY_MAX ((size_t)64 << 20)
 
-/* Decodes into the message, whose callbacks are set and use the arena. INTERNAL: the bytes are no such message, or a string
- * is not UTF-8 or holds NUL. NO_MEMORY. */
+/* Decodes into the message, whose callbacks are set and use the arena. INTERNAL: the bytes are no such message, or a
+ * string is not UTF-8 or holds NUL. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status decode_message(qvt_slice wire, struct arena *arena, const pb_msgdesc_t *type, void *message,
                                          qvt_error *error);
 
@@ -81,7 +81,8 @@ void decode_position(const quark_version_v1_Position *position, const char *stor
 void decode_answer(const quark_version_v1_Position *position, const char *store_id,
                    const google_protobuf_Duration *cache_ttl, const google_protobuf_Duration *age, qvt_answer *out);
 
-/* The enums of the library have the values of the contract (enum_checks.c). A value above the last known one becomes 0. */
+/* The enums of the library have the values of the contract (enum_checks.c). A value above the last known one becomes
+ * 0. */
 static inline int decode_enum(int value, int last)
 {
     return value > 0 && value <= last ? value : 0;

@@ -1,5 +1,5 @@
-/* The library casts between the enums of its installed headers and those of the contract. This file does not compile if a value
- * differs, or if the contract has a value behind the last one here. */
+/* The library casts between the enums of its installed headers and those of the contract. This file does not compile if
+ * a value differs, or if the contract has a value behind the last one here. */
 #include "qvt/client.h"
 #include "qvt/find.h"
 #include "qvt/homes.h"

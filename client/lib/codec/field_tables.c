@@ -6,8 +6,8 @@
  *   {SILO_INFO_FIELD_RANK, INFO(UINT64, rank)},            if only the tracker sets it
  *   {SILO_INFO_FIELD_RANK, SKIPPED},                       if the library does not show it
  *
- * A row does not compile if its member has another type than its kind needs. field_tables_test.c fails if a field of SiloInfo
- * has no row, or if a kind does not match the type in the contract. */
+ * A row does not compile if its member has another type than its kind needs. field_tables_test.c fails if a field of
+ * SiloInfo has no row, or if a kind does not match the type in the contract. */
 #include "client/lib/codec/field_tables.h"
 
 #include <stddef.h>

@@ -30,8 +30,8 @@ struct encode_versions {
 };
 pb_callback_t encode_version_map(const struct encode_versions *versions);
 
-/* Collects the entries. After the message is decoded, decode_versions_finish makes an array of them in the arena, sorted as by
- * binder_sort_map. NO_MEMORY. */
+/* Collects the entries. After the message is decoded, decode_versions_finish makes an array of them in the arena,
+ * sorted as by binder_sort_map. NO_MEMORY. */
 struct decode_list;
 pb_callback_t decode_version_map(struct decode_list *versions);
 QVT_MUST_CHECK qvt_status decode_versions_finish(const struct decode_list *versions, struct arena *arena,

@@ -20,14 +20,15 @@ QVT_MUST_CHECK qvt_status pack_message(struct buf *out, const pb_msgdesc_t *type
 /* Appends the message as a field with this tag, or as one more element of a repeated field. NO_MEMORY, as above. */
 QVT_MUST_CHECK qvt_status pack_field(struct buf *out, uint32_t tag, const pb_msgdesc_t *type, const void *message);
 
-/* A field that the function writes, with its tag. Like all callbacks below, it borrows its data until the message is encoded. */
+/* A field that the function writes, with its tag. Like all callbacks below, it borrows its data until the message is
+ * encoded. */
 pb_callback_t pack_with(bool (*function)(pb_ostream_t *, const pb_field_t *, void *const *), const void *data);
 
 /* A string field; NULL and "" are left out. */
 pb_callback_t pack_text(const char *text);
 
-/* Removes 'v' and leading zeros, because older trackers refuse them. Returns the text itself if nothing has to be removed,
- * or if it is not a version. NULL is fine. */
+/* Removes 'v' and leading zeros, because older trackers refuse them. Returns the text itself if nothing has to be
+ * removed, or if it is not a version. NULL is fine. */
 const char *pack_plain_version(const char *version, char room[SEMVER_TEXT_MAX + 1]);
 
 /* A Position; its store_id as pack_text. */

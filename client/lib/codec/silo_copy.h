@@ -30,7 +30,8 @@ void silo_copy_free(struct silo_copy *silo); /* NULL is fine */
 /* Adds what QVT_SERVICE and QVT_BUILD say. Call it once for a copy. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_copy_read_variables(struct silo_copy *silo);
 
-/* If the silo has a service, gives the version 0 to each type without a version. No other thread may know the set yet. */
+/* If the silo has a service, gives the version 0 to each type without a version. No other thread may know the set
+ * yet. */
 void version_set_complete(struct version_set *set, const struct silo_copy *silo);
 
 /* The version of an actor type, the last one when it was given twice; NULL: none. */

@@ -1,8 +1,9 @@
 /* Decodes the WatchResponses of a tracker, and encodes the parts of a WatchRequest.
  *
- * nanopb decodes the outer message, and calls back for the event in it. Silos, policies and settings go through the binder into
- * the structs of qvt/record.h. Services and the states and homes of actor types have no public struct, and go into a separate list. Unknown
- * events and records of unknown kinds are delivered as "unknown", so a later tracker may add some.
+ * nanopb decodes the outer message, and calls back for the event in it. Silos, policies and settings go through the
+ * binder into the structs of qvt/record.h. Services and the states and homes of actor types have no public struct, and
+ * go into a separate list. Unknown events and records of unknown kinds are delivered as "unknown", so a later tracker
+ * may add some.
  *
  * One malformed part makes the whole message fail with INTERNAL. A full arena makes it fail with NO_MEMORY. */
 #include "client/lib/codec/watch_message.h"

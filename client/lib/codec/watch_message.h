@@ -35,8 +35,9 @@ struct watched_rollout {
     char tester_token[2 * TESTER_TOKEN_BYTES + 1]; /* hex digits; empty: it has no testers */
 };
 
-/* A Service, a Rollout, or a record about an actor type: one HomeBlock, or its ActorTypeState. Only the library uses these records. They are not
- * part of qvt_record, because programs read arrays of that struct, so it cannot grow. All pointers are borrowed. */
+/* A Service, a Rollout, or a record about an actor type: one HomeBlock, or its ActorTypeState. Only the library uses
+ * these records. They are not part of qvt_record, because programs read arrays of that struct, so it cannot grow. All
+ * pointers are borrowed. */
 struct watched_state {
     const char *actor_type;                /* or the name of the service */
     const struct watched_service *service; /* NULL: the record is about an actor type */
@@ -80,13 +81,14 @@ struct watch_message {
 QVT_MUST_CHECK qvt_status watch_message_decode(struct watch_message *out, qvt_slice wire, struct arena *arena,
                                                qvt_error *error);
 
-/* Decodes a Change from a stream that ends with it, and appends each struct watched_state in it to the list. False: the stream
- * has the error. */
+/* Decodes a Change from a stream that ends with it, and appends each struct watched_state in it to the list. False: the
+ * stream has the error. */
 bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *states);
 
 /* Each appends a part of a WatchRequest. Parts that follow each other in a buffer are one request. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_watch_options *options);
-/* The watcher answers finds from what it gets, and therefore needs services, and the states and homes of actor types. */
+/* The watcher answers finds from what it gets, and therefore needs services, and the states and homes of actor
+ * types. */
 QVT_MUST_CHECK qvt_status watch_encode_finds(struct buf *out, bool wants_rollouts);
 QVT_MUST_CHECK qvt_status watch_encode_resume(struct buf *out, const qvt_position *position);
 QVT_MUST_CHECK qvt_status watch_encode_acknowledged(struct buf *out, const qvt_position *position);

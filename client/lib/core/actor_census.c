@@ -4,8 +4,8 @@
 
 #include "base/minmax.h"
 
-/* Flajolet, Fusy, Gandouet and Meunier, "HyperLogLog", figure 3: the constant for 256 cells, and the count below which the
- * empty cells give the better estimate. */
+/* Flajolet, Fusy, Gandouet and Meunier, "HyperLogLog", figure 3: the constant for 256 cells, and the count below which
+ * the empty cells give the better estimate. */
 #define ALPHA 0.7183
 #define SMALL_COUNT (2.5 * CENSUS_CELLS)
 

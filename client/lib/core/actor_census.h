@@ -1,5 +1,5 @@
-/* Estimates how many different actors were called in the last minute, in a fixed space (HyperLogLog). The estimate is about
- * 7 % off. Any thread notes actors, without locks. One thread reads. */
+/* Estimates how many different actors were called in the last minute, in a fixed space (HyperLogLog). The estimate is
+ * about 7 % off. Any thread notes actors, without locks. One thread reads. */
 #ifndef QVT_CLIENT_LIB_CORE_ACTOR_CENSUS_H
 #define QVT_CLIENT_LIB_CORE_ACTOR_CENSUS_H
 
@@ -22,7 +22,8 @@ struct census {
     uint8_t cells[CENSUS_PERIODS][CENSUS_CELLS];
 };
 
-/* Most calls only read. If two threads write one cell at once, the lower rank may win, which hardly changes the estimate. */
+/* Most calls only read. If two threads write one cell at once, the lower rank may win, which hardly changes the
+ * estimate. */
 static inline void census_raise(_Atomic(uint8_t) *cell, uint8_t rank)
 {
     if (atomic_load_explicit(cell, memory_order_relaxed) < rank) {

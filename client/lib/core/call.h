@@ -18,8 +18,8 @@ struct call {
     void *result;  /* what call_end passes to that thread */
 };
 
-/* Reads the options, which may be NULL. INVALID_ARGUMENT for their size; FAILED_PRECONDITION, reason FORKED, in a process
- * that was forked since the client was made. If a function here does not return OK, the call is finished. */
+/* Reads the options, which may be NULL. INVALID_ARGUMENT for their size; FAILED_PRECONDITION, reason FORKED, in a
+ * process that was forked since the client was made. If a function here does not return OK, the call is finished. */
 QVT_MUST_CHECK qvt_status call_read(struct call *call, qvt_client *client, const qvt_call_options *options);
 
 /* Checks that the call may begin on this thread. FAILED_PRECONDITION: it would wait on the loop thread, and so never
@@ -36,8 +36,8 @@ qvt_status call_finish(struct call *call);
 /* call_finish with NO_MEMORY. */
 qvt_status call_finish_without_memory(struct call *call, const char *message);
 
-/* A call that waits runs its own callback form, between call_prepare and call_wait. call_wait gets the status of the start.
- * If that is OK, it waits for call_end, which the callback calls on the loop thread. */
+/* A call that waits runs its own callback form, between call_prepare and call_wait. call_wait gets the status of the
+ * start. If that is OK, it waits for call_end, which the callback calls on the loop thread. */
 void call_prepare(struct call *call);
 QVT_MUST_CHECK qvt_status call_wait(struct call *call, qvt_status started);
 void call_end(struct call *call, const qvt_error *error, void *result);

@@ -1,5 +1,5 @@
-/* Counts how the calls of each actor type end, and how long they take. Any thread counts, without locks. The loop thread
- * takes the counts for its reports (call_report.h). */
+/* Counts how the calls of each actor type end, and how long they take. Any thread counts, without locks. The loop
+ * thread takes the counts for its reports (call_report.h). */
 #ifndef QVT_CLIENT_LIB_CORE_CALL_COUNTS_H
 #define QVT_CLIENT_LIB_CORE_CALL_COUNTS_H
 
@@ -114,8 +114,9 @@ void call_counts_add(struct call_counts *counts, const char *actor_type, uint64_
 /* The same for many calls of unknown latency. */
 void call_counts_add_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed);
 
-/* The moment at which a call begins, for call_clock_latency_us. 0: its latency is not measured. Reading the clock costs more
- * than counting. So a thread that begins many calls measures some of them, chosen at random. now_ms: coarse_now_ms. */
+/* The moment at which a call begins, for call_clock_latency_us. 0: its latency is not measured. Reading the clock costs
+ * more than counting. So a thread that begins many calls measures some of them, chosen at random. now_ms:
+ * coarse_now_ms. */
 int64_t call_clock_begin(int64_t now_ms);
 uint64_t call_clock_latency_us(int64_t began_us);
 

@@ -26,8 +26,8 @@ void call_report_add_hanging(struct call_counts *counts, const char *actor_type,
     }
 }
 
-/* A long call is seen while it hangs, or when it has ended, or both. Calls of the activity have no identity, so only the
- * numbers tell how many are new. */
+/* A long call is seen while it hangs, or when it has ended, or both. Calls of the activity have no identity, so only
+ * the numbers tell how many are new. */
 static void count_hung_once(struct call_type *type)
 {
     const uint64_t seen = type->hanging + type->sums.overdue;

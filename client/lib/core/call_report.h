@@ -1,5 +1,5 @@
-/* The report of calls that a heartbeat carries. Reports have numbers. A report stays as it is until a tracker has answered
- * it, so the tracker can tell a repetition and count each call once. Loop thread. */
+/* The report of calls that a heartbeat carries. Reports have numbers. A report stays as it is until a tracker has
+ * answered it, so the tracker can tell a repetition and count each call once. Loop thread. */
 #ifndef QVT_CLIENT_LIB_CORE_CALL_REPORT_H
 #define QVT_CLIENT_LIB_CORE_CALL_REPORT_H
 
@@ -18,8 +18,8 @@ struct call_report {
     bool is_open;     /* no tracker has answered it */
 };
 
-/* Makes the next report from the calls since the last one, and from those that hang. Leaves out the types that the silo does
- * not serve. The last report must not be open. now_ms: coarse_now_ms. NO_MEMORY: the calls stay for the next
+/* Makes the next report from the calls since the last one, and from those that hang. Leaves out the types that the silo
+ * does not serve. The last report must not be open. now_ms: coarse_now_ms. NO_MEMORY: the calls stay for the next
  * attempt. */
 QVT_MUST_CHECK qvt_status call_report_open(struct call_report *report, struct call_counts *counts,
                                            const struct version_set *versions, int64_t now_ms);

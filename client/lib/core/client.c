@@ -202,7 +202,8 @@ static void on_orphan(struct loop *loop)
     }
 }
 
-/* In a forked process this does nothing: there is no thread to end, and the parent still uses the client's descriptors. */
+/* In a forked process this does nothing: there is no thread to end, and the parent still uses the client's
+ * descriptors. */
 void qvt_client_free(qvt_client *client)
 {
     if (client != NULL) {

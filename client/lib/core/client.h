@@ -79,15 +79,16 @@ void client_record_error(qvt_client *client, const qvt_error *error);
 /* The client's log, for log_write. Any thread; on_log is called on the loop thread. */
 struct log log_of(qvt_client *client);
 
-/* Logs an error of an attempt that the library makes by itself: a warning when it tries again after retry_ms, an error when
- * it gives up (retry_ms is 0). The line is lost when memory is out. Any thread; on_log is called on the loop thread. */
+/* Logs an error of an attempt that the library makes by itself: a warning when it tries again after retry_ms, an error
+ * when it gives up (retry_ms is 0). The line is lost when memory is out. Any thread; on_log is called on the loop
+ * thread. */
 void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms);
 
 /* Passes a line to the application's on_log, or prints it on stderr if there is no on_log. Loop thread. */
 void log_line(qvt_client *client, qvt_log_level level, const char *text);
 
-/* Forgets which lines were printed on stderr, so that they can be printed again. Only the loop's thread calls this while it
- * runs. */
+/* Forgets which lines were printed on stderr, so that they can be printed again. Only the loop's thread calls this
+ * while it runs. */
 void log_forget(qvt_client *client);
 
 /* Logs each variable that looks like one of libqvt, but is not. cluster: the one that the client joins. Any thread. */
@@ -115,7 +116,8 @@ static inline qvt_client *client_of_link(const struct link *link)
     return LIST_ENTRY(link->loop, qvt_client, loop);
 }
 
-/* For functions that only read, and so take a const client. The facts are not const, because reading takes their lock. */
+/* For functions that only read, and so take a const client. The facts are not const, because reading takes their
+ * lock. */
 static inline struct facts *facts_of(const qvt_client *client)
 {
     return (struct facts *)(uintptr_t)&client->facts;

@@ -11,8 +11,8 @@ void log_to_stderr(const char *text);
 /* Writes a warning if the library tries again after retry_ms, and an error if retry_ms is 0. */
 void log_write_error(const struct log *log, const char *event, const qvt_error *error, uint32_t retry_ms);
 
-/* Logs an error where no loop thread runs. The calling thread passes it to options->on_log, or else prints it on stderr.
- * options are the application's, and may be NULL. */
+/* Logs an error where no loop thread runs. The calling thread passes it to options->on_log, or else prints it on
+ * stderr. options are the application's, and may be NULL. */
 void log_failure(const qvt_client_options *options, const char *event, const qvt_error *error);
 
 /* Ends a public constructor, and returns status. Copies `why` to the caller's error `out`. If that is NULL, it logs a

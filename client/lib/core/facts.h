@@ -71,7 +71,8 @@ static inline bool facts_is_empty(const struct facts *facts)
     return atomic_load(&facts->is_empty);
 }
 
-/* When this returns, nobody reads the previous activity any more. Its calls are kept for the next report. NULL: none. */
+/* When this returns, nobody reads the previous activity any more. Its calls are kept for the next report. NULL:
+ * none. */
 void facts_set_activity(struct facts *facts, struct hooks *activity);
 
 /* Adds the actors of the activity to the load. False: there is no activity. */

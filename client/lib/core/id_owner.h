@@ -1,5 +1,5 @@
-/* Who holds the id of this client's silo at the tracker: a process that superseded this one, or one that this process is
- * about to supersede. */
+/* Who holds the id of this client's silo at the tracker: a process that superseded this one, or one that this process
+ * is about to supersede. */
 #ifndef QVT_CLIENT_LIB_CORE_ID_OWNER_H
 #define QVT_CLIENT_LIB_CORE_ID_OWNER_H
 

@@ -254,7 +254,8 @@ static void on_tick(uv_timer_t *timer)
     }
 }
 
-/* Waits until the next heartbeat is due: a third of the lease after the last one. The tracker's rules assume that period. */
+/* Waits until the next heartbeat is due: a third of the lease after the last one. The tracker's rules assume that
+ * period. */
 static void rest_until_due(struct lease *lease)
 {
     const uint32_t third_ms = ttl_ms(lease) / 3;

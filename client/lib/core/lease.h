@@ -76,8 +76,8 @@ void lease_lose(struct lease *lease);
 /* The silo gives the lease up. Nothing is sent until lease_begin, and the application is not told. */
 void lease_end(struct lease *lease);
 
-/* Whether the lease is over by the clock, even if the loop has not noticed: after a process was stopped, any thread may run
- * first. Any thread. */
+/* Whether the lease is over by the clock, even if the loop has not noticed: after a process was stopped, any thread may
+ * run first. Any thread. */
 bool lease_has_lapsed(const struct lease *lease);
 
 /* Appends a HeartbeatRequest with the registration's report of calls. If the last report was answered, it opens the

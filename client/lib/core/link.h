@@ -1,5 +1,5 @@
-/* The client's calls to its tracker. A transport carries them: a gRPC channel to the trackers of the cluster (channel.c), or
- * the tracker in this process (local/transport.c). client/lib/client_new.c chooses one. Loop thread. */
+/* The client's calls to its tracker. A transport carries them: a gRPC channel to the trackers of the cluster
+ * (channel.c), or the tracker in this process (local/transport.c). client/lib/client_new.c chooses one. Loop thread. */
 #ifndef QVT_CLIENT_LIB_CORE_LINK_H
 #define QVT_CLIENT_LIB_CORE_LINK_H
 
@@ -75,9 +75,9 @@ struct unary {
     unsigned connection;      /* the number of the connection that brought the result; see reconnect.h */
 };
 
-/* Calls the method with the encoded request, copied. timeout_ms > 0. If the tracker is silent or unavailable, the call is
- * repeated on a new connection, so it must be safe to repeat. fail_fast: the call is not repeated, and
- * waits for no connection. */
+/* Calls the method with the encoded request, copied. timeout_ms > 0. If the tracker is silent or unavailable, the call
+ * is repeated on a new connection, so it must be safe to repeat. fail_fast: the call is not repeated, and waits for no
+ * connection. */
 void unary_start(struct unary *unary, const struct link *link, const qvt_rpc_method *method, qvt_slice request,
                  uint32_t timeout_ms, bool fail_fast);
 
@@ -86,7 +86,8 @@ void unary_decode(struct unary *unary, qvt_slice answer);
 
 /* --- streams --- */
 
-/* A long bidirectional call that its owner may drop and open again at any time. Embedded in its owner; starts zeroed. */
+/* A long bidirectional call that its owner may drop and open again at any time. Embedded in its owner; starts
+ * zeroed. */
 struct stream {
     /* Set by the owner before stream_open. The message is borrowed. Both may drop the stream and open it again. */
     void (*on_message)(struct stream *stream, qvt_slice message);

@@ -1,5 +1,5 @@
-/* A named call is at first counted only in its method. When a report takes the method, or the method loses its place, its
- * calls are added to its type. So the methods of a report are always a part of that report's sums.
+/* A named call is at first counted only in its method. When a report takes the method, or the method loses its place,
+ * its calls are added to its type. So the methods of a report are always a part of that report's sums.
  *
  * Each report begins with all places free. If memory is out, a call counts without its method. */
 #include "client/lib/core/method_counts.h"

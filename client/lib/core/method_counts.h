@@ -1,7 +1,7 @@
 /* Counts the calls whose method the silo names, and keeps each slot's first answer as its vote.
  *
- * The first such call puts a struct method_hooks into the client's counts. The reports know only these hooks, so a program
- * that names no method does not link this code. */
+ * The first such call puts a struct method_hooks into the client's counts. The reports know only these hooks, so a
+ * program that names no method does not link this code. */
 #ifndef QVT_CLIENT_LIB_CORE_METHOD_COUNTS_H
 #define QVT_CLIENT_LIB_CORE_METHOD_COUNTS_H
 
@@ -13,8 +13,8 @@ enum {
     METHOD_VOTES_MAX = 128 /* for one method, in one report */
 };
 
-/* As call_counts_add. The call counts without its method if the name is not valid, if all places have busier methods, or if
- * memory is out. No text may be NULL. Any thread. */
+/* As call_counts_add. The call counts without its method if the name is not valid, if all places have busier methods,
+ * or if memory is out. No text may be NULL. Any thread. */
 void method_counts_add(struct call_counts *counts, const char *actor_type, const char *actor_id, const char *name,
                        uint64_t latency_us, bool failed);
 

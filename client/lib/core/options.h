@@ -6,9 +6,9 @@
 
 #include "qvt/error.h"
 
-/* Copies the caller's struct, which starts with its size, over `known`, which holds the defaults. What the caller does not
- * have keeps its default. given may be NULL: nothing is copied. INVALID_ARGUMENT: the size is impossible, or the struct
- * sets members that this library does not know. */
+/* Copies the caller's struct, which starts with its size, over `known`, which holds the defaults. What the caller does
+ * not have keeps its default. given may be NULL: nothing is copied. INVALID_ARGUMENT: the size is impossible, or the
+ * struct sets members that this library does not know. */
 QVT_MUST_CHECK qvt_status options_read(void *known, size_t known_size, const void *given, const char *name,
                                        qvt_error *error);
 

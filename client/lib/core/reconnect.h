@@ -1,7 +1,7 @@
 /* Decides when the client leaves its tracker. Loop thread.
  *
- * One rule holds for every endpoint, because a name or a load balancer may stand for several trackers. If the tracker is
- * cut from its store, is silent, or is no tracker at all, the client reconnects, to another address if there is one.
+ * One rule holds for every endpoint, because a name or a load balancer may stand for several trackers. If the tracker
+ * is cut from its store, is silent, or is no tracker at all, the client reconnects, to another address if there is one.
  * Watches and heartbeats move to the new connection. The cache stays.
  *
  * Connections have numbers. A call or a stream names the one that it used, so that a late failure on an old connection

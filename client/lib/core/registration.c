@@ -426,7 +426,8 @@ static void begin_write(struct registration *registration, struct write *write)
     if (!must_send(registration, write, &error)) {
         finish_write(registration, &error);
     } else if (write->kind == WRITE_UNREGISTER) {
-        /* A silo that fails to unregister counts as crashed. So it may try all trackers, even if it has just done so. */
+        /* A silo that fails to unregister counts as crashed. So it may try all trackers, even if it has just done
+         * so. */
         registration->client->reconnect.pace = (struct reconnect_pace){0};
         send_last_reports(registration, write_begin_time(write), on_last_reports);
     } else {

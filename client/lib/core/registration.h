@@ -76,13 +76,15 @@ void registration_not_connected(struct registration *registration);
 /* For the lease: tells application threads what changed. */
 void registration_publish(struct registration *registration);
 
-/* Keeps the claim in this field of a tracker's message, if there is one. Returns whether the message has nothing else. */
+/* Keeps the claim in this field of a tracker's message, if there is one. Returns whether the message has nothing
+ * else. */
 bool registration_keep_claim(struct registration *registration, qvt_slice message, uint32_t field_number);
 
 /* For the lease: an attempt to register a lost silo is due. */
 void registration_retry(struct registration *registration);
 
-/* Registers a registered silo again, because its hooks have something new for the tracker. Does nothing in other states. */
+/* Registers a registered silo again, because its hooks have something new for the tracker. Does nothing in other
+ * states. */
 void registration_repeat(struct registration *registration);
 
 /* For the lease: a heartbeat or write was refused with this error, which may mean LOST or SUPERSEDED. */

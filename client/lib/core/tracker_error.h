@@ -6,8 +6,8 @@
 
 #include "qvt/error.h"
 
-/* Copies an error, so that it can outlive the answer that it came with. A reason that this library does not know goes to the
- * end of the message, in brackets; a fact with an unknown name is dropped. */
+/* Copies an error, so that it can outlive the answer that it came with. A reason that this library does not know goes
+ * to the end of the message, in brackets; a fact with an unknown name is dropped. */
 void tracker_error_keep(qvt_error *out, const qvt_error *received);
 
 enum refusal {

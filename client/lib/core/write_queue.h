@@ -1,5 +1,5 @@
-/* The silo's writes that wait for their turn, first come first served. A write whose deadline passes before its turn ends
- * here and is never sent. Loop thread. */
+/* The silo's writes that wait for their turn, first come first served. A write whose deadline passes before its turn
+ * ends here and is never sent. Loop thread. */
 #ifndef QVT_CLIENT_LIB_CORE_WRITE_QUEUE_H
 #define QVT_CLIENT_LIB_CORE_WRITE_QUEUE_H
 

@@ -322,8 +322,8 @@ void qvt_activity_read_totals(qvt_activity *activity, qvt_activity_totals *out)
 
 /* --- what the client reports of the activity --- */
 
-/* The application measures a call with another clock, and starts a little later. This margin makes sure that a call that was
- * seen hanging is also too long by the application's measure. */
+/* The application measures a call with another clock, and starts a little later. This margin makes sure that a call
+ * that was seen hanging is also too long by the application's measure. */
 #define HANG_MARGIN_MS 50
 
 struct hang_search {
@@ -344,8 +344,8 @@ static void check_hanging(void *data, const qvt_actor *actor)
     }
 }
 
-/* The ended calls are taken first. Otherwise a call that ends meanwhile would be seen twice in one report. If memory is out,
- * no call is seen hanging. */
+/* The ended calls are taken first. Otherwise a call that ends meanwhile would be seen twice in one report. If memory is
+ * out, no call is seen hanging. */
 static void add_to_report(struct hooks *hooks, struct call_counts *counts, int64_t now_ms)
 {
     qvt_activity *activity = LIST_ENTRY(hooks, qvt_activity, hooks);

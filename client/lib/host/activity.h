@@ -10,8 +10,8 @@
 #include "client/lib/core/hooks.h"
 #include "client/lib/core/loop.h"
 
-/* The low half of qvt_actor.handles counts the handles that are out, the high half how often one was taken. If the word is
- * unchanged, nobody had a handle in between. */
+/* The low half of qvt_actor.handles counts the handles that are out, the high half how often one was taken. If the word
+ * is unchanged, nobody had a handle in between. */
 #define ACTOR_TAKEN (UINT64_C(1) << 32 | 1)
 #define ACTOR_OUT UINT64_C(0x7fffffff)
 /* The actor has ended, or a cleaner removes it: nobody takes it any more. */

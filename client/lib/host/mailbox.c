@@ -137,7 +137,8 @@ uint32_t qvt_mailbox_depth(const qvt_mailbox *mailbox)
 
 /* --- for a pool of workers --- */
 
-/* Tells the worker that there is something to see. Returns true if no worker is scheduled: then the caller schedules one. */
+/* Tells the worker that there is something to see. Returns true if no worker is scheduled: then the caller schedules
+ * one. */
 static bool announce(qvt_mailbox *mailbox)
 {
     return (atomic_fetch_or_explicit(&mailbox->worker, SCHEDULED | POSTED, memory_order_acq_rel) & SCHEDULED) == 0;

@@ -1,4 +1,5 @@
-/* The local tracker's answers, in the messages of the contract: what a tracker of the cluster says to the same request. */
+/* The local tracker's answers, in the messages of the contract: what a tracker of the cluster says to the same
+ * request. */
 #ifndef QVT_CLIENT_LIB_LOCAL_CALL_H
 #define QVT_CLIENT_LIB_LOCAL_CALL_H
 

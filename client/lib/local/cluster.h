@@ -1,9 +1,9 @@
-/* A cluster within this process, for clients without endpoints: its silos, its position, and the changes that led there.
- * Clients of one cluster name share it, and it ends with the last of them. No lease ends here, because a silo lives as long
- * as its client.
+/* A cluster within this process, for clients without endpoints: its silos, its position, and the changes that led
+ * there. Clients of one cluster name share it, and it ends with the last of them. No lease ends here, because a silo
+ * lives as long as its client.
  *
- * One lock of the process guards all clusters and their watches. It is held for one question or change at a time, and never
- * while a callback of the application runs. */
+ * One lock of the process guards all clusters and their watches. It is held for one question or change at a time, and
+ * never while a callback of the application runs. */
 #ifndef QVT_CLIENT_LIB_LOCAL_CLUSTER_H
 #define QVT_CLIENT_LIB_LOCAL_CLUSTER_H
 
@@ -130,7 +130,8 @@ struct local_next {
 QVT_MUST_CHECK qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event,
                                             const struct local_next *next, size_t count, const struct local_silo **out);
 
-/* Sets *out to the cluster's record of homes with this index, and writes its slots to the room. False: there are fewer records. */
+/* Sets *out to the cluster's record of homes with this index, and writes its slots to the room. False: there are fewer
+ * records. */
 bool local_homes_record(const struct local_cluster *cluster, size_t index, struct home_slot room[HOME_BLOCK_SLOTS],
                         struct watched_state *out);
 

@@ -69,8 +69,8 @@ static bool is_unchanged(const qvt_silo_info *before, const qvt_silo_info *after
     return binder_equal(&silo_fields, before, &next);
 }
 
-/* Stores the info as the silo's record, unless that changes nothing, and answers with the record. displaced: the new record of
- * another silo, for the same change; may be NULL. */
+/* Stores the info as the silo's record, unless that changes nothing, and answers with the record. displaced: the new
+ * record of another silo, for the same change; may be NULL. */
 static qvt_status commit(struct local_request *request, qvt_change_event event, const qvt_silo_info *info,
                          const uint8_t *instance_id, const struct local_next *displaced)
 {

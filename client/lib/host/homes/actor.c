@@ -2,8 +2,8 @@
  *
  * host_post puts a message into an actor's mailbox, and a timer enters it when it fires. After each change,
  * actor_settle queues the actor if it has something to do. Threads of the application take actors from that queue in
- * host_serve. In one turn, such a thread calls one function of the actor without the lock: restore, handle, save or end.
- * The turns of moves have queues of their own, so that the actors that stay need not wait for them.
+ * host_serve. In one turn, such a thread calls one function of the actor without the lock: restore, handle, save or
+ * end. The turns of moves have queues of their own, so that the actors that stay need not wait for them.
  *
  * A message goes back to the application if its slot is elsewhere, the host closes, the type may not run without a
  * lease, or restore fails. If handle answers ABORTED, the actor ends without a save. If a save fails while the slot is

@@ -56,11 +56,13 @@ struct homes {
 /* --- homes.c; not on the loop thread --- */
 
 /* Starts the driver before the silo registers. *out is NULL if the silo has no homed types. given may be NULL.
- *   INVALID_ARGUMENT, UNAVAILABLE if it cannot listen, FAILED_PRECONDITION, INTERNAL, NO_MEMORY: free *out nevertheless. */
+ *   INVALID_ARGUMENT, UNAVAILABLE if it cannot listen, FAILED_PRECONDITION, INTERNAL, NO_MEMORY.
+ *   Free *out even after an error. */
 QVT_MUST_CHECK qvt_status homes_start(struct homes **out, qvt_client *client, const qvt_homes_options *given,
                                       const struct silo_copy *silo, qvt_error *error);
 
-/* Ends the host, and waits until its connections are closed. Before the client is freed. NULL and a second call are fine. */
+/* Ends the host, and waits until its connections are closed. Before the client is freed. NULL and a second call are
+ * fine. */
 void homes_stop(struct homes *homes);
 
 /* After the client is freed. NULL is fine. */

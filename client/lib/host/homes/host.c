@@ -275,9 +275,9 @@ void host_see_links(struct host *host, const char *store_id, const char *actor_t
 
 /* --- waking actors from storage ---
  *
- * A thread of the application calls on_slots with all slots of a type that came without packets. The slots count as woken
- * only if it returns OK, and the host has refused none of their messages meanwhile. Otherwise the call is repeated. If a
- * slot moves before it is woken, its packets say so, and the target wakes it. */
+ * A thread of the application calls on_slots with all slots of a type that came without packets. The slots count as
+ * woken only if it returns OK, and the host has refused none of their messages meanwhile. Otherwise the call is
+ * repeated. If a slot moves before it is woken, its packets say so, and the target wakes it. */
 
 #define WAKING_PAUSE_US INT64_C(1000000)
 

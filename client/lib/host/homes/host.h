@@ -1,6 +1,6 @@
-/* The host: the homed actors of one silo, and the silo's rules of docs/actors/moves.md. It opens no socket and starts no
- * thread. A driver tells it what the tracker and other silos say, and sends what it has to say. So the simulation runs
- * it unchanged.
+/* The host: the homed actors of one silo, and the silo's rules of docs/actors/moves.md. It opens no socket and starts
+ * no thread. A driver tells it what the tracker and other silos say, and sends what it has to say. So the simulation
+ * runs it unchanged.
  *
  * The host locks itself. Functions are for the driver's thread, unless they say otherwise. */
 #ifndef QVT_CLIENT_LIB_HOST_HOMES_HOST_H
@@ -78,8 +78,8 @@ bool host_registers(struct host *host);
 /* Appends the HomeClaim of each type to that request, as the field with this number. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status host_write_claims(const struct host *host, uint32_t number, struct buf *request);
 
-/* The tracker accepted the registration. The driver must then pass all records again. False: the lease lapsed before the
- * answer came, so the silo must register again. Moments are by the monotonic clock. */
+/* The tracker accepted the registration. The driver must then pass all records again. False: the lease lapsed before
+ * the answer came, so the silo must register again. Moments are by the monotonic clock. */
 bool host_registered(struct host *host, uint64_t incarnation, const char *store_id, int64_t lease_until_us);
 
 /* The tracker answered a heartbeat. False: its store has not seen the claims, so the silo must register again. */
@@ -152,8 +152,8 @@ struct host_counts {
 
 struct host_counts host_count(struct host *host);
 
-/* Adds two things to the counts: the actors that were called since the last time, and a failed call for each function of the
- * application that hangs. note_call is not called when such a function returns. */
+/* Adds two things to the counts: the actors that were called since the last time, and a failed call for each function
+ * of the application that hangs. note_call is not called when such a function returns. */
 void host_survey(struct host *host, struct call_counts *counts);
 
 /* Calls on_held for the type, if the application has that callback. */

@@ -1,5 +1,5 @@
-/* How silos recognise each other. Each process makes a key and registers its certificate, so a silo trusts exactly those
- * processes that the tracker has admitted. No silo ever sees another one's token. */
+/* How silos recognise each other. Each process makes a key and registers its certificate, so a silo trusts exactly
+ * those processes that the tracker has admitted. No silo ever sees another one's token. */
 #ifndef QVT_CLIENT_LIB_HOST_HOMES_IDENTITY_H
 #define QVT_CLIENT_LIB_HOST_HOMES_IDENTITY_H
 

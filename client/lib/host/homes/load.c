@@ -1,7 +1,8 @@
 /* Measures how busy the slots and actors of a host are, and writes the contract's LoadReport.
  *
- * A call only adds its time to its slot and its actor (actor.c). Each report turns the sums of the slots into averages. The silo
- * averages, not the tracker. So a report may be lost or repeated, and a tracker that starts needs no history. */
+ * A call only adds its time to its slot and its actor (actor.c). Each report turns the sums of the slots into averages.
+ * The silo averages, not the tracker. So a report may be lost or repeated, and a tracker that starts needs no
+ * history. */
 #include "base/check.h"
 #include "base/minmax.h"
 #include "base/wire.h"

@@ -18,8 +18,8 @@ struct lock_file {
 
 #define LOCK_FILE_INIT ((struct lock_file){.fd = -1})
 
-/* Makes or opens the file and its folders, locks it, reads the instances that have ended, and adds this one. Waits a moment
- * if another process has the lock, and then returns OK with is_awaited. Call lock_file_close in any case.
+/* Makes or opens the file and its folders, locks it, reads the instances that have ended, and adds this one. Waits a
+ * moment if another process has the lock, and then returns OK with is_awaited. Call lock_file_close in any case.
  *   INVALID_ARGUMENT if the file cannot be opened, locked or written, or has other contents. */
 QVT_MUST_CHECK qvt_status lock_file_open(struct lock_file *file, const char *path,
                                          const uint8_t instance_id[INSTANCE_ID_BYTES], qvt_error *error);

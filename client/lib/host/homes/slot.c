@@ -1,8 +1,12 @@
 /* Each slot of a host follows its record at the tracker, and moves between silos. state.h has the phases.
  *
- * slot_follow gets a new record. It ends the move under way, and then keeps or drops the slot's actors. In a move, the holder first waits for an answer of the target (targets.c). Then it saves the actors, sends their packets in chunks, and asks the tracker for the release. The target keeps the packets aside, and opens them when the record names it as the holder.
+ * slot_follow gets a new record. It ends the move under way, and then keeps or drops the slot's actors. In a move, the
+ * holder first waits for an answer of the target (targets.c). Then it saves the actors, sends their packets in chunks,
+ * and asks the tracker for the release. The target keeps the packets aside, and opens them when the record names it as
+ * the holder.
  *
- * The holder repeats a chunk that fails, and its request to the tracker, with growing pauses. It gives the move up for each of the contract's MoveFailures. The slot then stays. */
+ * The holder repeats a chunk that fails, and its request to the tracker, with growing pauses. It gives the move up for
+ * each of the contract's MoveFailures. The slot then stays. */
 #include <inttypes.h>
 
 #include "base/backoff.h"
@@ -528,7 +532,8 @@ static qvt_status put_aside(struct slot *slot, const struct chunk *chunk, qvt_er
     return QVT_OK;
 }
 
-/* The holder releases the slot when it has this answer, so the answer waits for take_slot. Releases the lock meanwhile. */
+/* The holder releases the slot when it has this answer, so the answer waits for take_slot. Releases the lock
+ * meanwhile. */
 static qvt_status hand_state_over(struct slot *slot, qvt_error *error)
 {
     struct host *host = slot->type->host;

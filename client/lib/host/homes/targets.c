@@ -1,10 +1,11 @@
 /* What a holder knows of the silos that its slots move to.
  *
- * Before a move stops any actor, the holder pings the target. One answer serves all moves that wait for it. If none comes,
- * the holder gives these moves up, and the tracker bars the target (rules/homes/home_links.h).
+ * Before a move stops any actor, the holder pings the target. One answer serves all moves that wait for it. If none
+ * comes, the holder gives these moves up, and the tracker bars the target (rules/homes/home_links.h).
  *
- * The holder goes on pinging a barred target, which keeps no caller waiting. When it answers, the holder tells the tracker.
- * Before that, the target rests. Its rest grows with each failure, because a target may answer and yet take no packets. */
+ * The holder goes on pinging a barred target, which keeps no caller waiting. When it answers, the holder tells the
+ * tracker. Before that, the target rests. Its rest grows with each failure, because a target may answer and yet take no
+ * packets. */
 #include "base/check.h"
 #include "base/minmax.h"
 #include "client/lib/host/homes/state.h"

@@ -17,7 +17,8 @@ static struct sigaction before_term, before_int;
 static bool restore_handler(int number);
 
 /* If this process has no silo, the previous handler gets the signal. This happens in a forked process, which has the
- * handler but not the silo's thread. It also happens if the application puts our handler back after the silo has ended. */
+ * handler but not the silo's thread. It also happens if the application puts our handler back after the silo has
+ * ended. */
 static void on_signal(int number)
 {
     int kept = errno;

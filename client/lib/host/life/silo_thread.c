@@ -36,13 +36,13 @@ static void enter_phase(struct qvt_silo *silo, qvt_phase phase)
 /* --- another process with the same silo id --- */
 
 /* With QVT_LEASE_LOST_STOP, two processes of one silo id never both deliver. A new registration takes the id from the
- * process that has it. That process finds out with its next heartbeat, or, if it reaches no tracker, when its lease is over.
- * So the new one looks who has the id, registers, and waits for that one's lease time before it delivers. Meanwhile the old
- * one hands its actors back.
+ * process that has it. That process finds out with its next heartbeat, or, if it reaches no tracker, when its lease is
+ * over. So the new one looks who has the id, registers, and waits for that one's lease time before it delivers.
+ * Meanwhile the old one hands its actors back.
  *
- * Two processes that start at the same moment may both see nobody. So each registers within SETTLE_MS after its look, and
- * becomes ACTIVE only when as much time has passed since. If the other one has registered by then, the tracker refuses this.
- * If the other one comes later, its look was later too, and has seen this process. */
+ * Two processes that start at the same moment may both see nobody. So each registers within SETTLE_MS after its look,
+ * and becomes ACTIVE only when as much time has passed since. If the other one has registered by then, the tracker
+ * refuses this. If the other one comes later, its look was later too, and has seen this process. */
 #define SETTLE_MS 250
 
 /* An earlier attempt of ours may have registered this process, although it seemed to fail. */
@@ -51,8 +51,8 @@ static bool is_another(const struct id_owner *owner, const qvt_client *client)
     return owner->lives && memcmp(owner->instance_id, client->registration.instance_id, INSTANCE_ID_BYTES) != 0;
 }
 
-/* Before each attempt to register: looks who has the silo id, if two processes of one id must not both deliver. The errors
- * are those of the tracker. */
+/* Before each attempt to register: looks who has the silo id, if two processes of one id must not both deliver. The
+ * errors are those of the tracker. */
 static qvt_status look_for_predecessor(struct qvt_silo *silo, uint32_t timeout_ms, qvt_error *error)
 {
     struct id_owner owner;
@@ -149,9 +149,10 @@ static void await_moves(struct qvt_silo *silo, int64_t until_us)
     while (expects_moves(silo) && wait_a_moment(silo, until_us)) {}
 }
 
-/* Waits while the slots move to other silos, at most until that moment. Then the actors that are left are saved and ended.
- * Packets that the silo has taken are lost if it closes before their slot has arrived and moved on. So it takes none in the
- * second half of its wait. It does take them in the first half, because a refusal makes the holder begin the move again. */
+/* Waits while the slots move to other silos, at most until that moment. Then the actors that are left are saved and
+ * ended. Packets that the silo has taken are lost if it closes before their slot has arrived and moved on. So it takes
+ * none in the second half of its wait. It does take them in the first half, because a refusal makes the holder begin
+ * the move again. */
 static void close_homes(struct qvt_silo *silo, int64_t until_us)
 {
     if (silo->homes != NULL) {
@@ -372,8 +373,8 @@ static qvt_status offer_declared_types(qvt_silo *silo, qvt_error *error)
     return status;
 }
 
-/* Tells the tracker which actor types there are, if shared libraries came or went. When the types are refused, the tracker
- * keeps those that it has. False: try again. */
+/* Tells the tracker which actor types there are, if shared libraries came or went. When the types are refused, the
+ * tracker keeps those that it has. False: try again. */
 static bool renew_types(qvt_silo *silo)
 {
     qvt_error error;
