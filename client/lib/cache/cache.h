@@ -65,8 +65,8 @@ struct feed {
 struct cache {
     qvt_client *client;
     _Atomic(struct snapshot *) snapshot; /* NULL: nothing is known yet */
-    _Atomic(uint32_t) telling;           /* finds that the loop thread has not yet noted */
-    _Atomic(uint64_t) incarnation;       /* of the client's silo; 0: it was never registered */
+    _Atomic(uint32_t) posted_queries;    /* how many queries wait for the loop thread */
+    _Atomic(uint64_t) incarnation;       /* the incarnation of the client's silo; 0: it was never registered */
     /* Only the loop thread uses the members below. */
     struct mirror *mirror; /* the snapshot is made from it */
     struct feed *shown;    /* fills the mirror; NULL: none */
@@ -79,7 +79,7 @@ struct cache {
     struct job publishing;
     uv_timer_t pace; /* ends the rest after publishing */
     uv_timer_t tick;
-    int64_t heard_us;      /* when the tracker was last heard, by the monotonic clock */
+    int64_t heard_us;      /* when the tracker last sent a message, by the monotonic clock */
     int64_t loss_us;       /* when the cache last got the records of another store */
     int64_t lost_until_us; /* until then, the mirror keeps what that store lacks; 0: it is not kept any more */
     int64_t reported_us;   /* when the cache last reported its demand */
@@ -115,14 +115,14 @@ void cache_deinit(struct cache *cache);
  * Either way the type is watched and the find prepared from now on. */
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error);
 
-/* The table of the request's type, with one more reference. Sets *answer to the snapshot's position and age. NULL: the snapshot
- * lacks the type, or is not at the request's min_position. */
+/* The table of the request's type, with one more reference. Sets *answer to the snapshot's position and age. NULL: the
+ * snapshot lacks the type, or is not at the request's min_position. */
 struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_request *request, qvt_answer *answer);
 
-/* Posts the find to the loop thread, which watches its type and prepares it. It counts as demand only if it was answered here,
- * because the tracker counts the finds that it answers. Does nothing if memory is out or too many finds are waiting; a later
- * find is then posted instead. */
-void cache_tell_loop(struct cache *cache, const qvt_find_request *request, bool is_answered);
+/* Posts the find to the loop thread, which watches its type and prepares it. It counts as demand only if it was
+ * answered here, because the tracker counts the finds that it answers. Does nothing if memory is out or too many finds
+ * are waiting; a later find is then posted instead. */
+void cache_post_query(struct cache *cache, const qvt_find_request *request, bool is_answered);
 
 /* A silo from the snapshot, with one reference. Sets *answer to the snapshot's position and age. NULL: the snapshot
  * does not have the silo. */
@@ -147,7 +147,7 @@ void cache_unpublish(struct cache *cache);
 
 /* Takes over a query, and watches its actor type. If the query is new, the cache prepares its answer. Otherwise
  * the cache adds the query's count to the equal query that it has. */
-void cache_note(struct cached_query *query);
+void cache_add_query(struct cached_query *query);
 
 /* Tells the tracker how often each query was asked, and forgets those that nobody asks any more. */
 void cache_report(struct cache *cache);

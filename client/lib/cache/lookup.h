@@ -23,7 +23,7 @@ static inline bool snapshot_reaches(const struct snapshot *snapshot, const qvt_p
 
 /* ---- the less usual cases, in lookup.c ---- */
 
-/* Finds the query by its hash, and notes its slot as the reader's guess. NULL: it was not asked before. */
+/* Finds the query by its hash, and stores its slot as the reader's guess. NULL: it was not asked before. */
 const struct snapshot_query *prepared_search(struct reader *reader, const struct snapshot *snapshot,
                                              const qvt_find_request *request);
 
@@ -37,8 +37,8 @@ __attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot
 
 /* NULL: the query was not asked before.
  *
- * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for these
- * addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
+ * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for
+ * these addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
 static inline const struct snapshot_query *prepared_query(struct reader *reader, const struct snapshot *snapshot,
                                                           const qvt_find_request *request, bool has_actor)
 {
@@ -70,10 +70,16 @@ static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct re
     if (!actor_id_is_valid(actor_id)) {
         return NULL;
     }
+
     struct found *found = slot->found;
     if (found->verdicts == NULL) {
-        return prepared_hold(reader, snapshot, slot->choice == NULL ? found : prepared_choose(slot, actor_id));
+        if (slot->choice != NULL) {
+            found = prepared_choose(slot, actor_id);
+        }
+        return prepared_hold(reader, snapshot, found);
     }
+
+    /* The type has homes, so the answer is the holder of the actor's slot. */
     const uint32_t index = slot_hash(&slot->query->key, actor_id) % ROLLOUT_SLOTS;
     qvt_find_result *result = prepared_hold(reader, snapshot, found);
     if (result != NULL) {
@@ -90,7 +96,8 @@ static inline void prepared_count(struct reader *reader, struct cached_query *qu
     }
 }
 
-/* NULL: the find is not prepared, see cache_find. The request has this library's size. has_actor: whether it has an actor id. */
+/* NULL: the find is not prepared, see cache_find. The request has this library's size. has_actor: whether it has an
+ * actor id. */
 static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find_request *request, bool has_actor)
 {
     if (request->explain || request->linearizable || request->actor_type == NULL || !cache->is_on) {
@@ -100,14 +107,23 @@ static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find
     if (reader == NULL) {
         return NULL;
     }
+
     qvt_find_result *result = NULL;
     reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
-    const struct snapshot_query *slot = snapshot == NULL ? NULL : prepared_query(reader, snapshot, request, has_actor);
-    if (slot != NULL && slot->found != NULL && snapshot_reaches(snapshot, request->min_position)) {
-        result = has_actor ? prepared_for_actor(cache, reader, snapshot, slot, request->actor_id)
-                           : prepared_hold(reader, snapshot, slot->found);
+    const struct snapshot_query *slot = NULL;
+    if (snapshot != NULL) {
+        slot = prepared_query(reader, snapshot, request, has_actor);
     }
+
+    if (slot != NULL && slot->found != NULL && snapshot_reaches(snapshot, request->min_position)) {
+        if (has_actor) {
+            result = prepared_for_actor(cache, reader, snapshot, slot, request->actor_id);
+        } else {
+            result = prepared_hold(reader, snapshot, slot->found);
+        }
+    }
+
     if (result != NULL) {
         prepared_count(reader, slot->query);
     }

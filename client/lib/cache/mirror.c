@@ -103,12 +103,14 @@ qvt_status mirror_add_type(struct mirror *mirror, const char *actor_type)
     if (mirror_type(mirror, actor_type) != NULL) {
         return QVT_OK;
     }
+
     struct mirror_type *type = calloc(1, sizeof *type + size);
     if (type == NULL) {
         return QVT_NO_MEMORY;
     }
     memcpy(type->name, actor_type, size);
     list_init(&type->dirty);
+
     if (table_add_named(&mirror->types, type->name, type) != QVT_OK) {
         free(type);
         return QVT_NO_MEMORY;
@@ -124,9 +126,11 @@ static uint32_t index_of(const struct mirror_type *type, const char *silo_id)
     uint32_t high = type->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        bool is_before = strcmp(type->members[middle].silo->silo_id, silo_id) < 0;
-        low = is_before ? middle + 1 : low;
-        high = is_before ? high : middle;
+        if (strcmp(type->members[middle].silo->silo_id, silo_id) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
     return low;
 }
@@ -138,6 +142,7 @@ static qvt_status join(struct mirror_type *type, const struct type_member *membe
         return QVT_NO_MEMORY;
     }
     type->members = members;
+
     uint32_t index = index_of(type, member->silo->silo_id);
     memmove(&type->members[index + 1], &type->members[index], (type->count - index) * sizeof *member);
     type->members[index] = *member;
@@ -211,6 +216,7 @@ static void set_governed_dirty(struct mirror *mirror, const char *actor_type)
         }
         return;
     }
+
     struct mirror_type *type;
     for (size_t cursor = 0; (type = table_next(&mirror->types, &cursor)) != NULL;) {
         set_dirty(mirror, type);
@@ -236,6 +242,7 @@ static qvt_status put_policy(struct mirror *mirror, const qvt_policy *policy)
     if (copy == NULL) {
         return QVT_NO_MEMORY;
     }
+
     memcpy(copy->texts, policy->actor_type, type_size);
     copy->rules = (struct placement_rules){
         .mode = (enum proto_compatibility_mode)policy->mode,
@@ -248,6 +255,7 @@ static qvt_status put_policy(struct mirror *mirror, const qvt_policy *policy)
     };
     copy->max_load = policy->max_load;
     rules_copy_texts(&copy->rules, copy->texts + type_size);
+
     remove_policy(mirror, policy->actor_type);
     if (table_add_named(&mirror->policies, copy->texts, copy) != QVT_OK) {
         free(copy);
@@ -270,16 +278,22 @@ static void set_state(struct mirror *mirror, const char *actor_type, struct roll
     set_dirty(mirror, type);
 }
 
-static qvt_status put_homes(struct mirror *mirror, const struct told_state *told)
+static qvt_status put_homes(struct mirror *mirror, const struct watched_state *watched)
 {
-    struct mirror_type *type = mirror_type(mirror, told->actor_type);
+    struct mirror_type *type = mirror_type(mirror, watched->actor_type);
     if (type == NULL) {
         return QVT_OK;
     }
-    if (type->slots == NULL && (type->slots = calloc(HOME_SLOTS, sizeof *type->slots)) == NULL) {
-        return QVT_NO_MEMORY;
+
+    if (type->slots == NULL) {
+        type->slots = calloc(HOME_SLOTS, sizeof *type->slots);
+        if (type->slots == NULL) {
+            return QVT_NO_MEMORY;
+        }
     }
-    memcpy(&type->slots[(size_t)told->block * HOME_BLOCK_SLOTS], told->slots, HOME_BLOCK_SLOTS * sizeof *told->slots);
+
+    memcpy(&type->slots[(size_t)watched->block * HOME_BLOCK_SLOTS], watched->slots,
+           HOME_BLOCK_SLOTS * sizeof *watched->slots);
     set_dirty(mirror, type);
     return QVT_OK;
 }
@@ -289,8 +303,11 @@ static void remove_homes(struct mirror *mirror, const char *key)
 {
     qvt_slice name;
     uint32_t block;
-    const bool is_key = home_key_read(qvt_slice_text(key), &name, &block);
-    struct mirror_type *type = is_key ? mirror_type(mirror, (const char *)name.data) : NULL;
+    if (!home_key_read(qvt_slice_text(key), &name, &block)) {
+        return;
+    }
+
+    struct mirror_type *type = mirror_type(mirror, (const char *)name.data);
     if (type != NULL) {
         free(type->slots);
         type->slots = NULL;
@@ -307,8 +324,10 @@ static struct cached_service *find_service(const struct mirror *mirror, const ch
 
 static bool has_silo(const struct cached_service *service, const struct cached_silo *silo)
 {
-    return silo->service[0] != '\0' ? strcmp(silo->service, service->name) == 0
-                                    : service->unnamed != NULL && service->unnamed->key == silo->build_key;
+    if (silo->service[0] != '\0') {
+        return strcmp(silo->service, service->name) == 0;
+    }
+    return service->unnamed != NULL && service->unnamed->key == silo->build_key;
 }
 
 /* NULL: the silo belongs to no service. The name of a service without a record has no effect. */
@@ -317,8 +336,12 @@ static const struct placement_build *find_build(const struct mirror *mirror, con
     static const struct placement_build local = {.slots = ROLLOUT_SLOTS, .standing = STANDING_PROVEN};
     if (silo->service[0] != '\0') {
         const struct cached_service *service = find_service(mirror, silo->service);
-        return service != NULL ? cached_service_build(service, silo->build_key) : mirror->is_local ? &local : NULL;
+        if (service != NULL) {
+            return cached_service_build(service, silo->build_key);
+        }
+        return mirror->is_local ? &local : NULL;
     }
+
     for (struct list *node = mirror->adopters.next; node != &mirror->adopters; node = node->next) {
         const struct cached_service *service = LIST_ENTRY(node, struct cached_service, adopting);
         if (has_silo(service, silo)) {
@@ -351,15 +374,16 @@ static void remove_service(struct mirror *mirror, const char *name)
     }
 }
 
-static qvt_status put_service(struct mirror *mirror, const struct told_state *told)
+static qvt_status put_service(struct mirror *mirror, const struct watched_state *watched)
 {
     struct cached_service *service;
-    remove_service(mirror, told->actor_type);
-    QVT_TRY(cached_service_new(&service, told->actor_type, told->service));
+    remove_service(mirror, watched->actor_type);
+    QVT_TRY(cached_service_new(&service, watched->actor_type, watched->service));
     if (table_add_named(&mirror->services, service->name, service) != QVT_OK) {
         free_service(service);
         return QVT_NO_MEMORY;
     }
+
     if (service->unnamed != NULL) {
         list_push_back(&mirror->adopters, &service->adopting);
     }
@@ -371,34 +395,47 @@ static qvt_status put_service(struct mirror *mirror, const struct told_state *to
 
 static bool has_number(const void *item, const void *number)
 {
-    return ((const struct told_rollout *)item)->number == *(const uint64_t *)number;
+    return ((const struct watched_rollout *)item)->number == *(const uint64_t *)number;
 }
 
-static struct told_rollout *find_rollout(const struct mirror *mirror, uint64_t number)
+static struct watched_rollout *find_rollout(const struct mirror *mirror, uint64_t number)
 {
     return table_find(&mirror->rollouts, number, has_number, &number);
 }
 
-/* Most changes of a rollout are notes, which need no new tables. */
-static qvt_status put_rollout(struct mirror *mirror, const struct told_rollout *told)
+/* The mirror keeps only open rollouts, so kept is NULL for the others. */
+static bool is_rollout_unchanged(const struct watched_rollout *kept, const struct watched_rollout *watched)
 {
-    struct told_rollout *kept = find_rollout(mirror, told->number);
-    if (kept == NULL
-            ? !told->is_open
-            : told->is_open && told->is_one_way == kept->is_one_way && told->is_for_testers == kept->is_for_testers &&
-                  strcmp(told->tester_token, kept->tester_token) == 0) {
+    if (kept == NULL) {
+        return !watched->is_open;
+    }
+    return watched->is_open && watched->is_one_way == kept->is_one_way &&
+           watched->is_for_testers == kept->is_for_testers && strcmp(watched->tester_token, kept->tester_token) == 0;
+}
+
+/* Most changes of a rollout are notes, which need no new tables. */
+static qvt_status put_rollout(struct mirror *mirror, const struct watched_rollout *watched)
+{
+    struct watched_rollout *kept = find_rollout(mirror, watched->number);
+    if (is_rollout_unchanged(kept, watched)) {
         return QVT_OK;
     }
+
     set_governed_dirty(mirror, "");
     if (kept != NULL) {
         table_remove(&mirror->rollouts, kept->number, kept);
         free(kept);
     }
-    if (told->is_open) {
-        if (table_reserve(&mirror->rollouts, 1) != QVT_OK || (kept = malloc(sizeof *kept)) == NULL) {
+
+    if (watched->is_open) {
+        if (table_reserve(&mirror->rollouts, 1) != QVT_OK) {
             return QVT_NO_MEMORY;
         }
-        *kept = *told;
+        kept = malloc(sizeof *kept);
+        if (kept == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        *kept = *watched;
         table_add(&mirror->rollouts, kept->number, kept);
     }
     return QVT_OK;
@@ -414,19 +451,34 @@ static void add_rollouts(const struct mirror *mirror, struct type_table *table)
 {
     const struct placement_state *state = rollout_state_placement(table->state);
     const double own = max_load_of(mirror, table->actor_type);
-    table->max_load = own > 0 ? own : max_load_of(mirror, "");
-    const struct told_rollout *open = placement_has_rollout(state) ? find_rollout(mirror, state->rollout) : NULL;
+    if (own > 0) {
+        table->max_load = own;
+    } else {
+        table->max_load = max_load_of(mirror, "");
+    }
+
+    const struct watched_rollout *open = NULL;
+    if (placement_has_rollout(state)) {
+        open = find_rollout(mirror, state->rollout);
+    }
     table->is_one_way = open != NULL && open->is_one_way;
+
     for (uint32_t i = 0; mirror->rollouts.count > 0 && i < table->count; i++) {
         const struct placement_build *build = table->candidates[i].build;
-        const struct cached_service *service = build == NULL ? NULL : build->service;
-        open = service == NULL ? NULL : find_rollout(mirror, service->rollout);
+        if (build == NULL || build->service == NULL) {
+            continue;
+        }
+
+        const struct cached_service *service = build->service;
+        open = find_rollout(mirror, service->rollout);
         table->is_one_way |= open != NULL && open->is_one_way;
+
         /* If several services offer the type, the newest rollout counts. A type with homes has no testers. */
         if (open != NULL && open->number > table->rollout.number) {
             table->rollout = (struct type_rollout){open->number, service->target, open->is_for_testers, ""};
-            memcpy(table->rollout.tester_token, open->tester_token,
-                   table->slots == NULL ? sizeof open->tester_token : 0);
+            if (table->slots == NULL) {
+                memcpy(table->rollout.tester_token, open->tester_token, sizeof open->tester_token);
+            }
         }
     }
 }
@@ -478,8 +530,11 @@ static void take_type(struct mirror_type *type, struct mirror_type *earlier)
         type->slots = earlier->slots;
         earlier->slots = NULL;
     }
+
     for (uint32_t i = 0; earlier->slots != NULL && i < HOME_SLOTS; i++) {
-        type->slots[i] = type->slots[i].term == 0 ? earlier->slots[i] : type->slots[i];
+        if (type->slots[i].term == 0) {
+            type->slots[i] = earlier->slots[i];
+        }
     }
 }
 
@@ -490,8 +545,10 @@ void mirror_take_lost(struct mirror *mirror, struct mirror *earlier)
     if (!mirror->has_lost_records) {
         return;
     }
+
     take_missing(mirror, &mirror->policies, &earlier->policies, policy_name, NULL);
     take_missing(mirror, &mirror->services, &earlier->services, service_name, take_service);
+
     struct mirror_type *before;
     for (size_t cursor = 0; (before = table_next(&earlier->types, &cursor)) != NULL;) {
         struct mirror_type *type = mirror_type(mirror, before->name);
@@ -503,20 +560,21 @@ void mirror_take_lost(struct mirror *mirror, struct mirror *earlier)
 
 /* ---- records and tables ---- */
 
-qvt_status mirror_put_state(struct mirror *mirror, const struct told_state *told)
+qvt_status mirror_put_state(struct mirror *mirror, const struct watched_state *watched)
 {
     struct rollout_state *state;
-    if (told->of_rollout.number != 0) {
-        return put_rollout(mirror, &told->of_rollout);
+    if (watched->of_rollout.number != 0) {
+        return put_rollout(mirror, &watched->of_rollout);
     }
-    if (told->service != NULL) {
-        return put_service(mirror, told);
+    if (watched->service != NULL) {
+        return put_service(mirror, watched);
     }
-    if (told->slots != NULL) {
-        return put_homes(mirror, told);
+    if (watched->slots != NULL) {
+        return put_homes(mirror, watched);
     }
-    QVT_TRY(rollout_state_new(&state, told));
-    set_state(mirror, told->actor_type, state);
+
+    QVT_TRY(rollout_state_new(&state, watched));
+    set_state(mirror, watched->actor_type, state);
     return QVT_OK;
 }
 
@@ -525,7 +583,10 @@ qvt_status mirror_put(struct mirror *mirror, const qvt_record *record)
     if (record->silo != NULL) {
         return put_silo(mirror, record->silo);
     }
-    return record->policy != NULL ? put_policy(mirror, record->policy) : QVT_OK;
+    if (record->policy != NULL) {
+        return put_policy(mirror, record->policy);
+    }
+    return QVT_OK;
 }
 
 void mirror_remove(struct mirror *mirror, const qvt_record_key *key)
@@ -557,13 +618,22 @@ qvt_status mirror_refresh(struct mirror *mirror, struct mirror_type *type, struc
     for (uint32_t i = 0; i < type->count; i++) {
         type->members[i].build = find_build(mirror, type->members[i].silo);
     }
+
     QVT_TRY(type_table_new(&table, type->name, type->members, type->count, &rules));
     table->state = rollout_state_ref(type->state);
-    if ((type->slots != NULL ? type_table_add_homes(table, type->slots) : type_table_add_groups(table)) != QVT_OK) {
+
+    qvt_status status;
+    if (type->slots != NULL) {
+        status = type_table_add_homes(table, type->slots);
+    } else {
+        status = type_table_add_groups(table);
+    }
+    if (status != QVT_OK) {
         type_table_unref(table);
         return QVT_NO_MEMORY;
     }
     add_rollouts(mirror, table);
+
     *old = type->table;
     type->table = table;
     list_remove(&type->dirty);

@@ -15,15 +15,16 @@
 #include "rules/placement_rules.h"
 #include "rules/rollouts/rollout_plan.h"
 
-/* What finds need of the state that the tracker keeps for an actor type since its first rollout. Immutable and shared. */
+/* What finds need of the state that the tracker keeps for an actor type since its first rollout. Immutable and
+ * shared. */
 struct rollout_state {
     _Atomic(uint32_t) refs;
     struct placement_state placement;
-    struct semver versions[]; /* to which placement points; then their texts */
+    struct semver versions[]; /* placement points to these; their texts follow them */
 };
 
 /* A copy with one reference. Versions that cannot be parsed are left out. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_state_new(struct rollout_state **out, const struct told_state *told);
+QVT_MUST_CHECK qvt_status rollout_state_new(struct rollout_state **out, const struct watched_state *watched);
 
 struct rollout_state *rollout_state_ref(struct rollout_state *state); /* NULL is fine, here and below */
 void rollout_state_unref(struct rollout_state *state);                /* any thread */
@@ -39,7 +40,7 @@ struct type_host {
     const qvt_actor_version *version;
 };
 
-/* Its texts are borrowed from the host. */
+/* Describes the host as a result of a find shows it. The texts are borrowed from the host. */
 qvt_found_silo type_host_show(const struct type_host *host);
 
 struct type_slot {
@@ -62,7 +63,7 @@ struct type_table {
     struct placement_groups *groups; /* NULL: the type has homes, or all its actors get the same answer */
     double max_load;                 /* the maxLoad in force, or 0 if no policy sets it */
     bool is_one_way;                 /* a one-way rollout is open. Only a client with on_snapshot learns this */
-    struct type_rollout rollout;     /* only such a client learns this too */
+    struct type_rollout rollout;     /* only a client with on_snapshot learns this */
 };
 
 /* A silo of the type, and the index of the type in the silo's versions. */
@@ -72,7 +73,8 @@ struct type_member {
     const struct placement_build *build; /* NULL: the silo belongs to no service; set just before a table is made */
 };
 
-/* A table of these members, with one reference and without a state. Name and rules are copied, with their texts. NO_MEMORY. */
+/* A table of these members, with one reference and without a state. Name and rules are copied, with their texts.
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_table_new(struct type_table **out, const char *actor_type,
                                          const struct type_member *members, uint32_t count,
                                          const struct placement_rules *rules);

@@ -1,6 +1,6 @@
-/* Decodes messages with nanopb, and puts their texts and arrays into an arena. nanopb leaves these fields to callbacks, which
- * this file provides. The contract bounds the depth of a message, because no answer contains its own type and nanopb does not
- * look into unknown fields. */
+/* Decodes messages with nanopb, and puts their texts and arrays into an arena. nanopb leaves these fields to callbacks,
+ * which this file provides. The contract bounds the depth of a message, because no answer contains its own type and
+ * nanopb does not look into unknown fields. */
 #ifndef QVT_CLIENT_LIB_CODEC_DECODE_H
 #define QVT_CLIENT_LIB_CODEC_DECODE_H
 
@@ -17,8 +17,8 @@
 /* The memory that a decoded answer may take. A normal message of 4 MiB needs far less; a hostile one is refused. */
 #define DECODE_MEMORY_MAX ((size_t)64 << 20)
 
-/* Decodes into the message, whose callbacks are set and use the arena. INTERNAL: the bytes are no such message, or a string
- * is not UTF-8 or holds NUL. NO_MEMORY. */
+/* Decodes into the message, whose callbacks are set and use the arena. INTERNAL: the bytes are no such message, or a
+ * string is not UTF-8 or holds NUL. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status decode_message(qvt_slice wire, struct arena *arena, const pb_msgdesc_t *type, void *message,
                                          qvt_error *error);
 
@@ -38,19 +38,19 @@ pb_callback_t decode_text(const char **target);
 /* A repeated field: the function decodes each element from a stream that ends with it. */
 pb_callback_t decode_each(bool (*element)(pb_istream_t *stream, const pb_field_t *field, void **arg), void *data);
 
-/* For such a function: false if the field came as a number instead of bytes. The stream then has this error. */
+/* For a callback: returns false if the field came as a number instead of bytes. The stream then has this error. */
 bool decode_check_stream(pb_istream_t *stream);
 
-/* For such a function: the arena of the message. The stream must have passed decode_check_stream. */
+/* For a callback: returns the arena of the message. The stream must have passed decode_check_stream. */
 struct arena *decode_arena(const pb_istream_t *stream);
 
-/* For such a function: copies the rest of the stream to the arena, as a text. False: the stream has the error. */
+/* For a callback: copies the rest of the stream to the arena, as a text. False: the stream has the error. */
 bool decode_read_text(pb_istream_t *stream, const char **target);
 
-/* For such a function: memory in the arena. NULL: the stream has the error. */
+/* For a callback: allocates memory in the arena. NULL: the stream has the error. */
 void *decode_alloc(pb_istream_t *stream, size_t size);
 
-/* For such a function: sets the stream's error to "out of memory", and returns false. */
+/* For a callback: sets the stream's error to "out of memory", and returns false. */
 bool decode_out_of_memory(pb_istream_t *stream);
 
 /* A list that grows while a repeated field is decoded. Starts zeroed. */
@@ -81,7 +81,8 @@ void decode_position(const quark_version_v1_Position *position, const char *stor
 void decode_answer(const quark_version_v1_Position *position, const char *store_id,
                    const google_protobuf_Duration *cache_ttl, const google_protobuf_Duration *age, qvt_answer *out);
 
-/* The enums of the library have the values of the contract (enum_checks.c). A value above the last known one becomes 0. */
+/* The enums of the library have the values of the contract (enum_checks.c). A value above the last known one becomes
+ * 0. */
 static inline int decode_enum(int value, int last)
 {
     return value > 0 && value <= last ? value : 0;

@@ -13,7 +13,7 @@ extern const struct bind_table actor_version_fields; /* an entry of a map to Ass
 extern const struct bind_table label_fields;        /* an entry of SiloInfo.labels: qvt_label */
 extern const struct bind_table policy_fields;       /* Policy: qvt_policy */
 extern const struct bind_table setting_fields;      /* Setting: qvt_setting */
-extern const struct bind_table service_fields;      /* Service: told_service, which has only some of its fields */
+extern const struct bind_table service_fields;      /* Service: watched_service, which has only some of its fields */
 extern const struct bind_table record_key_fields;   /* RecordKey: qvt_record_key */
 extern const struct bind_table found_silo_fields;   /* CompatibleSilo: qvt_found_silo */
 extern const struct bind_table dropped_silo_fields; /* DroppedSilo: qvt_dropped_silo */
@@ -30,8 +30,8 @@ struct encode_versions {
 };
 pb_callback_t encode_version_map(const struct encode_versions *versions);
 
-/* Collects the entries. After the message is decoded, decode_versions_finish makes an array of them in the arena, sorted as by
- * binder_sort_map. NO_MEMORY. */
+/* Collects the entries. After the message is decoded, decode_versions_finish makes an array of them in the arena,
+ * sorted as by binder_sort_map. NO_MEMORY. */
 struct decode_list;
 pb_callback_t decode_version_map(struct decode_list *versions);
 QVT_MUST_CHECK qvt_status decode_versions_finish(const struct decode_list *versions, struct arena *arena,

@@ -19,7 +19,7 @@ struct silo_copy {
     bool are_declared; /* the versions are those that actor types declared */
 };
 
-/* NO_MEMORY. */
+/* Makes a deep copy of the versions. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status version_set_new(struct version_set **out, const qvt_actor_version *versions, size_t count);
 void version_set_free(struct version_set *set); /* NULL is fine */
 
@@ -30,7 +30,8 @@ void silo_copy_free(struct silo_copy *silo); /* NULL is fine */
 /* Adds what QVT_SERVICE and QVT_BUILD say. Call it once for a copy. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_copy_read_variables(struct silo_copy *silo);
 
-/* If the silo has a service, gives the version 0 to each type without a version. No other thread may know the set yet. */
+/* If the silo has a service, gives the version 0 to each type without a version. No other thread may know the set
+ * yet. */
 void version_set_complete(struct version_set *set, const struct silo_copy *silo);
 
 /* The version of an actor type, the last one when it was given twice; NULL: none. */

@@ -1,8 +1,9 @@
 /* Decodes the WatchResponses of a tracker, and encodes the parts of a WatchRequest.
  *
- * nanopb decodes the outer message, and calls back for the event in it. Silos, policies and settings go through the binder into
- * the structs of qvt/record.h. Services and the states and homes of actor types have no public struct, and go into a separate list. Unknown
- * events and records of unknown kinds are delivered as "unknown", so a later tracker may add some.
+ * nanopb decodes the outer message, and calls back for the event in it. Silos, policies and settings go through the
+ * binder into the structs of qvt/record.h. Services and the states and homes of actor types have no public struct, and
+ * go into a separate list. Unknown events and records of unknown kinds are delivered as "unknown", so a later tracker
+ * may add some.
  *
  * One malformed part makes the whole message fail with INTERNAL. A full arena makes it fail with NO_MEMORY. */
 #include "client/lib/codec/watch_message.h"
@@ -35,10 +36,14 @@ static double read_max_load(qvt_slice encoded)
         !wire_read_fields(policy[POLICY_FIELD_ROLLOUT].bytes, rollout, ROLLOUT_POLICY_FIELD_ZERO_KEYS + 1)) {
         return 0;
     }
+
     bool inherits = policy[POLICY_FIELD_INHERITS].value != 0;
     while (wire_next(&rollout[ROLLOUT_POLICY_FIELD_ZERO_KEYS].bytes, &key)) {
-        inherits = inherits && !qvt_slice_equal(key.bytes, qvt_slice_text("max_load"));
+        if (qvt_slice_equal(key.bytes, qvt_slice_text("max_load"))) {
+            inherits = false;
+        }
     }
+
     memcpy(&max_load, &rollout[ROLLOUT_POLICY_FIELD_MAX_LOAD].value, sizeof max_load);
     return max_load > 0 || inherits ? max_load : ROUTES_MAX_LOAD_DEFAULT;
 }
@@ -51,11 +56,11 @@ static bool decode_policy(pb_istream_t *stream, qvt_policy *out)
     return binder_merge(stream, &policy_fields, out);
 }
 
-static bool decode_state(pb_istream_t *stream, struct told_state *out)
+static bool decode_state(pb_istream_t *stream, struct watched_state *out)
 {
     struct decode_list rolled_back = {.count = 0};
     void *array;
-    *out = (struct told_state){.current_version = "", .target_version = ""};
+    *out = (struct watched_state){.current_version = "", .target_version = ""};
     quark_version_v1_ActorTypeState state = quark_version_v1_ActorTypeState_init_zero;
     state.current_version = decode_text(&out->current_version);
     state.target_version = decode_text(&out->target_version);
@@ -63,9 +68,11 @@ static bool decode_state(pb_istream_t *stream, struct told_state *out)
     if (!pb_decode(stream, quark_version_v1_ActorTypeState_fields, &state)) {
         return false;
     }
+
     if (decode_list_flatten(&rolled_back, decode_arena(stream), sizeof(qvt_slice), &array) != QVT_OK) {
         return decode_out_of_memory(stream);
     }
+
     out->rolled_back = array;
     out->rolled_back_count = rolled_back.count;
     out->rollout = state.rollout;
@@ -75,18 +82,18 @@ static bool decode_state(pb_istream_t *stream, struct told_state *out)
     return true;
 }
 
-static bool decode_homes(pb_istream_t *stream, struct told_state *out)
+static bool decode_homes(pb_istream_t *stream, struct watched_state *out)
 {
     const qvt_slice block = rest_of(stream);
     struct home_slot *slots = decode_alloc(stream, HOME_BLOCK_SLOTS * sizeof *slots);
-    *out = (struct told_state){.slots = slots, .encoded = block};
+    *out = (struct watched_state){.slots = slots, .encoded = block};
     return slots != NULL && home_block_read(block, slots) && pb_read(stream, NULL, block.len);
 }
 
-static bool decode_service(pb_istream_t *stream, struct told_state *out)
+static bool decode_service(pb_istream_t *stream, struct watched_state *out)
 {
-    struct told_service *service = decode_alloc(stream, sizeof *service);
-    *out = (struct told_state){.service = service};
+    struct watched_service *service = decode_alloc(stream, sizeof *service);
+    *out = (struct watched_state){.service = service};
     return service != NULL && binder_decode(stream, &service_fields, service);
 }
 
@@ -103,7 +110,7 @@ static struct wire_field first_field(qvt_slice message, uint32_t number)
 }
 
 /* nanopb skips the rollout of a record. Proxies put the token into their commands, so only hex digits pass. */
-static bool read_rollout(qvt_slice record, struct told_rollout *out)
+static bool read_rollout(qvt_slice record, struct watched_rollout *out)
 {
     const qvt_slice encoded = first_field(record, RECORD_FIELD_ROLLOUT).bytes;
     const qvt_slice first_step = first_field(encoded, ROLLOUT_FIELD_STEPS).bytes;
@@ -112,8 +119,9 @@ static bool read_rollout(qvt_slice record, struct told_rollout *out)
     if (!wire_read_fields(encoded, rollout, ROLLOUT_FIELD_TESTER_TOKEN + 1)) {
         return false;
     }
+
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout[ROLLOUT_FIELD_STATE].value;
-    *out = (struct told_rollout){
+    *out = (struct watched_rollout){
         .number = rollout[ROLLOUT_FIELD_NUMBER].value,
         .is_open = rollout_is_open(state),
         .is_one_way = rollout[ROLLOUT_FIELD_ONE_WAY].value != 0,
@@ -121,6 +129,7 @@ static bool read_rollout(qvt_slice record, struct told_rollout *out)
             rollout[ROLLOUT_FIELD_STEP].value == 0 &&
             first_field(first_step, ROLLOUT_STEP_FIELD_BASIS_POINTS).value == 0 &&
             first_field(rollout[ROLLOUT_FIELD_STEP_STATE].bytes, STEP_STATE_FIELD_BASIS_POINTS).value == 0};
+
     if (!rollout_bars_target(state, rollout[ROLLOUT_FIELD_DECISION].number != 0) &&
         hex_read(token, sizeof token, rollout[ROLLOUT_FIELD_TESTER_TOKEN].bytes)) {
         (void)hex_write(out->tester_token, token, sizeof token);
@@ -130,7 +139,7 @@ static bool read_rollout(qvt_slice record, struct told_rollout *out)
 
 struct record_reader {
     qvt_record *record;
-    struct told_state state;
+    struct watched_state state;
     bool has_state;
 };
 
@@ -141,6 +150,7 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
     record->silo = NULL;
     record->policy = NULL;
     record->setting = NULL;
+
     if (field->tag == quark_version_v1_Record_silo_tag) {
         qvt_silo_info *silo = decode_alloc(stream, sizeof *silo);
         record->silo = silo;
@@ -156,6 +166,7 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
         record->setting = setting;
         return setting != NULL && binder_decode(stream, &setting_fields, setting);
     }
+
     if (field->tag == quark_version_v1_Record_homes_tag) {
         reader->has_state = true;
         return decode_homes(stream, &reader->state);
@@ -165,7 +176,10 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
         return decode_service(stream, &reader->state);
     }
     reader->has_state = field->tag == quark_version_v1_Record_actor_type_tag;
-    return !reader->has_state || decode_state(stream, &reader->state);
+    if (!reader->has_state) {
+        return true;
+    }
+    return decode_state(stream, &reader->state);
 }
 
 /* Appends to `states` if the record is a service, a rollout, or the state or the homes of an actor type. */
@@ -180,14 +194,22 @@ static bool decode_record(pb_istream_t *stream, qvt_record *out, struct decode_l
     if (!pb_decode(stream, quark_version_v1_Record_fields, &record)) {
         return false;
     }
+
     out->kind = (qvt_record_kind)decode_enum((int)record.kind, QVT_RECORD_SERVICE);
-    reader.has_state |= out->kind == QVT_RECORD_ROLLOUT && read_rollout(encoded, &reader.state.of_rollout);
+    if (out->kind == QVT_RECORD_ROLLOUT && read_rollout(encoded, &reader.state.of_rollout)) {
+        reader.has_state = true;
+    }
+
     qvt_slice actor_type = qvt_slice_text(out->key);
     if (reader.state.slots != NULL && !home_key_read(actor_type, &actor_type, &reader.state.block)) {
         return false;
     }
     reader.state.actor_type = (const char *)actor_type.data;
-    return !reader.has_state || decode_push(stream, states, &reader.state, sizeof reader.state);
+
+    if (!reader.has_state) {
+        return true;
+    }
+    return decode_push(stream, states, &reader.state, sizeof reader.state);
 }
 
 struct put_reader {
@@ -217,6 +239,7 @@ bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *st
     const char *store_id = "";
     void *put_array, *delete_array;
     quark_version_v1_Change change = quark_version_v1_Change_init_zero;
+
     *out = (qvt_change){.who = "", .why = "", .request_id = ""};
     change.position.store_id = decode_text(&store_id);
     change.who = decode_text(&out->who);
@@ -227,10 +250,12 @@ bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *st
     if (!pb_decode(stream, quark_version_v1_Change_fields, &change)) {
         return false;
     }
+
     if (decode_list_flatten(&reader.puts, decode_arena(stream), sizeof(qvt_record), &put_array) != QVT_OK ||
         decode_list_flatten(&deletes, decode_arena(stream), sizeof(qvt_record_key), &delete_array) != QVT_OK) {
         return decode_out_of_memory(stream);
     }
+
     decode_position(&change.position, store_id, &out->position);
     out->previous_token = change.previous_token;
     out->event = (qvt_change_event)decode_enum((int)change.event, QVT_CHANGE_SERVICE_DELETED);
@@ -305,7 +330,8 @@ qvt_status watch_message_decode(struct watch_message *out, qvt_slice wire, struc
     response.position.store_id = decode_text(&store_id);
     response.cb_event = decode_each(read_event, &reader);
     QVT_TRY(decode_message(wire, arena, quark_version_v1_WatchResponse_fields, &response, error));
-    if (decode_list_flatten(&reader.states, arena, sizeof(struct told_state), &states) != QVT_OK) {
+
+    if (decode_list_flatten(&reader.states, arena, sizeof(struct watched_state), &states) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a message");
     }
     out->states = states;
@@ -341,6 +367,7 @@ qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_w
     struct texts silos = {options->silo_ids, options->silo_id_count};
     struct texts type_prefixes = {options->actor_type_prefixes, options->actor_type_prefix_count};
     struct texts silo_prefixes = {options->silo_id_prefixes, options->silo_id_prefix_count};
+
     quark_version_v1_WatchRequest request = quark_version_v1_WatchRequest_init_zero;
     request.cluster = pack_text(cluster);
     request.actor_types = pack_with(write_texts, &types);

@@ -1,5 +1,5 @@
-/* Counts how the calls of each actor type end, and how long they take. Any thread counts, without locks. The loop thread
- * takes the counts for its reports (call_report.h). */
+/* Counts how the calls of each actor type end, and how long they take. Any thread counts, without locks. The loop
+ * thread takes the counts for its reports (call_report.h). */
 #ifndef QVT_CLIENT_LIB_CORE_CALL_COUNTS_H
 #define QVT_CLIENT_LIB_CORE_CALL_COUNTS_H
 
@@ -75,7 +75,7 @@ static inline uint64_t call_counts_hang_ms(const struct call_counts *counts)
     return hang_ms == 0 ? CALL_HANG_DEFAULT_MS : hang_ms;
 }
 
-/* After the last call of anything below. */
+/* No function below may run during or after this call. */
 void call_counts_deinit(struct call_counts *counts);
 
 /* The counts of the type, made by the first call. Types beyond the limit share counts that nobody reports. NULL: out of
@@ -85,7 +85,7 @@ struct call_type *call_counts_type(struct call_counts *counts, const char *actor
 /* The same, but NULL for a type beyond the limit. */
 struct call_type *call_counts_own_type(struct call_counts *counts, const char *actor_type);
 
-/* The type after this one, in no particular order. NULL: the first one, and after the last one. */
+/* Returns the next type, in no particular order, or NULL after the last one. Pass NULL to get the first one. */
 struct call_type *call_counts_next(struct call_counts *counts, const struct call_type *type);
 
 #define CALL_LATENCY_UNKNOWN UINT64_MAX
@@ -106,16 +106,17 @@ static inline bool call_is_overdue(const struct call_counts *counts, uint64_t la
 }
 
 /* Counts one call. */
-void call_type_note(struct call_type *type, uint64_t latency_us, bool failed);
+void call_type_add(struct call_type *type, uint64_t latency_us, bool failed);
 
-/* As call_type_note, by the name of the type. The call is lost if memory is out. */
-void call_counts_note(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed);
+/* As call_type_add, by the name of the type. The call is lost if memory is out. */
+void call_counts_add(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed);
 
 /* The same for many calls of unknown latency. */
-void call_counts_note_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed);
+void call_counts_add_many(struct call_counts *counts, const char *actor_type, uint64_t ok, uint64_t failed);
 
-/* The moment at which a call begins, for call_clock_latency_us. 0: its latency is not measured. Reading the clock costs more
- * than counting. So a thread that begins many calls measures some of them, chosen at random. now_ms: coarse_now_ms. */
+/* The moment at which a call begins, for call_clock_latency_us. 0: its latency is not measured. Reading the clock costs
+ * more than counting. So a thread that begins many calls measures some of them, chosen at random. now_ms:
+ * coarse_now_ms. */
 int64_t call_clock_begin(int64_t now_ms);
 uint64_t call_clock_latency_us(int64_t began_us);
 

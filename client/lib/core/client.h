@@ -18,7 +18,7 @@
 #include "base/list.h"
 #include "base/log.h"
 
-/* What was printed on stderr, because the application takes no log. Each line is printed once, until something changes. */
+/* The lines that went to stderr, because the application has no on_log. Each is printed once, until log_forget. */
 enum { PRINTED_LINES_MAX = 16 };
 struct printed_lines {
     char *lines[PRINTED_LINES_MAX];
@@ -44,7 +44,7 @@ struct qvt_client {
     struct cache cache;
     struct hooks *homes; /* NULL: its silo has no homed types */
     struct job beginning;
-    uint32_t forks; /* fork_count when it was made */
+    uint32_t forks; /* the fork_count when the client was made */
     struct silences silences;
     struct job leaving;
     struct write farewell;
@@ -70,24 +70,25 @@ QVT_MUST_CHECK qvt_status client_new(qvt_client **out, const qvt_client_options 
 /* As qvt_client_free, but waits at most farewell_ms for the silo to be unregistered. */
 void client_free_within(qvt_client *client, uint32_t farewell_ms);
 
-/* FAILED_PRECONDITION, reason FORKED. */
+/* Sets the error to FAILED_PRECONDITION, reason FORKED, and returns that status. */
 qvt_status client_foreign_error(qvt_error *error);
 
 /* Keeps an error as the client's last one. Does nothing for OK, or in a forked process. Any thread. */
-void client_note_error(qvt_client *client, const qvt_error *error);
+void client_record_error(qvt_client *client, const qvt_error *error);
 
 /* The client's log, for log_write. Any thread; on_log is called on the loop thread. */
 struct log log_of(qvt_client *client);
 
-/* Logs an error of an attempt that the library makes by itself: a warning when it tries again after retry_ms, an error when
- * it gives up (retry_ms is 0). The line is lost when memory is out. Any thread; on_log is called on the loop thread. */
+/* Logs an error of an attempt that the library makes by itself: a warning when it tries again after retry_ms, an error
+ * when it gives up (retry_ms is 0). The line is lost when memory is out. Any thread; on_log is called on the loop
+ * thread. */
 void log_attempt(qvt_client *client, const char *event, const qvt_error *error, uint32_t retry_ms);
 
 /* Passes a line to the application's on_log, or prints it on stderr if there is no on_log. Loop thread. */
 void log_line(qvt_client *client, qvt_log_level level, const char *text);
 
-/* Forgets which lines were printed on stderr, so that they can be printed again. Only the loop's thread calls this while it
- * runs. */
+/* Forgets which lines were printed on stderr, so that they can be printed again. Only the loop's thread calls this
+ * while it runs. */
 void log_forget(qvt_client *client);
 
 /* Logs each variable that looks like one of libqvt, but is not. cluster: the one that the client joins. Any thread. */
@@ -115,7 +116,8 @@ static inline qvt_client *client_of_link(const struct link *link)
     return LIST_ENTRY(link->loop, qvt_client, loop);
 }
 
-/* For functions that only read, and so take a const client. The facts are not const, because reading takes their lock. */
+/* For functions that only read, and so take a const client. The facts are not const, because reading takes their
+ * lock. */
 static inline struct facts *facts_of(const qvt_client *client)
 {
     return (struct facts *)(uintptr_t)&client->facts;

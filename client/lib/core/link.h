@@ -1,5 +1,5 @@
-/* The client's calls to its tracker. A transport carries them: a gRPC channel to the trackers of the cluster (channel.c), or
- * the tracker in this process (local/transport.c). client/lib/client_new.c chooses one. Loop thread. */
+/* The client's calls to its tracker. A transport carries them: a gRPC channel to the trackers of the cluster
+ * (channel.c), or the tracker in this process (local/transport.c). client/lib/client_new.c chooses one. Loop thread. */
 #ifndef QVT_CLIENT_LIB_CORE_LINK_H
 #define QVT_CLIENT_LIB_CORE_LINK_H
 
@@ -35,9 +35,9 @@ struct transport {
 struct link {
     const struct transport *transport; /* NULL: it is not open yet */
     struct loop *loop;                 /* where answers arrive */
-    void *tracker;                     /* of a local transport, which alone knows its type */
+    void *tracker;                     /* the local tracker; only the local transport knows its type */
     qvt_rpc_channel *channel;          /* NULL with a local transport */
-    struct headers *headers;           /* of calls over the channel */
+    struct headers *headers;           /* the headers for calls over the channel */
 };
 
 static inline bool link_is_local(const struct link *link)
@@ -64,19 +64,20 @@ static inline bool link_is_failing(const struct link *link)
 struct unary {
     /* Set by the owner before unary_start. */
     qvt_status (*decode)(struct unary *unary, qvt_slice answer, qvt_error *error);
-    /* Exactly once per start, last, possibly before unary_start returns; error->status OK when the answer was decoded. */
+    /* Called once per start, as the last step, possibly before unary_start returns. error->status is OK if the answer
+     * was decoded. */
     void (*on_done)(struct unary *unary, const qvt_error *error);
     struct trace trace; /* all zero: none */
 
     const struct link *link;
-    struct remote_call *call; /* under way; the local tracker answers at once */
-    qvt_error error;          /* of decode, or of the local tracker */
+    struct remote_call *call; /* the call under way; the local tracker answers at once */
+    qvt_error error;          /* set by decode, or by the local tracker */
     unsigned connection;      /* the number of the connection that brought the result; see reconnect.h */
 };
 
-/* Calls the method with the encoded request, copied. timeout_ms > 0. If the tracker is silent or unavailable, the call is
- * repeated on a new connection, so it must be safe to repeat. fail_fast: the call is not repeated, and
- * waits for no connection. */
+/* Calls the method with the encoded request, copied. timeout_ms > 0. If the tracker is silent or unavailable, the call
+ * is repeated on a new connection, so it must be safe to repeat. fail_fast: the call is not repeated, and waits for no
+ * connection. */
 void unary_start(struct unary *unary, const struct link *link, const qvt_rpc_method *method, qvt_slice request,
                  uint32_t timeout_ms, bool fail_fast);
 
@@ -85,7 +86,8 @@ void unary_decode(struct unary *unary, qvt_slice answer);
 
 /* --- streams --- */
 
-/* A long bidirectional call that its owner may drop and open again at any time. Embedded in its owner; starts zeroed. */
+/* A long bidirectional call that its owner may drop and open again at any time. Embedded in its owner; starts
+ * zeroed. */
 struct stream {
     /* Set by the owner before stream_open. The message is borrowed. Both may drop the stream and open it again. */
     void (*on_message)(struct stream *stream, qvt_slice message);

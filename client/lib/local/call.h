@@ -1,4 +1,5 @@
-/* The local tracker's answers, in the messages of the contract: what a tracker of the cluster says to the same request. */
+/* The local tracker's answers, in the messages of the contract: what a tracker of the cluster says to the same
+ * request. */
 #ifndef QVT_CLIENT_LIB_LOCAL_CALL_H
 #define QVT_CLIENT_LIB_LOCAL_CALL_H
 
@@ -24,7 +25,7 @@ struct local_request {
     qvt_error *error;
 };
 
-/* Decodes it. INVALID_ARGUMENT, NO_MEMORY. */
+/* Decodes the request into the message. INVALID_ARGUMENT, NO_MEMORY. */
 static inline qvt_status local_read(struct local_request *request, const pb_msgdesc_t *type, void *message)
 {
     return local_decode(request->wire, &request->arena, type, message, request->error);

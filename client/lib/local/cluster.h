@@ -1,9 +1,9 @@
-/* A cluster within this process, for clients without endpoints: its silos, its position, and the changes that led there.
- * Clients of one cluster name share it, and it ends with the last of them. No lease ends here, because a silo lives as long
- * as its client.
+/* A cluster within this process, for clients without endpoints: its silos, its position, and the changes that led
+ * there. Clients of one cluster name share it, and it ends with the last of them. No lease ends here, because a silo
+ * lives as long as its client.
  *
- * One lock of the process guards all clusters and their watches. It is held for one question or change at a time, and never
- * while a callback of the application runs. */
+ * One lock of the process guards all clusters and their watches. It is held for one question or change at a time, and
+ * never while a callback of the application runs. */
 #ifndef QVT_CLIENT_LIB_LOCAL_CLUSTER_H
 #define QVT_CLIENT_LIB_LOCAL_CLUSTER_H
 
@@ -44,7 +44,7 @@ struct local_entry {
     struct local_silo *silo;
     uint64_t incarnation; /* the two members below are from its heartbeats */
     uint32_t fit;         /* renewals in a row with a good score */
-    struct health health; /* the last that it reported */
+    struct health health; /* the health that the silo last reported */
     /* As in the tracker's record, for the rules of rules/address.h: */
     char displaced_by[FACTS_SILO_ID_MAX + 1];  /* "": nobody */
     enum proto_scheduling operator_scheduling; /* its scheduling before it was displaced */
@@ -70,7 +70,7 @@ struct local_change {
     size_t bytes;
 };
 
-/* Is called after each change. */
+/* The cluster calls each listener after each change. */
 struct local_listener {
     struct list node;                                   /* in cluster.listeners */
     void (*on_change)(struct local_listener *listener); /* runs with the lock held, so it may only post work */
@@ -89,7 +89,7 @@ struct local_cluster {
     struct local_change changes[LOCAL_HISTORY_CHANGES];
     size_t first_change, change_count, change_bytes;
     struct list listeners;
-    const qvt_homes_options *homes; /* of the silo with homed types; NULL: there is no such silo */
+    const qvt_homes_options *homes; /* the options of the silo with homed types; NULL: there is no such silo */
     uint64_t holder;                /* its incarnation; 0: it has not registered */
     char name[];
 };
@@ -110,7 +110,7 @@ void local_silo_unref(struct local_silo *silo); /* NULL is fine */
 struct local_entry *local_cluster_find(const struct local_cluster *cluster, const char *silo_id);
 
 /* Calls the listeners. */
-void local_cluster_tell(struct local_cluster *cluster);
+void local_cluster_notify(struct local_cluster *cluster);
 
 /* The change with that revision; NULL: it is not kept, or not made yet. */
 const struct local_change *local_cluster_change(const struct local_cluster *cluster, uint64_t revision);
@@ -130,8 +130,9 @@ struct local_next {
 QVT_MUST_CHECK qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event,
                                             const struct local_next *next, size_t count, const struct local_silo **out);
 
-/* Sets *out to the cluster's record of homes with this index, and writes its slots to the room. False: there are fewer records. */
+/* Sets *out to the cluster's record of homes with this index, and writes its slots to the room. False: there are fewer
+ * records. */
 bool local_homes_record(const struct local_cluster *cluster, size_t index, struct home_slot room[HOME_BLOCK_SLOTS],
-                        struct told_state *out);
+                        struct watched_state *out);
 
 #endif

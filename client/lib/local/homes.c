@@ -4,7 +4,9 @@ qvt_status local_homes_take(struct local_cluster *cluster, const qvt_homes_optio
 {
     local_lock();
     const bool is_free = cluster->homes == NULL;
-    cluster->homes = is_free ? options : cluster->homes;
+    if (is_free) {
+        cluster->homes = options;
+    }
     local_unlock();
     if (!is_free) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
@@ -17,7 +19,7 @@ void local_homes_hold(struct local_cluster *cluster, uint64_t incarnation)
 {
     local_lock();
     cluster->holder = incarnation;
-    local_cluster_tell(cluster);
+    local_cluster_notify(cluster);
     local_unlock();
 }
 
@@ -27,7 +29,7 @@ void local_homes_give(struct local_cluster *cluster, const qvt_homes_options *op
     if (cluster->homes == options) {
         cluster->homes = NULL;
         cluster->holder = 0;
-        local_cluster_tell(cluster);
+        local_cluster_notify(cluster);
     }
     local_unlock();
 }

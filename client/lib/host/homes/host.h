@@ -1,8 +1,8 @@
-/* The host: the homed actors of one silo, and the silo's rules of docs/actors/moves.md. It opens no socket and starts no
- * thread. A driver tells it what the tracker and other silos say, and sends what it has to say. So the simulation runs
- * it unchanged.
+/* The host: the homed actors of one silo, and the silo's rules of docs/actors/moves.md. It opens no socket and starts
+ * no thread. A driver tells it what the tracker and other silos say, and sends what it has to say. So the simulation
+ * runs it unchanged.
  *
- * * The host locks itself. Functions are for the driver's thread, unless they say otherwise. */
+ * The host locks itself. Functions are for the driver's thread, unless they say otherwise. */
 #ifndef QVT_CLIENT_LIB_HOST_HOMES_HOST_H
 #define QVT_CLIENT_LIB_HOST_HOMES_HOST_H
 
@@ -21,7 +21,7 @@ struct host;
 struct move_name {
     const char *actor_type;
     uint32_t slot;
-    uint64_t term; /* of the target */
+    uint64_t term; /* the target's term */
 };
 
 /* A part of the packets of a slot: the contract's Chunk without proof and checksum. */
@@ -53,7 +53,7 @@ struct host_driver {
     void (*ping)(void *data, uint64_t target);
     /* Tells the tracker how a move ends: UNSPECIFIED is the release. It may get lost, because the host repeats it. */
     void (*end_move)(void *data, const struct move_name *move, enum proto_move_failure failure);
-    /* Tells the tracker that a target has answered which the links of the type bar. The host repeats this too. */
+    /* Tells the tracker that a barred target of the type has answered a ping. The host repeats this too. */
     void (*tell_reached)(void *data, const char *actor_type, uint64_t target);
     /* Returns a message to the application. holder is the incarnation that has the actor, or 0. Any thread. */
     void (*give_back)(void *data, const qvt_returned_message *message, uint64_t holder);
@@ -71,15 +71,15 @@ void host_free(struct host *host);
 
 /* --- the tracker --- */
 
-/* Call this before each RegisterSilo. The host then takes no record and no renewal until host_registered, because the
+/* Call this before each RegisterSilo. The host then ignores records and renewals until host_registered, because the
  * claims must cover everything that it acts on. True: the request must say `held.lapsed`. */
 bool host_registers(struct host *host);
 
 /* Appends the HomeClaim of each type to that request, as the field with this number. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status host_write_claims(const struct host *host, uint32_t number, struct buf *request);
 
-/* The tracker accepted the registration. The driver must then pass all records again. False: the lease lapsed before the
- * answer came, so the silo must register again. Moments are by the monotonic clock. */
+/* The tracker accepted the registration. The driver must then pass all records again. False: the lease lapsed before
+ * the answer came, so the silo must register again. Moments are by the monotonic clock. */
 bool host_registered(struct host *host, uint64_t incarnation, const char *store_id, int64_t lease_until_us);
 
 /* The tracker answered a heartbeat. False: its store has not seen the claims, so the silo must register again. */
@@ -152,12 +152,12 @@ struct host_counts {
 
 struct host_counts host_count(struct host *host);
 
-/* Adds two things to the counts: the actors that were called since the last time, and a failed call for each function of the
- * application that hangs. note_call is not called when such a function returns. */
+/* Adds two things to the counts: the actors that were called since the last time, and a failed call for each function
+ * of the application that hangs. note_call is not called when such a function returns. */
 void host_survey(struct host *host, struct call_counts *counts);
 
 /* Calls on_held for the type, if the application has that callback. */
-void host_tell_held(struct host *host, const char *actor_type);
+void host_notify_held(struct host *host, const char *actor_type);
 
 /* How many slots of the type the silo holds. */
 uint32_t host_slots_of(struct host *host, const char *actor_type);

@@ -10,16 +10,16 @@
 struct lock_file {
     int fd;              /* holds the lock; -1: there is none */
     bool is_awaited;     /* another process had the lock at the last attempt */
-    size_t own_bytes;    /* of the part of the file that names this instance; 0: the file has nothing else */
-    const char *why_not; /* the file proves nothing, although a predecessor may have used it; NULL: no such trouble */
+    size_t own_bytes;    /* the length of the part that names this instance; 0: the file has nothing else */
+    const char *why_not; /* why the file proves nothing, although a predecessor may have used it; or NULL */
     size_t ended_count;
     uint8_t ended[LOCK_FILE_ENDED_MAX][INSTANCE_ID_BYTES]; /* the instances that held the lock before */
 };
 
 #define LOCK_FILE_INIT ((struct lock_file){.fd = -1})
 
-/* Makes or opens the file and its folders, locks it, reads the instances that have ended, and adds this one. Waits a moment
- * if another process has the lock, and then returns OK with is_awaited. Call lock_file_close in any case.
+/* Makes or opens the file and its folders, locks it, reads the instances that have ended, and adds this one. Waits a
+ * moment if another process has the lock, and then returns OK with is_awaited. Call lock_file_close in any case.
  *   INVALID_ARGUMENT if the file cannot be opened, locked or written, or has other contents. */
 QVT_MUST_CHECK qvt_status lock_file_open(struct lock_file *file, const char *path,
                                          const uint8_t instance_id[INSTANCE_ID_BYTES], qvt_error *error);
