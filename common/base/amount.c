@@ -34,29 +34,30 @@ static void skip_blanks(struct cursor *cursor)
     cursor->at = cursor->end - rest.len;
 }
 
-/* Takes the longest run of these characters. None of them may be a blank. */
-static qvt_slice take_run(struct cursor *cursor, const char *characters)
+/* Reads the longest run of these characters. None of them may be a blank. */
+static qvt_slice read_run(struct cursor *cursor, const char *characters)
 {
     qvt_slice run = qvt_slice_make(cursor->at, strspn(cursor->at, characters));
     cursor->at += run.len;
     return run;
 }
 
-/* Takes "12", "12.5" or ".5", and the blanks behind it. */
-static bool take_decimal(struct cursor *cursor, struct decimal *out)
+/* Reads "12", "12.5" or ".5", and the blanks after it. */
+static bool read_decimal(struct cursor *cursor, struct decimal *out)
 {
     static const char digits[] = "0123456789";
-    *out = (struct decimal){.whole = take_run(cursor, digits)};
+    *out = (struct decimal){.whole = read_run(cursor, digits)};
     bool has_point = *cursor->at == '.';
     if (has_point) {
         cursor->at++;
-        out->fraction = take_run(cursor, digits);
+        out->fraction = read_run(cursor, digits);
     }
     skip_blanks(cursor);
     return has_point ? out->fraction.len > 0 : out->whole.len > 0;
 }
 
-/* Multiplies the number by the factor, and rounds down. *is_exact: nothing was lost. False: the product is above max. */
+/* Multiplies the number by the factor, and rounds down. *is_exact: nothing was lost. False: the product is above
+ * max. */
 static bool multiply(struct decimal number, uint64_t factor, uint64_t max, uint64_t *out, bool *is_exact)
 {
     uint64_t whole = 0, fraction = 0;
@@ -68,17 +69,19 @@ static bool multiply(struct decimal number, uint64_t factor, uint64_t max, uint6
         }
         whole = whole * 10 + digit;
     }
+
     for (size_t i = number.fraction.len; i-- > 0;) {
         fraction += (uint64_t)(number.fraction.data[i] - '0') * factor;
         *is_exact = *is_exact && fraction % 10 == 0;
         fraction /= 10;
     }
+
     *out = whole * factor + fraction;
     return whole <= max / factor && *out <= max;
 }
 
-/* Takes a unit and the blanks behind it. Returns its nanoseconds, or 0 if no unit is there. */
-static uint64_t take_unit(struct cursor *cursor)
+/* Reads a unit and the blanks after it. Returns its nanoseconds, or 0 if no unit is there. */
+static uint64_t read_unit(struct cursor *cursor)
 {
     static const struct {
         const char *name;
@@ -95,6 +98,7 @@ static uint64_t take_unit(struct cursor *cursor)
                  {"us", 1000},
                  {"µs", 1000},
                  {"ns", 1}};
+
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         size_t len = strlen(units[i].name);
         if (strncmp(cursor->at, units[i].name, len) == 0) {
@@ -110,21 +114,31 @@ bool amount_read_duration(const char *text, uint64_t *out_ms)
 {
     struct cursor cursor = cursor_of(text);
     uint64_t sum_ns = 0, unit_before = UINT64_MAX;
+
     do {
         struct decimal number;
         uint64_t ns;
         bool is_exact;
-        if (!take_decimal(&cursor, &number)) {
+        if (!read_decimal(&cursor, &number)) {
             return false;
         }
+
         bool is_alone = unit_before == UINT64_MAX && cursor.at == cursor.end;
-        uint64_t unit = is_alone ? SECOND_NS : take_unit(&cursor);
+        uint64_t unit = SECOND_NS;
+        if (!is_alone) {
+            unit = read_unit(&cursor);
+        }
         if (unit == 0 || unit >= unit_before || !multiply(number, unit, LONGEST_NS - sum_ns, &ns, &is_exact)) {
             return false;
         }
-        sum_ns += ns == 0 && !is_exact && sum_ns == 0 ? 1 : ns;
+
+        sum_ns += ns;
+        if (sum_ns == 0 && !is_exact) {
+            sum_ns = 1; /* less than a nanosecond is still more than 0 */
+        }
         unit_before = unit;
     } while (cursor.at < cursor.end);
+
     /* 0 often means "never", so a very short time must not become 0. */
     *out_ms = sum_ns > 0 && sum_ns < MILLISECOND_NS ? 1 : sum_ns / MILLISECOND_NS;
     return true;
@@ -136,9 +150,10 @@ bool amount_read_share(const char *text, uint32_t *out_basis_points)
     struct decimal number;
     uint64_t basis_points;
     bool is_exact;
-    if (!take_decimal(&cursor, &number) || !multiply(number, 100, 10000, &basis_points, &is_exact) || !is_exact) {
+    if (!read_decimal(&cursor, &number) || !multiply(number, 100, 10000, &basis_points, &is_exact) || !is_exact) {
         return false;
     }
+
     *out_basis_points = (uint32_t)basis_points;
     return cursor.at + (*cursor.at == '%' ? 1 : 0) == cursor.end;
 }

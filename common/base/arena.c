@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minmax.h"
+
 enum { CHUNK_MIN = 4096, CHUNK_MAX = 64 * 1024 };
 
 struct arena_chunk {
@@ -45,6 +47,7 @@ static struct arena_chunk *take_keepable(struct arena *arena)
     if (best == NULL) {
         return NULL;
     }
+
     struct arena_chunk *kept = *best;
     *best = kept->next;
     return kept;
@@ -56,6 +59,7 @@ void arena_reset(struct arena *arena)
     if (arena->chunks == NULL) {
         return;
     }
+
     struct arena_chunk *kept = take_keepable(arena);
     free_chunks(arena->chunks);
     arena->chunks = kept;
@@ -76,19 +80,18 @@ static size_t next_chunk_size(const struct arena *arena)
 
 static struct arena_chunk *add_chunk(struct arena *arena, size_t need)
 {
-    size_t size = next_chunk_size(arena);
-    if (size < need) {
-        size = need;
-    }
+    size_t size = max_size(next_chunk_size(arena), need);
     if (size > SIZE_MAX - sizeof(struct arena_chunk)) {
         return NULL;
     }
+
     struct arena_chunk *chunk = malloc(sizeof(*chunk) + size);
     if (chunk == NULL) {
         return NULL;
     }
     chunk->size = size;
     chunk->fill = 0;
+
     /* An oversized chunk is full at once, so it goes behind the one that still has room. */
     struct arena_chunk **link = size > CHUNK_MAX && arena->chunks != NULL ? &arena->chunks->next : &arena->chunks;
     chunk->next = *link;
@@ -106,6 +109,7 @@ void *arena_alloc(struct arena *arena, size_t size)
     if (rounded > arena->cap - arena->used) {
         return NULL;
     }
+
     struct arena_chunk *chunk = arena->chunks;
     if (chunk == NULL || rounded > chunk->size - chunk->fill) {
         chunk = add_chunk(arena, rounded);
@@ -113,6 +117,7 @@ void *arena_alloc(struct arena *arena, size_t size)
             return NULL;
         }
     }
+
     void *memory = (char *)chunk->memory + chunk->fill;
     chunk->fill += rounded;
     arena->used += rounded;
@@ -125,6 +130,10 @@ char *arena_copy_text(struct arena *arena, qvt_slice text)
     if (copy == NULL) {
         return NULL;
     }
+
     copy[text.len] = '\0';
-    return text.len == 0 ? copy : memcpy(copy, text.data, text.len);
+    if (text.len == 0) {
+        return copy;
+    }
+    return memcpy(copy, text.data, text.len);
 }

@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-/* Returns the array (NULL: a new one) of `count` items with room for one more; its size doubles at each power of two. NULL:
- * out of memory, and the array is as before. Use it for every item of the array, from the first on. */
+/* Returns the array (NULL: a new one) of `count` items with room for one more; its size doubles at each power of two.
+ * NULL: out of memory, and the array is as before. Use it for every item of the array, from the first on. */
 static inline void *array_grow(void *items, size_t count, size_t item_size)
 {
     enum { LEAST = 4 };

@@ -9,17 +9,24 @@ enum { NOT_IN_ALPHABET = 64 };
 qvt_status base64_encode_padded(struct buf *out, qvt_slice bytes)
 {
     QVT_TRY(buf_reserve(out, bytes.len / 3 * 4 + 4));
+
     uint8_t *at = out->data + out->len;
     for (size_t i = 0; i < bytes.len; i += 3) {
         size_t left = bytes.len - i;
         uint32_t group = (uint32_t)bytes.data[i] << 16;
-        group |= left > 1 ? (uint32_t)bytes.data[i + 1] << 8 : 0;
-        group |= left > 2 ? (uint32_t)bytes.data[i + 2] : 0;
+        if (left > 1) {
+            group |= (uint32_t)bytes.data[i + 1] << 8;
+        }
+        if (left > 2) {
+            group |= (uint32_t)bytes.data[i + 2];
+        }
+
         *at++ = (uint8_t)alphabet[group >> 18 & 63];
         *at++ = (uint8_t)alphabet[group >> 12 & 63];
         *at++ = left > 1 ? (uint8_t)alphabet[group >> 6 & 63] : '=';
         *at++ = left > 2 ? (uint8_t)alphabet[group & 63] : '=';
     }
+
     out->len = (size_t)(at - out->data);
     return QVT_OK;
 }
@@ -70,11 +77,13 @@ bool base64_read(uint8_t *out, size_t *out_len, qvt_slice text, bool allow_url_s
     if (!strip_padding(&text)) {
         return false;
     }
+
     for (size_t i = 0; i < text.len; i++) {
         uint32_t value = digit_value(text.data[i], allow_url_safe);
         if (value == NOT_IN_ALPHABET) {
             return false;
         }
+
         group = group << 6 | value;
         bits += 6;
         if (bits >= 8) {

@@ -20,6 +20,7 @@ qvt_status qvt_blob_new(qvt_blob **out, size_t len, uint8_t **bytes)
     if (blob == NULL) {
         return QVT_NO_MEMORY;
     }
+
     blob->references = 1;
     blob->len = len;
     *out = blob;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 
 enum { CAP_MIN = 64 };
 
@@ -23,18 +24,16 @@ qvt_status buf_reserve(struct buf *buf, size_t extra)
     if (extra > SIZE_MAX - buf->len) {
         return QVT_NO_MEMORY;
     }
+
     size_t need = buf->len + extra;
     size_t cap = buf->cap > SIZE_MAX / 2 ? need : buf->cap * 2;
-    if (cap < CAP_MIN) {
-        cap = CAP_MIN;
-    }
-    if (cap < need) {
-        cap = need;
-    }
+    cap = max_size(max_size(cap, CAP_MIN), need);
+
     uint8_t *data = realloc(buf->data, cap);
     if (data == NULL) {
         return QVT_NO_MEMORY;
     }
+
     buf->data = data;
     buf->cap = cap;
     return QVT_OK;
@@ -81,6 +80,7 @@ qvt_status buf_printf(struct buf *buf, const char *format, ...)
     int len = format_into(buf, format, arguments);
     va_end(arguments);
     QVT_ASSERT(len >= 0);
+
     /* vsnprintf also writes a NUL, which needs room but is not part of the content. */
     if ((size_t)len >= buf->cap - buf->len) {
         QVT_TRY(buf_reserve(buf, (size_t)len + 1));
@@ -89,6 +89,7 @@ qvt_status buf_printf(struct buf *buf, const char *format, ...)
         va_end(arguments);
         QVT_ASSERT(len >= 0);
     }
+
     buf->len += (size_t)len;
     return QVT_OK;
 }

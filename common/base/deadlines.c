@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 
 #define CHILDREN 4u
 
@@ -17,12 +18,14 @@ qvt_status deadlines_reserve(struct deadlines *deadlines, size_t total)
     if (total <= deadlines->capacity) {
         return QVT_OK;
     }
+
     size_t capacity = deadlines->capacity == 0 ? 16 : deadlines->capacity * 2;
-    capacity = capacity < total ? total : capacity;
+    capacity = max_size(capacity, total);
     struct deadline_slot *slots = realloc(deadlines->slots, capacity * sizeof *slots);
     if (slots == NULL) {
         return QVT_NO_MEMORY;
     }
+
     deadlines->slots = slots;
     deadlines->capacity = capacity;
     return QVT_OK;
@@ -45,16 +48,19 @@ static size_t sift_up(struct deadlines *deadlines, size_t index)
     return index;
 }
 
-/* The earliest child of the slot; the count where it has none. */
+/* The index of the slot's earliest child, or deadlines->count if it has none. */
 static size_t first_child(const struct deadlines *deadlines, size_t index)
 {
     size_t first = index * CHILDREN + 1;
     if (first >= deadlines->count) {
         return deadlines->count;
     }
+
     size_t end = deadlines->count - first < CHILDREN ? deadlines->count : first + CHILDREN;
     for (size_t child = first + 1; child < end; child++) {
-        first = deadlines->slots[child].due_us < deadlines->slots[first].due_us ? child : first;
+        if (deadlines->slots[child].due_us < deadlines->slots[first].due_us) {
+            first = child;
+        }
     }
     return first;
 }
@@ -92,6 +98,7 @@ void deadlines_remove(struct deadlines *deadlines, struct deadline *item)
     if (item->index == DEADLINE_NONE) {
         return;
     }
+
     size_t index = item->index;
     struct deadline_slot last = deadlines->slots[--deadlines->count];
     item->index = DEADLINE_NONE;

@@ -21,7 +21,8 @@ struct deadline_slot {
     struct deadline *item;
 };
 
-/* Invariants: slots[(i - 1) / 4].due_us <= slots[i].due_us, slots[i].due_us == slots[i].item->due_us. Start from {0}. */
+/* Invariants: slots[(i - 1) / 4].due_us <= slots[i].due_us, slots[i].due_us == slots[i].item->due_us. Start from
+ * {0}. */
 struct deadlines {
     struct deadline_slot *slots;
     size_t count;
@@ -33,13 +34,13 @@ void deadlines_deinit(struct deadlines *deadlines);
 /* Makes room for `total` items. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status deadlines_reserve(struct deadlines *deadlines, size_t total);
 
-/* Adds the item, or moves it, to due_us; there is room. */
+/* Adds the item with this deadline, or moves it there. The heap must have room. */
 void deadlines_set(struct deadlines *deadlines, struct deadline *item, int64_t due_us);
 
-/* Takes it out; nothing if it is not in. */
+/* Removes the item. Does nothing if the item is not in the heap. */
 void deadlines_remove(struct deadlines *deadlines, struct deadline *item);
 
-/* The earliest, or NULL. */
+/* The earliest deadline, or NULL. */
 static inline struct deadline *deadlines_first(const struct deadlines *deadlines)
 {
     return deadlines->count == 0 ? NULL : deadlines->slots[0].item;

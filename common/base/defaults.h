@@ -6,13 +6,15 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/minmax.h"
+
 /* Writes `size` bytes: the defaults as far as they fit, then zeros. The struct then has this size. */
 static inline void defaults_copy(void *out, size_t size, const void *defaults, size_t defaults_size)
 {
     const uint32_t own_size = (uint32_t)size;
     memset(out, 0, size);
-    memcpy(out, defaults, size < defaults_size ? size : defaults_size);
-    memcpy(out, &own_size, size < sizeof own_size ? size : sizeof own_size);
+    memcpy(out, defaults, min_size(size, defaults_size));
+    memcpy(out, &own_size, min_size(size, sizeof own_size));
 }
 
 /* Defines type_init. */

@@ -32,6 +32,7 @@ qvt_status descriptors_prepare(void)
             held[count++] = fd;
         }
     }
+
     for (int i = 0; i < count; i++) {
         (void)close(held[i]);
     }

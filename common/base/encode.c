@@ -62,6 +62,8 @@ size_t encode_insert_head(struct encoder *encoder, uint32_t field, size_t offset
     if (encoder->status != QVT_OK) {
         return 0;
     }
+
+    /* The head was appended after the content. Move it to the front. */
     size_t len = encoder->out->len - offset - content;
     memcpy(head, encoder->out->data + offset + content, len);
     memmove(encoder->out->data + offset + len, encoder->out->data + offset, content);
@@ -87,6 +89,7 @@ void encode_except(struct encoder *encoder, qvt_slice message, const uint32_t *l
         while (*number != 0 && *number != field.number) {
             number++;
         }
+
         if (*number == 0) {
             encode_raw(encoder, field.raw);
         }

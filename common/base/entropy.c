@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 
 static void fill_from_kernel(void *data, void *out, size_t len)
 {
@@ -42,7 +43,7 @@ static void fill_seeded(void *data, void *out, size_t len)
     unsigned char *at = out;
     while (len > 0) {
         uint64_t word = next_seeded(data);
-        size_t part = len < sizeof(word) ? len : sizeof(word);
+        size_t part = min_size(len, sizeof(word));
         memcpy(at, &word, part);
         at += part;
         len -= part;

@@ -72,6 +72,7 @@ bool environment_next_misspelt(size_t *cursor, qvt_slice *name)
         const char *variable = environ[(*cursor)++];
         *name = qvt_slice_make(variable, strcspn(variable, "="));
         bool is_read = environment_is_variable(*name) && !qvt_slice_equal(*name, qvt_slice_text(ENVIRONMENT_CLUSTER));
+
         for (size_t i = 0; i < sizeof beginnings / sizeof beginnings[0]; i++) {
             if (qvt_slice_starts_with(*name, qvt_slice_text(beginnings[i])) && !is_read &&
                 !environment_is_service_link(variable)) {
@@ -82,8 +83,8 @@ bool environment_next_misspelt(size_t *cursor, qvt_slice *name)
     return false;
 }
 
-/* Copies the variable's value without the blanks and quotes around it. *out is NULL if the variable is not set or has only
- * blanks. The caller frees it. */
+/* Copies the variable's value without the blanks and quotes around it. *out is NULL if the variable is not set or has
+ * only blanks. The caller frees it. */
 static qvt_status copy_value(char **out, const char *name)
 {
     const char *value = getenv(name);
@@ -91,10 +92,12 @@ static qvt_status copy_value(char **out, const char *name)
     if (value == NULL || trim_blanks(qvt_slice_text(value)).len == 0) {
         return QVT_OK;
     }
+
     char *copy = strdup(value);
     if (copy == NULL) {
         return QVT_NO_MEMORY;
     }
+
     const char *trimmed = trim_value(copy);
     memmove(copy, trimmed, strlen(trimmed) + 1);
     *out = copy;
@@ -105,7 +108,11 @@ static const char *find_empty_tls_variable(void)
 {
     for (size_t i = 0; i <= VARIABLE_COUNT; i++) {
         const char *name = i < VARIABLE_COUNT ? variables[i].name : TLS_SWITCH;
-        const char *value = strncmp(name, TLS_SWITCH, strlen(TLS_SWITCH)) == 0 ? getenv(name) : NULL;
+        if (strncmp(name, TLS_SWITCH, strlen(TLS_SWITCH)) != 0) {
+            continue;
+        }
+
+        const char *value = getenv(name);
         if (value != NULL && trim_blanks(qvt_slice_text(value)).len == 0) {
             return name;
         }
@@ -121,11 +128,13 @@ qvt_status environment_read(struct environment *out, qvt_error *error)
     for (size_t i = 0; i < VARIABLE_COUNT && status == QVT_OK; i++) {
         status = copy_value(text_of(out, i), variables[i].name);
     }
+
     if (status != QVT_OK) {
         qvt_error_set(error, status, NULL, "no memory for the environment");
     } else if (on != NULL && !trim_read_switch(on, &out->tls)) {
         status = qvt_error_field(error, TLS_SWITCH, "%s is neither true nor false", TLS_SWITCH);
     }
+
     free(on);
     if (status != QVT_OK) {
         environment_free(out);
@@ -148,9 +157,11 @@ static qvt_status append_variable(struct arena *arena, const char **text, char s
 {
     char *value;
     QVT_TRY(copy_value(&value, name));
+
     qvt_status status = QVT_OK;
     if (value != NULL && value[0] != '\0') {
-        const char *before = *text != NULL ? *text : "", between[] = {before[0] != '\0' ? separator : '\0', '\0'};
+        const char *before = *text != NULL ? *text : "";
+        const char between[] = {before[0] != '\0' ? separator : '\0', '\0'};
         const size_t size = strlen(before) + strlen(value) + sizeof between;
         char *joined = arena_alloc(arena, size);
         if (joined != NULL) {
@@ -160,13 +171,17 @@ static qvt_status append_variable(struct arena *arena, const char **text, char s
             status = QVT_NO_MEMORY;
         }
     }
+
     free(value);
     return status;
 }
 
 qvt_status environment_read_service(struct arena *arena, const char **service)
 {
-    return qvt_slice_text(*service).len > 0 ? QVT_OK : append_variable(arena, service, '\0', SERVICE);
+    if (qvt_slice_text(*service).len > 0) {
+        return QVT_OK;
+    }
+    return append_variable(arena, service, '\0', SERVICE);
 }
 
 qvt_status environment_append_build(struct arena *arena, const char **build_id, char separator)
@@ -201,6 +216,7 @@ static qvt_status write_header_of_file(char out[AUTHORIZATION_MAX], const char *
     if (secret_file_read(line, sizeof line, file) == QVT_UNAVAILABLE) {
         return qvt_error_field(error, "token", "cannot read %s: %s", file, strerror(errno));
     }
+
     utf8_format(source, sizeof source, "the first line of %s", file);
     qvt_status status = write_header(out, trim_value(line), source, error);
     secrets_wipe(line, sizeof line);
@@ -219,6 +235,7 @@ qvt_status environment_authorize(char out[AUTHORIZATION_MAX], const struct envir
     } else if (environment->token != NULL) {
         status = write_header(out, environment->token, "$QVT_TOKEN", error);
     }
+
     if (status == QVT_OK && out[0] != '\0' && !has_tls && environment->empty_tls_variable != NULL) {
         secrets_wipe(out, strlen(out));
         status = qvt_error_field(error, environment->empty_tls_variable,

@@ -31,29 +31,31 @@ QVT_MUST_CHECK qvt_status environment_read(struct environment *out, qvt_error *e
 /* Overwrites the token, and frees all texts. */
 void environment_free(struct environment *environment);
 
-/* If *service is NULL or empty, and QVT_SERVICE is not, replaces it by a copy of the variable in the arena. NO_MEMORY. */
+/* If *service is NULL or empty, and QVT_SERVICE is not, replaces it by a copy of the variable in the arena.
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status environment_read_service(struct arena *arena, const char **service);
 
-/* If QVT_BUILD is not empty, replaces *build_id by a text in the arena: the id, the separator and the variable. If the id is NULL or
- * empty, the text is only the variable. NO_MEMORY. */
+/* If QVT_BUILD is not empty, replaces *build_id by a text in the arena: the id, the separator and the variable. If the
+ * id is NULL or empty, the text is only the variable. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status environment_append_build(struct arena *arena, const char **build_id, char separator);
 
 /* Whether a program reads a variable of this name when it calls a tracker. */
 bool environment_is_variable(qvt_slice name);
 
-/* Whether Kubernetes sets this NAME=VALUE in each pod beside a service, such as QVT_STABLE_SERVICE_HOST for qvt-stable. */
+/* Whether Kubernetes sets this NAME=VALUE in each pod beside a service, such as QVT_STABLE_SERVICE_HOST for
+ * qvt-stable. */
 bool environment_is_service_link(const char *variable);
 
-/* Finds the next variable that is set and looks like one of libqvt, but is not. Start with a cursor of 0. Other variables that
- * begin with QVT_ may be those of qvtd. The name is borrowed from the environment. */
+/* Finds the next variable that is set and looks like one of libqvt, but is not. Start with a cursor of 0. Other
+ * variables that begin with QVT_ may be those of qvtd. The name is borrowed from the environment. */
 bool environment_next_misspelt(size_t *cursor, qvt_slice *name);
 
 #define AUTHORIZATION_MAX 600
 
 /* Writes "Bearer TOKEN", or "" if there is no token. The token comes from the first of these that is set: `token`, the
  * first line of `file` or of $QVT_TOKEN_FILE, $QVT_TOKEN. The caller wipes `out`. No error shows the token.
- * INVALID_ARGUMENT: the text is not a token, the file cannot be read, or a variable for TLS is set but empty, so that the
- * token would be sent in the clear. */
+ * INVALID_ARGUMENT: the text is not a token, the file cannot be read, or a variable for TLS is set but empty, so that
+ * the token would be sent in the clear. */
 QVT_MUST_CHECK qvt_status environment_authorize(char out[AUTHORIZATION_MAX], const struct environment *environment,
                                                 const char *token, const char *file, bool has_tls, qvt_error *error);
 

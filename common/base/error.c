@@ -30,9 +30,11 @@ qvt_status qvt_error_set(qvt_error *error, qvt_status status, const char *reason
     if (error == NULL) {
         return status;
     }
+
     qvt_error_clear(error);
     error->status = status;
     error->reason = reason;
+
     va_list arguments;
     va_start(arguments, format);
     format_into(error->message, sizeof(error->message), format, arguments);
@@ -45,9 +47,11 @@ qvt_status qvt_error_field(qvt_error *error, const char *field, const char *form
     if (error == NULL) {
         return QVT_INVALID_ARGUMENT;
     }
+
     qvt_error_clear(error);
     error->status = QVT_INVALID_ARGUMENT;
     utf8_show(qvt_slice_text(field), UTF8_ONE_LINE, error->field, sizeof(error->field));
+
     va_list arguments;
     va_start(arguments, format);
     format_into(error->message, sizeof(error->message), format, arguments);

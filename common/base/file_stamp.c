@@ -34,6 +34,7 @@ char *file_stamp_keep_path(const char *path)
     if (path[0] == '/' || getcwd(directory, sizeof(directory)) == NULL) {
         return strdup(path);
     }
+
     size_t size = strlen(directory) + strlen(path) + 2;
     char *whole = malloc(size);
     if (whole != NULL) {

@@ -13,6 +13,7 @@ int folders_make_for(const char *path)
         if (len >= sizeof folder) {
             return ENAMETOOLONG;
         }
+
         memcpy(folder, path, len);
         folder[len] = '\0';
         if (len > 0 && mkdir(folder, 0700) != 0 && errno != EEXIST) {

@@ -52,11 +52,18 @@ bool hex_read(void *out, size_t len, qvt_slice text)
 {
     uint8_t *bytes = out;
     for (size_t i = 0; i < len; i++) {
-        int high = text.len / 2 > i ? hex_value(text.data[2 * i]) : -1;
-        int low = high < 0 ? -1 : hex_value(text.data[2 * i + 1]);
+        if (i >= text.len / 2) {
+            return false;
+        }
+        int high = hex_value(text.data[2 * i]);
+        if (high < 0) {
+            return false;
+        }
+        int low = hex_value(text.data[2 * i + 1]);
         if (low < 0) {
             return false;
         }
+
         bytes[i] = (uint8_t)(high << 4 | low);
     }
     return true;

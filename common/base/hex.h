@@ -16,8 +16,8 @@ int hex_value_any_case(uint8_t digit);
 char *hex_write(char *out, const void *bytes, size_t len);
 char *hex_write_u64(char *out, uint64_t number);
 
-/* Reads two digits for each of `len` bytes from the front of the text, which may go on. Returns false if the text is too short
- * or has another character there. */
+/* Reads two digits for each of `len` bytes from the front of the text, which may go on. Returns false if the text is
+ * too short or has another character there. */
 bool hex_read(void *out, size_t len, qvt_slice text);
 
 #endif

@@ -17,7 +17,7 @@ extern const struct histogram_scale histogram_sizes;        /* 1 to 100 */
 
 /* Start from all zero. Always used with one and the same scale. */
 struct histogram {
-    uint64_t counts[HISTOGRAM_BOUNDS + 1]; /* of the bucket alone, not of those below */
+    uint64_t counts[HISTOGRAM_BOUNDS + 1]; /* each bucket's own count, without the buckets below it */
     uint64_t sum;
 };
 

@@ -60,6 +60,7 @@ static void put_format(struct line *line, const char *format, ...)
 static void put_quoted(struct line *line, qvt_slice value)
 {
     put_text(line, "\"");
+
     while (value.len > 0) {
         size_t len = utf8_printable_len(value);
         if (len == 0) {
@@ -73,6 +74,7 @@ static void put_quoted(struct line *line, qvt_slice value)
         }
         value = qvt_slice_make(value.data + len, value.len - len);
     }
+
     put_text(line, "\"");
 }
 
@@ -91,15 +93,17 @@ static void put_value(struct line *line, qvt_slice value)
 {
     static const char ellipsis[] = "…";
     char text[VALUE_MAX_BYTES + sizeof(ellipsis)] = "";
-    size_t len = value.len == 0 ? 0 : utf8_cut(value, VALUE_MAX_BYTES);
+    size_t len = utf8_cut(value, VALUE_MAX_BYTES);
     bool is_cut = len < value.len;
     value.len = len;
+
     if (value.len > 0 && memchr(value.data, '\0', value.len) == NULL) {
         memcpy(text, value.data, value.len);
         memcpy(text + value.len, is_cut ? ellipsis : "", is_cut ? sizeof(ellipsis) : 1);
         secrets_mask(text);
         value = qvt_slice_text(text);
     }
+
     if (line->format == LOG_JSON || needs_quotes(value)) {
         put_quoted(line, value);
     } else {
@@ -115,6 +119,7 @@ static void put_key(struct line *line, const char *key)
         put_text(line, "\":");
         return;
     }
+
     put_text(line, line->len == 0 ? "" : " ");
     put_text(line, key);
     put_text(line, "=");
@@ -129,6 +134,7 @@ static void put_time(struct line *line, const struct clock *clock)
     if (gmtime_r(&seconds, &utc) == NULL || strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &utc) == 0) {
         return;
     }
+
     const char *quote = line->format == LOG_JSON ? "\"" : "";
     put_key(line, "time");
     put_format(line, "%s%s.%03dZ%s", quote, text, (int)(wall / 1000 % 1000), quote);
@@ -144,6 +150,7 @@ static void put_field(struct line *line, const struct log_field *field)
     case LOG_FIELD_INT: put_format(line, "%" PRId64, field->sint); break;
     case LOG_FIELD_ABSENT: break;
     }
+
     if (line->full) {
         line->len = before;
     }
@@ -170,11 +177,13 @@ void log_event(const struct log *log, enum log_level level, const char *event, c
     if (log == NULL || log->sink == NULL || level < log->level) {
         return;
     }
+
     struct line line;
     line.len = 0;
     line.limit = sizeof(line.text) - TAIL_MAX_BYTES;
     line.full = false;
     line.format = log->format;
+
     if (log->clock != NULL) {
         put_time(&line, log->clock);
     }
@@ -185,6 +194,7 @@ void log_event(const struct log *log, enum log_level level, const char *event, c
             put_field(&line, &fields[i]);
         }
     }
+
     put_tail(&line);
     log->sink(log->data, level, qvt_slice_make(line.text, line.len));
 }

@@ -7,7 +7,7 @@ static void *allocate(void *arena, size_t size)
     return arena_alloc(arena, size);
 }
 
-static void keep(void *arena, void *memory)
+static void free_nothing(void *arena, void *memory)
 {
     (void)arena;
     (void)memory;
@@ -15,7 +15,7 @@ static void keep(void *arena, void *memory)
 
 ProtobufCAllocator message_allocator(struct arena *arena)
 {
-    return (ProtobufCAllocator){.alloc = allocate, .free = keep, .allocator_data = arena};
+    return (ProtobufCAllocator){.alloc = allocate, .free = free_nothing, .allocator_data = arena};
 }
 
 /* The same walk measures and copies. To measure, memory is NULL, and the walk reads the original and writes nothing. */
@@ -30,9 +30,14 @@ static void *move(struct room *room, void *pointer, size_t size)
     void *bytes;
     memcpy(&bytes, pointer, sizeof bytes);
     if (room->memory != NULL) {
-        bytes = size == 0 ? NULL : memcpy(room->memory + room->used, bytes, size);
+        if (size == 0) {
+            bytes = NULL;
+        } else {
+            bytes = memcpy(room->memory + room->used, bytes, size);
+        }
         memcpy(pointer, &bytes, sizeof bytes);
     }
+
     room->used += (size + 7) & ~(size_t)7;
     return bytes;
 }
@@ -75,11 +80,13 @@ static void move_message(struct room *room, void *pointer)
     if (message == NULL) {
         return;
     }
+
     const ProtobufCMessageDescriptor *type = message->descriptor;
     message = move(room, pointer, type->sizeof_message);
     for (unsigned i = 0; i < type->n_fields; i++) {
         move_field(room, &type->fields[i], (uint8_t *)message);
     }
+
     ProtobufCMessageUnknownField *unknown =
         move(room, &message->unknown_fields, message->n_unknown_fields * sizeof *unknown);
     for (unsigned i = 0; i < message->n_unknown_fields; i++) {
@@ -104,5 +111,8 @@ ProtobufCMessage *message_copy(void *memory, const ProtobufCMessage *message)
 void *message_clone(struct arena *arena, const ProtobufCMessage *message)
 {
     void *memory = arena_alloc(arena, message_copy_size(message));
-    return memory == NULL ? NULL : message_copy(memory, message);
+    if (memory == NULL) {
+        return NULL;
+    }
+    return message_copy(memory, message);
 }

@@ -29,7 +29,8 @@ ProtobufCAllocator message_allocator(struct arena *arena);
 /* How many bytes message_copy needs. NULL: 0. */
 size_t message_copy_size(const ProtobufCMessage *message);
 
-/* Copies the message with all that it points to, also its unknown fields. The memory is aligned to 8 bytes. Returns the copy. */
+/* Copies the message with all that it points to, also its unknown fields. The memory is aligned to 8 bytes. Returns the
+ * copy. */
 ProtobufCMessage *message_copy(void *memory, const ProtobufCMessage *message);
 
 /* The same, into the arena. NULL: out of memory. */

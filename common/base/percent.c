@@ -20,6 +20,7 @@ qvt_status percent_encode(struct buf *out, qvt_slice text)
         return QVT_NO_MEMORY;
     }
     QVT_TRY(buf_reserve(out, text.len * 3));
+
     for (size_t i = 0; i < text.len; i++) {
         uint8_t byte = text.data[i];
         if (is_plain(text, i)) {
@@ -49,8 +50,12 @@ qvt_status percent_decode(struct buf *out, qvt_slice text)
     QVT_TRY(buf_reserve(out, text.len));
     for (size_t i = 0; i < text.len; i++) {
         int byte = percent_byte(qvt_slice_make(text.data + i, text.len - i));
-        out->data[out->len++] = byte < 0 ? text.data[i] : (uint8_t)byte;
-        i += byte < 0 ? 0 : 2;
+        if (byte < 0) {
+            out->data[out->len++] = text.data[i];
+        } else {
+            out->data[out->len++] = (uint8_t)byte;
+            i += 2;
+        }
     }
     return QVT_OK;
 }
@@ -66,11 +71,13 @@ size_t percent_decode_into(char *out, size_t size, qvt_slice text, bool plus)
         } else if (byte == '+' && plus) {
             byte = ' ';
         }
+
         if (byte <= 0 || len + 1 >= size) {
             return 0;
         }
         out[len++] = (char)byte;
     }
+
     out[len] = '\0';
     return len + 1;
 }

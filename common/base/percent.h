@@ -12,11 +12,12 @@ QVT_MUST_CHECK qvt_status percent_encode(struct buf *out, qvt_slice text);
  * leaves out as it was. */
 QVT_MUST_CHECK qvt_status percent_decode(struct buf *out, qvt_slice text);
 
-/* Writes the decoded part of a URL and a NUL, and returns how many bytes these are. size is at least 1. plus: `+` is a blank, as
- * in queries. Returns 0 if the text has a `%` without two hex digits or a NUL, or if it does not fit. */
+/* Writes the decoded part of a URL and a NUL, and returns how many bytes these are. size is at least 1. plus: `+` is a
+ * blank, as in queries. Returns 0 if the text has a `%` without two hex digits or a NUL, or if it does not fit. */
 size_t percent_decode_into(char *out, size_t size, qvt_slice text, bool plus);
 
-/* Appends the same. INVALID_ARGUMENT also if the decoded text is not UTF-8; NO_MEMORY. */
+/* Appends the decoded part of a URL and a NUL. INVALID_ARGUMENT if percent_decode_into refuses the text, or if the
+ * decoded text is not UTF-8. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status percent_decode_text(struct buf *out, qvt_slice text, bool plus);
 
 #endif

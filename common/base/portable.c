@@ -25,8 +25,8 @@ static int64_t ns_of(const struct timespec *moment)
     return (int64_t)moment->tv_sec * SECOND_NS + moment->tv_nsec;
 }
 
-/* sem_timedwait takes a moment of the wall clock. musl turns that moment into a duration at once, so a later step of the
- * clock does not lengthen the wait. If a step shortens the wait, the loop waits for the rest. */
+/* sem_timedwait takes a moment of the wall clock. musl turns that moment into a duration at once, so a later step of
+ * the clock does not lengthen the wait. If a step shortens the wait, the loop waits for the rest. */
 bool portable_sem_wait_until(sem_t *semaphore, const struct timespec *until)
 {
     for (;;) {
@@ -36,6 +36,7 @@ bool portable_sem_wait_until(sem_t *semaphore, const struct timespec *until)
         if (left_ns <= 0) {
             return sem_trywait(semaphore) == 0;
         }
+
         clock_gettime(CLOCK_REALTIME, &now);
         int64_t end_ns = ns_of(&now) + left_ns;
         const struct timespec end = {(time_t)(end_ns / SECOND_NS), (long)(end_ns % SECOND_NS)};
@@ -54,10 +55,12 @@ bool portable_thread_start(pthread_t *thread, void *(*run)(void *data), void *da
     if (pthread_attr_init(&attributes) != 0) {
         return false;
     }
+
     (void)pthread_attr_getstacksize(&attributes, &stack_bytes);
     if (stack_bytes < STACK_BYTES_MIN) {
         (void)pthread_attr_setstacksize(&attributes, STACK_BYTES_MIN);
     }
+
     bool has_started = pthread_create(thread, &attributes, run, data) == 0;
     pthread_attr_destroy(&attributes);
     return has_started;

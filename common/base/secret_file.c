@@ -16,9 +16,11 @@ qvt_status secret_file_read(char *out, size_t cap, const char *path)
     if (file == NULL) {
         return QVT_UNAVAILABLE;
     }
+
     /* Otherwise a copy of the secret stays in the stream's buffer. */
     (void)setvbuf(file, NULL, _IONBF, 0);
     text_source_init(&source, file);
+
     int c = text_source_next(&source);
     while (c == '\n') {
         c = text_source_next(&source);
@@ -27,8 +29,10 @@ qvt_status secret_file_read(char *out, size_t cap, const char *path)
         out[len++] = (char)c;
         c = text_source_next(&source);
     }
+
     secrets_wipe(&source, sizeof source);
     (void)fclose(file);
+
     if (len == 0 || len == cap || c == TEXT_SOURCE_BROKEN) {
         secrets_wipe(out, len);
         return QVT_INVALID_ARGUMENT;

@@ -3,12 +3,14 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/minmax.h"
+
 static const char STARS[] = "***";
 
 /* Replaces the secret by stars. Returns the rest of the text. */
 static char *cover(char *secret, size_t len)
 {
-    size_t stars = len < sizeof(STARS) - 1 ? len : sizeof(STARS) - 1;
+    size_t stars = min_size(len, sizeof(STARS) - 1);
     memcpy(secret, STARS, stars);
     memmove(secret + stars, secret + len, strlen(secret + len) + 1);
     return secret + stars;
@@ -34,11 +36,16 @@ static void mask_logins(char *text)
         at += 3;
         char *end = at;
         for (char *next = at; *next != '\0' && *next != ' '; next++) {
-            end = *next == '@' ? next : end;
+            if (*next == '@') {
+                end = next;
+            }
         }
+
         char *colon = memchr(at, ':', (size_t)(end - at));
         char *secret = colon == NULL ? at : colon + 1;
-        at = end == at ? at : cover(secret, (size_t)(end - secret));
+        if (end != at) {
+            at = cover(secret, (size_t)(end - secret));
+        }
     }
 }
 

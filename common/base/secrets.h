@@ -5,18 +5,19 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* People paste secrets into wrong fields, and errors repeat what they typed. Writes *** over the secret part of each token
- * (qvt_ID_SECRET), over the login's password in each URL (redis://USER:PASSWORD@HOST), and over private keys in PEM. The
- * text gets no longer. */
+/* People paste secrets into wrong fields, and errors repeat what they typed. Writes *** over the secret part of each
+ * token (qvt_ID_SECRET), over the login's password in each URL (redis://USER:PASSWORD@HOST), and over private keys in
+ * PEM. The text gets no longer. */
 void secrets_mask(char *text);
 
-/* Whether the text sets a password as connection strings and queries do: password=, passwd=, pass= or pwd=, in any case. */
+/* Whether the text sets a password as connection strings and queries do: password=, passwd=, pass= or pwd=, in any
+ * case. */
 bool secrets_has_password_option(const char *text);
 
 /* Whether the text has such an option, or a login such as USER:PASSWORD@HOST. An error must not repeat such a text. */
 bool secrets_may_have_password(const char *text);
 
-/* Overwrites memory that may hold a secret, also where a compiler sees that nobody reads it again. */
+/* Overwrites memory that may hold a secret, even if a compiler sees that nobody reads it again. */
 void secrets_wipe(void *memory, size_t len);
 
 #endif

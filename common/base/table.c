@@ -25,11 +25,13 @@ static qvt_status resize(struct table *table, size_t capacity)
     if (resized.slots == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < table->capacity; i++) {
         if (table->slots[i].item != NULL) {
             table_add(&resized, table->slots[i].hash, table->slots[i].item);
         }
     }
+
     free(table->slots);
     *table = resized;
     return QVT_OK;
@@ -41,6 +43,7 @@ qvt_status table_reserve(struct table *table, size_t extra)
     if (needed * 4 <= table->capacity * 3) {
         return QVT_OK;
     }
+
     size_t capacity = table->capacity == 0 ? 16 : table->capacity * 2;
     while (needed * 4 > capacity * 3) {
         capacity *= 2;
@@ -53,6 +56,7 @@ void *table_find(const struct table *table, uint64_t hash, table_match match, co
     if (table->count == 0) {
         return NULL;
     }
+
     size_t mask = table->capacity - 1;
     for (size_t i = (size_t)hash & mask; table->slots[i].item != NULL; i = (i + 1) & mask) {
         if (table->slots[i].hash == hash && match(table->slots[i].item, key)) {
@@ -119,7 +123,8 @@ void *table_next(const struct table *table, size_t *cursor)
 
 /* ---- items whose key is a name ---- */
 
-/* The low bits of a hash choose the slot. Those of text_hash ignore the last bytes of a name, so they are mixed again. */
+/* The low bits of a hash choose the slot. Those of text_hash ignore the last bytes of a name, so they are mixed
+ * again. */
 static uint64_t hash_name(const char *name)
 {
     return table_hash_number(text_hash(name, strlen(name)));
@@ -144,7 +149,12 @@ void *table_find_named(const struct table *table, table_name_of name_of, const c
 /* The table starts small, because each actor with a timer has one. */
 qvt_status table_add_named(struct table *table, const char *name, void *item)
 {
-    QVT_TRY(table->capacity == 0 ? resize(table, 4) : table_reserve(table, 1));
+    if (table->capacity == 0) {
+        QVT_TRY(resize(table, 4));
+    } else {
+        QVT_TRY(table_reserve(table, 1));
+    }
+
     table_add(table, hash_name(name), item);
     return QVT_OK;
 }

@@ -28,6 +28,7 @@ static inline uint64_t text_hash(const char *text, size_t len)
         }
         return text_mix(hash, (uint64_t)first << 32 | last);
     }
+
     for (size_t at = 0; at + sizeof word < len; at += sizeof word) {
         memcpy(&word, text + at, sizeof word);
         hash = text_mix(hash, word);

@@ -7,6 +7,7 @@ void text_source_init(struct text_source *source, FILE *file)
     uint8_t *first = source->ahead;
     *source = (struct text_source){.file = file, .high = NOT_UTF16};
     source->ahead_len = (unsigned)fread(first, 1, 3, file);
+
     if (source->ahead_len == 3 && first[0] == 0xef && first[1] == 0xbb && first[2] == 0xbf) {
         source->ahead_at = 3;
     } else if (source->ahead_len >= 2) {
@@ -23,24 +24,42 @@ void text_source_init(struct text_source *source, FILE *file)
 
 static int next_byte(struct text_source *source)
 {
-    return source->ahead_at < source->ahead_len ? source->ahead[source->ahead_at++] : getc(source->file);
+    if (source->ahead_at < source->ahead_len) {
+        return source->ahead[source->ahead_at++];
+    }
+    return getc(source->file);
 }
 
-/* The next 16 bits, or EOF. If only half of them is there, a surrogate that may not stand alone. */
+/* The next 16 bits, or EOF. If the file ends after 8 bits, returns a surrogate that is invalid on its own. */
 static long next_unit(struct text_source *source)
 {
     int first = next_byte(source);
-    int second = first == EOF ? EOF : next_byte(source);
+    if (first == EOF) {
+        return EOF;
+    }
+
+    int second = next_byte(source);
     if (second == EOF) {
-        return first == EOF ? EOF : 0xdc00;
+        return 0xdc00;
     }
     return source->high == 0 ? first << 8 | second : second << 8 | first;
+}
+
+static unsigned encoded_len(uint32_t c)
+{
+    if (c < 0x80) {
+        return 1;
+    }
+    if (c < 0x800) {
+        return 2;
+    }
+    return c < 0x10000 ? 3 : 4;
 }
 
 static void put_character(struct text_source *source, uint32_t c)
 {
     static const uint8_t LEADS[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    unsigned len = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
+    unsigned len = encoded_len(c);
     for (unsigned i = len; i > 1; i--) {
         source->character[i - 1] = (uint8_t)(0x80 | (c & 0x3f));
         c >>= 6;
@@ -55,18 +74,24 @@ static int next_of_text(struct text_source *source)
     if (source->high == NOT_UTF16) {
         return next_byte(source);
     }
+
     if (source->character_at == source->character_len) {
         long unit = next_unit(source);
         if (unit == EOF) {
             return EOF;
         }
+
         if (unit >= 0xd800 && unit < 0xe000) {
-            long low = unit < 0xdc00 ? next_unit(source) : EOF;
+            if (unit >= 0xdc00) {
+                return TEXT_SOURCE_BROKEN;
+            }
+            long low = next_unit(source);
             if (low < 0xdc00 || low >= 0xe000) {
                 return TEXT_SOURCE_BROKEN;
             }
             unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
         }
+
         put_character(source, (uint32_t)unit);
     }
     return source->character[source->character_at++];

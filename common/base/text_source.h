@@ -1,4 +1,5 @@
-/* Reads a file as UTF-8 text, whichever encoding the editor chose: UTF-8 or UTF-16, with or without a byte-order mark. */
+/* Reads a file as UTF-8 text, whichever encoding the editor chose: UTF-8 or UTF-16, with or without a byte-order
+ * mark. */
 #ifndef QVT_BASE_TEXT_SOURCE_H
 #define QVT_BASE_TEXT_SOURCE_H
 
@@ -25,8 +26,8 @@ struct text_source {
 /* Starts at the beginning of the file, which stays the caller's. */
 void text_source_init(struct text_source *source, FILE *file);
 
-/* The next byte of the text, without the byte-order mark. Line ends are LF, also if the file has CR LF or CR. EOF at the
- * end and after a fault, as getc. Bytes of a file that is not UTF-16 are not checked. */
+/* The next byte of the text, without the byte-order mark. Line ends are LF, even if the file has CR LF or CR. Like
+ * getc, it returns EOF at the end and after an error. Bytes of a file that is not UTF-16 are not checked. */
 int text_source_next(struct text_source *source);
 
 #endif

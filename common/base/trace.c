@@ -11,11 +11,15 @@ enum { VERSION_LEN = 2, TRACE_AT = 3, TRACE_LEN = 32, SPAN_AT = 36, SPAN_LEN = 1
 
 static bool has_shape(qvt_slice value)
 {
-    bool fits = value.len >= TRACE_PARENT_LEN;
-    for (size_t i = 0; fits && i < TRACE_PARENT_LEN; i++) {
-        fits = SHAPE[i] == '-' ? value.data[i] == '-' : hex_value(value.data[i]) >= 0;
+    bool matches = value.len >= TRACE_PARENT_LEN;
+    for (size_t i = 0; matches && i < TRACE_PARENT_LEN; i++) {
+        if (SHAPE[i] == '-') {
+            matches = value.data[i] == '-';
+        } else {
+            matches = hex_value(value.data[i]) >= 0;
+        }
     }
-    return fits;
+    return matches;
 }
 
 static bool is_zero(qvt_slice value, size_t at, size_t len)

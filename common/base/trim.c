@@ -61,7 +61,9 @@ size_t trim_list(char *text, const char **out, size_t max)
     char *rest = trim_value(text), *each;
     while (count < max && (each = strtok_r(NULL, ",; \t\r\n", &rest)) != NULL) {
         out[count] = trim_value(each);
-        count += *out[count] == '\0' ? 0 : 1;
+        if (*out[count] != '\0') {
+            count++;
+        }
     }
     return count;
 }
@@ -73,7 +75,11 @@ qvt_slice trim_token(const char *text)
     if (begin == NULL || (begin > text && strchr(" \t\"'=:", begin[-1]) == NULL)) {
         return all;
     }
+
     size_t len = strcspn(begin, " \t\r\n\"'");
     const char *rest = begin + len + strspn(begin + len, " \t\r\n\"'");
-    return *rest == '\0' || *rest == '#' ? trim_blanks(qvt_slice_make(begin, len)) : all;
+    if (*rest != '\0' && *rest != '#') {
+        return all;
+    }
+    return trim_blanks(qvt_slice_make(begin, len));
 }

@@ -25,7 +25,13 @@ static size_t announced_len(uint8_t lead)
     if (lead < 0xc2) {
         return 0;
     }
-    return lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : lead < 0xf5 ? 4 : 0;
+    if (lead < 0xe0) {
+        return 2;
+    }
+    if (lead < 0xf0) {
+        return 3;
+    }
+    return lead < 0xf5 ? 4 : 0;
 }
 
 /* Decodes the first character; returns its length, 0 when it is not valid. */
@@ -35,6 +41,7 @@ static size_t decode(qvt_slice text, uint32_t *character)
     if (len == 0 || len > text.len) {
         return 0;
     }
+
     static const uint8_t lead_bits[] = {0, 0x7f, 0x1f, 0x0f, 0x07};
     static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
     uint32_t value = text.data[0] & lead_bits[len];
@@ -44,6 +51,7 @@ static size_t decode(qvt_slice text, uint32_t *character)
         }
         value = value << 6 | (text.data[i] & 0x3fu);
     }
+
     if (value < least[len] || value > 0x10ffff || (value >= 0xd800 && value <= 0xdfff)) {
         return 0;
     }
@@ -72,6 +80,7 @@ static size_t ascii_len(qvt_slice text)
             return len;
         }
     }
+
     if (text.len >= WORD && is_ascii(text.data + text.len - WORD)) { /* the rest, with some of what was before it */
         return text.len;
     }
@@ -90,6 +99,7 @@ size_t utf8_valid_len(qvt_slice text)
         if (ascii == rest.len) {
             return text.len;
         }
+
         rest = qvt_slice_make(rest.data + ascii, rest.len - ascii);
         size_t len = decode(rest, &character);
         if (len == 0) {
@@ -129,6 +139,7 @@ bool utf8_is_printable(qvt_slice text)
     while (text.len >= WORD && is_plain(text.data)) {
         text = qvt_slice_make(text.data + WORD, text.len - WORD);
     }
+
     while (text.len > 0) {
         size_t len = utf8_printable_len(text);
         if (len == 0) {
@@ -144,6 +155,7 @@ size_t utf8_cut(qvt_slice text, size_t max)
     if (text.len <= max) {
         return text.len;
     }
+
     size_t lead = max;
     while (lead > 0 && max - lead < 3 && is_continuation(text.data[lead])) {
         lead--;
@@ -167,11 +179,14 @@ static size_t escape(qvt_slice *text, enum utf8_lines lines, char *out, size_t c
     size_t written = 0;
     while (text->len > 0) {
         size_t len = utf8_printable_len(*text);
-        len = len == 0 && lines == UTF8_LINES ? layout_len(*text) : len;
+        if (len == 0 && lines == UTF8_LINES) {
+            len = layout_len(*text);
+        }
         size_t need = len == 0 ? 4 : len;
         if (need > cap - written) {
             break;
         }
+
         if (len == 0) {
             out[written] = '\\';
             out[written + 1] = 'x';
@@ -180,6 +195,7 @@ static size_t escape(qvt_slice *text, enum utf8_lines lines, char *out, size_t c
         } else {
             memcpy(out + written, text->data, len);
         }
+
         written += need;
         *text = qvt_slice_make(text->data + len, text->len - len);
     }
@@ -199,6 +215,7 @@ void utf8_show(qvt_slice text, enum utf8_lines lines, char *out, size_t size)
         out[len] = '\0';
         return;
     }
+
     len = escape(&text, lines, out, size - sizeof(ellipsis));
     memcpy(out + len, ellipsis, sizeof(ellipsis));
 }
@@ -250,6 +267,7 @@ const char *utf8_quote(qvt_slice text, struct utf8_word *room)
     static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,/:@";
     const char *shown = UTF8_SHORT(text);
     const char *quote = shown[0] != '\0' && shown[strspn(shown, PLAIN)] == '\0' ? "" : "'";
+
     (void)utf8_format(room->text, sizeof room->text, "%s", quote);
     for (; *shown != '\0'; shown++) {
         size_t len = strlen(room->text);

@@ -11,7 +11,8 @@
 
 bool utf8_is_valid(qvt_slice text);
 
-/* Whether the text is ASCII, and so valid. For short texts, where the call of utf8_is_valid would cost more than the test. */
+/* Whether the text is ASCII, and so valid. For short texts, where the call of utf8_is_valid would cost more than the
+ * test. */
 static inline bool utf8_is_ascii(qvt_slice text)
 {
     uint64_t seen = word_read(text.data, text.len);
@@ -27,7 +28,8 @@ static inline bool utf8_is_ascii(qvt_slice text)
 /* The length of the longest valid prefix. */
 size_t utf8_valid_len(qvt_slice text);
 
-/* Valid, and without C0 and C1 control characters, DEL, and U+2028 and U+2029: text that people can read in one line. */
+/* Valid, and without C0 and C1 control characters, DEL, and U+2028 and U+2029: text that people can read in one
+ * line. */
 bool utf8_is_printable(qvt_slice text);
 
 /* The length of the longest prefix of at most `max` bytes that does not cut a character. */
@@ -55,8 +57,8 @@ bool utf8_vformat(char *out, size_t size, const char *format, va_list arguments)
 /* The same, behind the text that `out` has. */
 bool utf8_append(char *out, size_t size, const char *format, ...) QVT_PRINTF(3, 4);
 
-/* A text as messages show it: in one line of at most 160 bytes, and a longer text ends with "…". Use it for every text of a
- * user that may be long. The result lives as long as the block around the call. */
+/* A text as messages show it: in one line of at most 160 bytes, and a longer text ends with "…". Use it for every text
+ * of a user that may be long. The result lives as long as the block around the call. */
 struct utf8_short {
     char text[161];
 };
@@ -64,7 +66,8 @@ struct utf8_short {
 #define UTF8_SHORT_TEXT(text) UTF8_SHORT(qvt_slice_text(text))
 const char *utf8_shorten(qvt_slice text, struct utf8_short *room);
 
-/* The same as one word of a shell, for a command that a message advises. A text with special characters gets single quotes. */
+/* The same as one word of a shell, for a command that a message advises. A text with special characters gets single
+ * quotes. */
 struct utf8_word {
     char text[4 * sizeof(struct utf8_short) + 2];
 };

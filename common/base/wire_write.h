@@ -7,7 +7,7 @@
 
 enum {
     WIRE_VARINT_MAX = 10,
-    WIRE_HEAD_MAX = 2 * WIRE_VARINT_MAX /* the most that a field takes beside its bytes: also for a whole number */
+    WIRE_HEAD_MAX = 2 * WIRE_VARINT_MAX /* the most bytes of a tag together with a length or a number */
 };
 
 static inline uint8_t *wire_write_varint(uint8_t *out, uint64_t value)
@@ -43,19 +43,25 @@ static inline uint8_t *wire_write_bytes(uint8_t *out, uint32_t number, qvt_slice
     return out + bytes.len;
 }
 
-/* Nothing for the default value (proto3). */
+/* These two write nothing for the default value (proto3). */
 static inline uint8_t *wire_write_text(uint8_t *out, uint32_t number, qvt_slice text)
 {
-    return text.len == 0 ? out : wire_write_bytes(out, number, text);
+    if (text.len == 0) {
+        return out;
+    }
+    return wire_write_bytes(out, number, text);
 }
 
 static inline uint8_t *wire_write_uint(uint8_t *out, uint32_t number, uint64_t value)
 {
-    return value == 0 ? out : wire_write_varint(wire_write_tag(out, number, WIRE_VARINT), value);
+    if (value == 0) {
+        return out;
+    }
+    return wire_write_varint(wire_write_tag(out, number, WIRE_VARINT), value);
 }
 
-/* A message whose length is not known yet: its fields begin where this ends. wire_end_message writes the length before them, and
- * moves them if that takes more than one byte. */
+/* Begins a message whose length is not known yet, and returns where its fields begin. wire_end_message writes the
+ * length before the fields, and moves them if the length takes more than one byte. */
 static inline uint8_t *wire_begin_message(uint8_t *out, uint32_t number)
 {
     return wire_write_tag(out, number, WIRE_BYTES) + 1;
@@ -69,6 +75,7 @@ static inline uint8_t *wire_end_message(uint8_t *begin, uint8_t *end)
         begin[-1] = (uint8_t)content;
         return end;
     }
+
     size_t more = (size_t)(wire_write_varint(length, content) - length) - 1;
     memmove(begin + more, begin, content);
     memcpy(begin - 1, length, more + 1);

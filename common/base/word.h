@@ -1,4 +1,5 @@
-/* Reads and writes up to eight bytes at once, as a little-endian number. Compilers make single loads and stores of these. */
+/* Reads and writes up to eight bytes at once, as a little-endian number. Compilers make single loads and stores of
+ * these. */
 #ifndef QVT_BASE_WORD_H
 #define QVT_BASE_WORD_H
 
@@ -27,6 +28,7 @@ static inline uint64_t word_read(const uint8_t *bytes, size_t len)
         memcpy(&word, bytes, sizeof word);
         return word_swap_if_big(word);
     }
+
     if (len >= 4) {
         return word_read_half(bytes) | word_read_half(bytes + len - 4) << (8 * (len - 4));
     }
@@ -39,8 +41,10 @@ static inline uint64_t word_read(const uint8_t *bytes, size_t len)
 /* The bytes from `at` to the end, 1 to 8 of them. Faster than word_read if there are bytes before them. */
 static inline uint64_t word_read_last(const uint8_t *bytes, size_t len, size_t at)
 {
-    return len < WORD_BYTES ? word_read(bytes + at, len - at)
-                            : word_read(bytes + len - WORD_BYTES, WORD_BYTES) >> (8 * (at + WORD_BYTES - len));
+    if (len < WORD_BYTES) {
+        return word_read(bytes + at, len - at);
+    }
+    return word_read(bytes + len - WORD_BYTES, WORD_BYTES) >> (8 * (at + WORD_BYTES - len));
 }
 
 static inline void word_write(uint8_t bytes[WORD_BYTES], uint64_t word)

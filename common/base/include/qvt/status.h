@@ -18,7 +18,8 @@ extern "C" {
 
 /* X(name, value, text, gRPC code, HTTP code). The values 0 to 16 are gRPC's own (grpc statuscodes.md) and never change.
  * The HTTP codes are those of google.rpc.Code. Values from 17 on are ours; gRPC sends the code in the fourth column.
- * Each constant is QVT_ and the name: where these headers say ABORTED or NO_MEMORY, write QVT_ABORTED or QVT_NO_MEMORY. */
+ * Each constant is QVT_ and the name: where these headers say ABORTED or NO_MEMORY, write QVT_ABORTED or
+ * QVT_NO_MEMORY. */
 #define QVT_STATUS_LIST(X)                                                                                             \
     X(OK, 0, "ok", 0, 200)                                                                                             \
     X(CANCELLED, 1, "cancelled", 1, 499)                                                                               \
