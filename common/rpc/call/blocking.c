@@ -13,7 +13,7 @@ struct wait {
     qvt_rpc_channel *channel;
     qvt_blob *response;
     qvt_error error;
-    qvt_status stored; /* of keeping the response */
+    qvt_status stored; /* the result of copying the response */
     bool done;
 };
 
@@ -26,7 +26,7 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice message, void *data)
     }
 }
 
-/* The reason and the names of facts are valid only during on_end. So the channel keeps a copy of those of the last
+/* The reason and the names of facts are valid only during on_end. So the channel keeps a copy of them for its last
  * error. */
 static void keep_error(struct wait *wait, const qvt_error *error)
 {
@@ -37,10 +37,12 @@ static void keep_error(struct wait *wait, const qvt_error *error)
         wait->error.fact_count = 0;
         return;
     }
+
     if (error->reason != NULL) {
         (void)utf8_format(kept->reason, sizeof(kept->reason), "%s", error->reason);
         wait->error.reason = kept->reason;
     }
+
     for (size_t i = 0; i < error->fact_count; i++) {
         (void)utf8_format(kept->fact_names[i], sizeof(kept->fact_names[i]), "%s", error->facts[i].name);
         wait->error.facts[i].name = kept->fact_names[i];
@@ -79,18 +81,22 @@ qvt_status qvt_rpc_call_blocking(qvt_rpc_runtime *runtime, qvt_rpc_channel *chan
     struct wait wait = {.runtime = runtime, .channel = channel};
     qvt_rpc_client_call *call = NULL;
     *response = NULL;
+
     if (channel->last_error == NULL) {
         channel->last_error = malloc(sizeof(*channel->last_error));
     }
+
     qvt_status status = qvt_rpc_client_call_unary(&call, channel, method, request, options, &callbacks, &wait);
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "the call cannot start: %s", qvt_status_text(status));
     }
+
     run_until_done(&wait);
     if (wait.error.status == QVT_OK && wait.stored == QVT_OK) {
         *response = wait.response;
         return QVT_OK;
     }
+
     qvt_blob_unref(wait.response);
     if (wait.error.status == QVT_OK) {
         return qvt_error_set(error, wait.stored, NULL, "out of memory");

@@ -17,6 +17,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "rpc/call/client_call.h"
 #include "rpc/net/tls_credentials.h"
@@ -46,6 +47,7 @@ static void detach(struct channel_conn *conn, const char *why)
     if (channel->current != conn) {
         return;
     }
+
     channel->current = NULL;
     if (channel->state == QVT_RPC_CHANNEL_CONNECTING) {
         channel_attempt_failed(channel, why);
@@ -74,7 +76,7 @@ static void go_to_next_endpoint(qvt_rpc_channel *channel)
 }
 
 /* The connection is lost. If calls were open, the next endpoint comes first, because this one may drop every call. */
-static void give_up(struct channel_conn *conn, const char *why)
+static void abandon_conn(struct channel_conn *conn, const char *why)
 {
     if (conn->closed) {
         return;
@@ -96,7 +98,7 @@ static void on_keepalive_due(struct net_timer *timer)
     uint64_t next_ms = net_conn_keepalive(&conn->net, net_timer_now_ms(), channel->keepalive_ms,
                                           channel->options.keepalive_timeout_ms, may_ask);
     if (next_ms == 0) {
-        give_up(conn, "no answer to a PING");
+        abandon_conn(conn, "no answer to a PING");
         return;
     }
     net_timer_start(&channel->runtime->loop->timers, timer, next_ms);
@@ -123,6 +125,7 @@ static void on_settings(void *data)
     if (!conn->closed && conn->channel->keepalive_ms > 0 && conn->channel->options.keepalive_timeout_ms > 0) {
         net_timer_start(&conn->channel->runtime->loop->timers, &conn->keepalive, conn->channel->keepalive_ms);
     }
+
     if (conn->channel->current == conn && conn->channel->state == QVT_RPC_CHANNEL_CONNECTING) {
         channel_attempt_succeeded(conn->channel);
     }
@@ -136,8 +139,9 @@ static void on_goaway(void *data, int32_t last_id, uint32_t code, qvt_slice debu
     (void)last_id;
     if (is_calmed && qvt_slice_equal(debug, qvt_slice_text("too_many_pings"))) {
         /* The next connection sends fewer PINGs (grpc proposal A8). */
-        *keepalive_ms = *keepalive_ms > UINT32_MAX / 2 ? UINT32_MAX : *keepalive_ms * 2;
+        *keepalive_ms = (uint32_t)min_u64((uint64_t)*keepalive_ms * 2, UINT32_MAX);
     }
+
     log_write(&conn->channel->runtime->log, is_calmed ? LOG_WARN : LOG_INFO, "goaway received",
               log_text("endpoint", conn->endpoint->text), log_text("code", mapping_http2_name(code)),
               log_slice("debug", debug));
@@ -159,14 +163,14 @@ static const struct http2_events http2_events = {
 static void on_connected(struct net_conn *net, qvt_status status)
 {
     if (status != QVT_OK) {
-        give_up(conn_of(net), status == QVT_UNAVAILABLE ? CHANNEL_REFUSED : qvt_status_text(status));
+        abandon_conn(conn_of(net), status == QVT_UNAVAILABLE ? CHANNEL_REFUSED : qvt_status_text(status));
     }
 }
 
 static void on_ended(struct net_conn *net, qvt_status status, const char *reason)
 {
     (void)status;
-    give_up(conn_of(net), reason);
+    abandon_conn(conn_of(net), reason);
 }
 
 static void on_conn_closed(struct net_conn *net)
@@ -195,16 +199,19 @@ static void channel_conn_fill_setup(struct net_conn_setup *setup, struct net_loo
     };
 }
 
-/* Connects to the address; channel->current is set. Ends in channel_attempt_…. UNAVAILABLE, NO_MEMORY. */
+/* Begins to connect to the address, and sets channel->current. The attempt ends in channel_attempt_succeeded or
+ * channel_attempt_failed. UNAVAILABLE, NO_MEMORY. */
 static qvt_status channel_conn_open(qvt_rpc_channel *channel, const struct sockaddr_storage *address)
 {
     struct channel_conn *conn = calloc(1, sizeof(*conn));
     if (conn == NULL) {
         return QVT_NO_MEMORY;
     }
+
     conn->channel = channel;
     conn->endpoint = &channel->endpoints[channel->endpoint];
     conn->address = *address;
+
     tls_credentials_renew(&channel->setup.tls, &channel->runtime->log);
     channel->setup.tls_host = conn->endpoint->host;
     qvt_status status = net_conn_connect(&conn->net, &channel->setup, address);
@@ -212,12 +219,13 @@ static qvt_status channel_conn_open(qvt_rpc_channel *channel, const struct socka
         free(conn);
         return status;
     }
+
     list_push_back(&channel->conns, &conn->link);
     channel->current = conn;
     return QVT_OK;
 }
 
-/* Closes the retired connections that are done; if the channel is closing, all. From `soon` only. */
+/* Closes the retired connections that have no streams, or all if the channel is closing. Only `soon` may call this. */
 static void channel_close_conns(qvt_rpc_channel *channel)
 {
     struct list *next = NULL;
@@ -227,6 +235,7 @@ static void channel_close_conns(qvt_rpc_channel *channel)
         if (conn->closed || !(channel->closing || (conn->retired && conn->streams == 0))) {
             continue;
         }
+
         /* What is queued goes out first, so that the server learns of cancelled calls by their own reset. */
         if (conn->net.session != NULL && conn->lost == NULL &&
             http2_session_goaway(conn->net.session, HTTP2_NO_ERROR, qvt_slice_make(NULL, 0)) == QVT_OK) {
@@ -292,7 +301,7 @@ static void channel_abandon_round(qvt_rpc_channel *channel)
     channel->step_due = false;
 }
 
-/* A step follows from `soon`. */
+/* Makes `soon` run the next step of the round. */
 static void channel_step_soon(qvt_rpc_channel *channel)
 {
     channel->step_due = true;
@@ -338,8 +347,9 @@ uint32_t channel_backoff(uint32_t *next_ms, uint32_t max_ms, const struct entrop
     uint64_t spread_ms = delay_ms * 2 / 5;
     uint64_t varied_ms = delay_ms - spread_ms / 2 + entropy_u64(entropy) % (spread_ms + 1);
     uint64_t longer_ms = (delay_ms * 8 + 4) / 5; /* rounded up, so that 1 grows */
-    *next_ms = longer_ms > max_ms ? max_ms : (uint32_t)longer_ms;
-    return varied_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)varied_ms;
+
+    *next_ms = (uint32_t)min_u64(longer_ms, max_ms);
+    return (uint32_t)min_u64(varied_ms, UINT32_MAX);
 }
 
 static void on_lookup_answer(void *data, const struct net_answer *answer)
@@ -362,7 +372,7 @@ static void on_lookup_answer(void *data, const struct net_answer *answer)
     /* The channel has used an earlier answer. That address may belong to somebody else by now. */
     struct channel_conn *conn = channel->current;
     if (conn != NULL && conn->endpoint == endpoint && answer->count > 0 && !net_answer_has(answer, &conn->address)) {
-        give_up(conn, "its name has other addresses now");
+        abandon_conn(conn, "its name has other addresses now");
     }
 
     if (channel->state == QVT_RPC_CHANNEL_TRANSIENT_FAILURE && untried_address(endpoint) != NULL) {
@@ -514,11 +524,11 @@ void qvt_rpc_channel_try_next(qvt_rpc_channel *channel)
 
 /* ---- the channel ---- */
 
-static void work(uv_idle_t *handle);
+static void on_soon(uv_idle_t *handle);
 
 void channel_soon(qvt_rpc_channel *channel)
 {
-    uv_idle_start(&channel->soon, work);
+    uv_idle_start(&channel->soon, on_soon);
 }
 
 static void channel_set_state(qvt_rpc_channel *channel, qvt_rpc_channel_state state)
@@ -527,6 +537,7 @@ static void channel_set_state(qvt_rpc_channel *channel, qvt_rpc_channel_state st
     if (channel->state == state || channel->closing) {
         return;
     }
+
     channel->state = state;
     log_write(&channel->runtime->log, LOG_INFO, "channel", log_text("state", names[state]),
               log_text("endpoint", channel->endpoints[channel->endpoint].text));
@@ -548,7 +559,7 @@ static void open_waiting(qvt_rpc_channel *channel)
     }
 }
 
-static void fail_hasty(qvt_rpc_channel *channel)
+static void fail_calls_without_wait_for_ready(qvt_rpc_channel *channel)
 {
     struct list *next = NULL;
     for (struct list *node = channel->waiting.next; node != &channel->waiting; node = next) {
@@ -560,12 +571,13 @@ static void fail_hasty(qvt_rpc_channel *channel)
     }
 }
 
-/* Gives every waiting call to the connection when there is one; else fails those that do not wait, or connects. */
+/* Opens the waiting calls if the channel is ready. After a failed round, fails the calls without wait_for_ready.
+ * Connects if calls still wait. */
 static void channel_dispatch(qvt_rpc_channel *channel)
 {
     open_waiting(channel);
     if (channel->state == QVT_RPC_CHANNEL_TRANSIENT_FAILURE) {
-        fail_hasty(channel);
+        fail_calls_without_wait_for_ready(channel);
     }
     if (!list_is_empty(&channel->waiting)) {
         channel_want_connection(channel);
@@ -574,13 +586,15 @@ static void channel_dispatch(qvt_rpc_channel *channel)
 
 static void finish_close(qvt_rpc_channel *channel);
 
-static void work(uv_idle_t *handle)
+static void on_soon(uv_idle_t *handle)
 {
     qvt_rpc_channel *channel = handle->data;
     uv_idle_stop(handle);
+
     while (!list_is_empty(&channel->todo)) {
         client_call_work(LIST_ENTRY(channel->todo.next, qvt_rpc_client_call, todo));
     }
+
     if (channel->step_due) {
         channel->step_due = false;
         channel_step(channel);
@@ -588,6 +602,7 @@ static void work(uv_idle_t *handle)
     if (!channel->closing) {
         channel_dispatch(channel);
     }
+
     channel_close_conns(channel);
     finish_close(channel);
 }
@@ -600,11 +615,13 @@ static void read_options(qvt_rpc_channel_options *out, const qvt_rpc_channel_opt
     const qvt_rpc_channel_options defaults = QVT_RPC_CHANNEL_OPTIONS_INIT;
     *out = defaults;
     runtime_read_options(out, sizeof(*out), given);
-    out->backoff_first_ms = out->backoff_first_ms == 0 ? 1 : out->backoff_first_ms;
-    out->backoff_max_ms = out->backoff_max_ms < out->backoff_first_ms ? out->backoff_first_ms : out->backoff_max_ms;
+
+    out->backoff_first_ms = max_u32(out->backoff_first_ms, 1);
+    out->backoff_max_ms = max_u32(out->backoff_max_ms, out->backoff_first_ms);
     if (out->keepalive_ms > 0 && out->keepalive_ms < KEEPALIVE_MIN_MS) {
         out->keepalive_ms = KEEPALIVE_MIN_MS;
     }
+
     if (out->user_agent == NULL) {
         out->user_agent = "qvt";
     }
@@ -626,10 +643,12 @@ static qvt_status parse_endpoints(qvt_rpc_channel *channel, const char *const *e
     if (count == 0) {
         return qvt_error_field(error, "endpoint", "no endpoint was given");
     }
+
     channel->endpoints = calloc(count, sizeof(*channel->endpoints));
     if (channel->endpoints == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     for (size_t i = 0; i < count; i++) {
         qvt_status status = channel_endpoint_parse(&channel->endpoints[i], endpoints[i], error);
         if (status != QVT_OK) {
@@ -637,6 +656,7 @@ static qvt_status parse_endpoints(qvt_rpc_channel *channel, const char *const *e
         }
         channel->endpoints[i].channel = channel;
     }
+
     channel->endpoint_count = count;
     return QVT_OK;
 }
@@ -650,6 +670,7 @@ static qvt_status copy_metadata(qvt_rpc_channel *channel, qvt_error *error)
             return qvt_error_set(error, status, NULL, "metadata %zu of the channel: %s", i, qvt_status_text(status));
         }
     }
+
     channel->options.metadata = (qvt_rpc_metadata){NULL, 0};
     return QVT_OK;
 }
@@ -662,9 +683,13 @@ static qvt_status copy_user_agent(qvt_rpc_channel *channel, qvt_error *error)
         return qvt_error_field(error, "user_agent", "the user agent \"%s\" has other characters than printable ASCII",
                                given);
     }
+
     const qvt_slice kept = metadata_trim(entry.value);
     channel->user_agent = strndup((const char *)kept.data, kept.len);
-    return channel->user_agent == NULL ? qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory") : QVT_OK;
+    if (channel->user_agent == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    }
+    return QVT_OK;
 }
 
 static qvt_status fill_channel(qvt_rpc_channel *channel, const char *const *endpoints, size_t count,
@@ -674,6 +699,7 @@ static qvt_status fill_channel(qvt_rpc_channel *channel, const char *const *endp
     list_init(&channel->calls);
     list_init(&channel->waiting);
     list_init(&channel->todo);
+
     channel_conn_fill_setup(&channel->setup, channel->runtime->loop);
     read_options(&channel->options, options);
     channel->keepalive_ms = channel->options.keepalive_ms;
@@ -681,6 +707,7 @@ static qvt_status fill_channel(qvt_rpc_channel *channel, const char *const *endp
         channel->setup.tls = qvt_rpc_tls_ref(channel->options.tls);
     }
     channel->backoff_ms = channel->options.backoff_first_ms;
+
     QVT_TRY(copy_user_agent(channel, error));
     QVT_TRY(copy_metadata(channel, error));
     return parse_endpoints(channel, endpoints, count, error);
@@ -693,12 +720,14 @@ qvt_status qvt_rpc_channel_new(qvt_rpc_channel **out, qvt_rpc_runtime *runtime, 
     if (channel == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     channel->runtime = runtime;
     qvt_status status = fill_channel(channel, endpoints, endpoint_count, options, error);
     if (status != QVT_OK) {
         free_channel(channel);
         return status;
     }
+
     uv_idle_init(runtime->uv, &channel->soon);
     channel->soon.data = channel;
     *out = channel;
@@ -710,6 +739,7 @@ void qvt_rpc_channel_close(qvt_rpc_channel *channel, void (*on_closed)(void *dat
     if (channel->closing) {
         return;
     }
+
     channel->on_closed = on_closed;
     channel->closed_data = data;
     channel->state = QVT_RPC_CHANNEL_SHUTDOWN;

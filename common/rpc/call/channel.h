@@ -4,8 +4,8 @@
  *                       ▲      └── every address of every endpoint failed ──▶ TRANSIENT_FAILURE
  *                       └──────────────── back-off over, calls wait ──────────────┘
  *
- * Everything that ends in a callback of the user or frees a connection is done from `soon`, in the loop's next turn, so
- * that it never happens inside a function the user called. */
+ * The idle handle `soon` does all work that calls a user's callback or frees a connection. It runs in the loop's next
+ * turn, so that such work never happens inside a function that the user called. */
 #ifndef QVT_RPC_CALL_CHANNEL_H
 #define QVT_RPC_CALL_CHANNEL_H
 
@@ -48,13 +48,13 @@ struct channel_round {
     uint64_t started_ms;
 };
 
-/* Invariants: each call is in `waiting` or has its stream open or is over; `timer` runs for the attempt that current
- * makes while CONNECTING, and for the pause between two rounds. */
+/* Invariants: each call is in `waiting`, has an open stream, or is over. `timer` limits the current attempt to
+ * connect, and also times the pause between two rounds. */
 struct qvt_rpc_channel {
     qvt_rpc_runtime *runtime;
     qvt_rpc_channel_options options;
     char *user_agent;
-    struct metadata_list metadata; /* of every call, in its form on the wire */
+    struct metadata_list metadata; /* sent with every call; in its form on the wire */
     struct channel_endpoint *endpoints;
     size_t endpoint_count;
     size_t endpoint; /* in use or tried last */
@@ -72,9 +72,9 @@ struct qvt_rpc_channel {
     bool step_due;     /* the next address or endpoint is to be tried */
     bool closing;
     uint32_t backoff_ms;   /* the next pause between rounds */
-    uint32_t keepalive_ms; /* the options', doubled for each server that found it too often */
+    uint32_t keepalive_ms; /* from the options; doubled when a server complains of too many PINGs */
     char failure[CHANNEL_ENDPOINT_MAX + TLS_FAILURE_MAX + 32]; /* why the last attempt failed */
-    struct details *last_error;                                /* of blocking.c; NULL before its first call */
+    struct details *last_error;                                /* blocking.c's copy; NULL before its first call */
     void (*on_closed)(void *data);
     void *closed_data;
 };
@@ -88,7 +88,8 @@ static inline bool channel_is_ready(const qvt_rpc_channel *channel)
     return channel->state == QVT_RPC_CHANNEL_READY;
 }
 
-/* The pause after a round has failed: *next_ms ± 20 %. *next_ms grows by 8/5, up to max_ms (grpc connection-backoff). */
+/* The pause after a round has failed: *next_ms ± 20 %. *next_ms grows by 8/5, up to max_ms (grpc
+ * connection-backoff). */
 uint32_t channel_backoff(uint32_t *next_ms, uint32_t max_ms, const struct entropy *entropy);
 
 /* Whether the channel can try no address, and waits for a slow look-up. */
@@ -100,10 +101,10 @@ bool channel_has_untried_address(const qvt_rpc_channel *channel);
 /* How many addresses the endpoints had at their last look-up. */
 size_t channel_address_count(const qvt_rpc_channel *channel);
 
-/* A call begins on the connection. If the server has been silent for long, it is asked at once whether it lives. */
+/* Counts a new call on the connection. If the server has been silent for long, it gets a PING at once. */
 void channel_conn_begin_call(struct channel_conn *conn);
 
-/* Takes no new calls from now on; the channel has no connection then. Closed from `soon` once it has no streams. */
+/* The connection takes no more calls, and is no longer channel->current. `soon` closes it once it has no streams. */
 void channel_conn_retire(struct channel_conn *conn);
 
 #endif

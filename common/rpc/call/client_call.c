@@ -21,18 +21,20 @@
 
 /* ---- ending ---- */
 
-/* Frees the call once it is told and its stream is closed. */
+/* Frees the call once its ending is reported and its stream is closed. */
 static void client_call_release(qvt_rpc_client_call *call)
 {
-    if (!call->told || call->stream.session != NULL) {
+    if (!call->end_reported || call->stream.session != NULL) {
         return;
     }
+
     list_remove(&call->sibling);
     list_remove(&call->link);
     list_remove(&call->todo);
     if (call->channel->closing) {
         channel_soon(call->channel);
     }
+
     http2_stream_deinit(&call->stream);
     metadata_list_deinit(&call->metadata);
     buf_deinit(&call->replay);
@@ -54,28 +56,31 @@ static void fill_error(const struct client_ending *ending, struct details *out)
     } else if (ending->text.len > 0) {
         utf8_show(buf_slice(&ending->text), UTF8_LINES, out->error.message, sizeof(out->error.message));
     }
+
     secrets_mask(out->error.message);
     out->error.status = ending->status;
 }
 
 /* Calls on_end of a call that is over, and releases it. */
-static void client_call_tell(qvt_rpc_client_call *call)
+static void client_call_report_end(qvt_rpc_client_call *call)
 {
     struct details details;
     const struct client_ending *ending = &call->response.ending;
-    call->told = true;
+    call->end_reported = true;
     list_remove(&call->todo);
+
     fill_error(ending, &details);
     const qvt_rpc_result result = {&details.error, buf_slice(&ending->details), &call->response.trailing.view,
                                    buf_slice(&ending->text)};
     if (call->callbacks.on_end != NULL) {
         call->callbacks.on_end(call, &result, call->data);
     }
+
     client_call_release(call);
 }
 
-/* RFC 9113 §8.1: a client that has the whole answer may stop sending, NO_ERROR says that nothing is wrong. Without
- * memory for the reset the stream lasts as long as its connection, which then is not used any further. */
+/* RFC 9113 §8.1: a client that has the whole answer may stop sending, and NO_ERROR says that nothing is wrong. If
+ * there is no memory for the reset, the stream lasts as long as its connection, so the connection is retired. */
 static void reset_stream(qvt_rpc_client_call *call)
 {
     http2_stream_drop(&call->stream);
@@ -84,7 +89,7 @@ static void reset_stream(qvt_rpc_client_call *call)
     }
 }
 
-/* The ending is in response.ending: the call is over, its stream is reset unless both sides are done with it. */
+/* Marks the call as over, and resets its stream unless both sides have ended it. response.ending must be set. */
 static void client_call_set_over(qvt_rpc_client_call *call)
 {
     call->over = true;
@@ -95,7 +100,7 @@ static void client_call_set_over(qvt_rpc_client_call *call)
     }
 }
 
-static void set_todo(qvt_rpc_client_call *call)
+static void schedule_work(qvt_rpc_client_call *call)
 {
     list_remove(&call->todo);
     list_push_back(&call->channel->todo, &call->todo);
@@ -109,12 +114,14 @@ void client_call_fail(qvt_rpc_client_call *call, qvt_status status, const char *
     if (call->over) {
         return;
     }
+
     va_start(arguments, format);
     (void)utf8_vformat(text, sizeof(text), format, arguments);
     va_end(arguments);
+
     client_ending_set(&call->response.ending, status, "%s", text);
     client_call_set_over(call);
-    set_todo(call);
+    schedule_work(call);
 }
 
 /* ---- sending ---- */
@@ -144,16 +151,19 @@ static size_t fill_headers(struct http2_header *headers, const qvt_rpc_client_ca
     headers[count++] = kept_header(":path", call->method->path);
     headers[count++] = kept_header(":authority", call->channel->endpoints[call->channel->endpoint].text);
     headers[count++] = kept_header("te", "trailers");
+
     if (call->deadline_ms != 0) {
         qvt_slice text = qvt_slice_make(timeout, format_timeout(call, timeout));
         headers[count++] = (struct http2_header){qvt_slice_text("grpc-timeout"), text, false};
     }
+
     headers[count++] = kept_header("content-type", "application/grpc");
     if (call->gzip_out) {
         headers[count++] = kept_header("grpc-encoding", "gzip");
     }
     headers[count++] = kept_header("grpc-accept-encoding", "identity,gzip");
     headers[count++] = kept_header("user-agent", call->channel->user_agent);
+
     for (size_t i = 0; i < call->metadata.view.count; i++) {
         const qvt_rpc_metadata_entry *entry = &call->metadata.view.entries[i];
         headers[count++] = (struct http2_header){entry->name, entry->value, false};
@@ -169,8 +179,10 @@ static qvt_status open_stream(qvt_rpc_client_call *call)
     if (call->metadata.view.count > HTTP2_HEADERS_MAX) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     size_t count = fill_headers(headers, call, timeout);
     QVT_TRY(http2_stream_open(&call->stream, conn->net.session, headers, count));
+
     call->conn = conn;
     channel_conn_begin_call(conn);
     call->attempts++;
@@ -197,7 +209,10 @@ static qvt_status send_queued(qvt_rpc_client_call *call)
     if (call->replay.len > 0) {
         QVT_TRY(http2_stream_send_bytes(&call->stream, buf_slice(&call->replay)));
     }
-    return call->half_closed ? http2_stream_end(&call->stream) : QVT_OK;
+    if (call->half_closed) {
+        return http2_stream_end(&call->stream);
+    }
+    return QVT_OK;
 }
 
 qvt_status client_call_open(qvt_rpc_client_call *call)
@@ -218,6 +233,7 @@ static qvt_status add_message(struct buf *out, qvt_slice message, bool compress)
     if (compress) {
         return gzip_frame(out, &message, 1);
     }
+
     frame_write_prefix(prefix, false, message.len);
     QVT_TRY(buf_append(out, prefix, sizeof(prefix)));
     return buf_append_slice(out, message);
@@ -234,12 +250,14 @@ qvt_status qvt_rpc_client_call_send(qvt_rpc_client_call *call, qvt_slice message
     if (message.len > UINT32_MAX) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     struct buf *replay = &call->replay;
     size_t kept = replay->len;
     qvt_status status = add_message(replay, message, call->compress);
     if (status == QVT_OK && call->conn != NULL) {
         status = http2_stream_send_bytes(&call->stream, qvt_slice_make(replay->data + kept, replay->len - kept));
     }
+
     if (status != QVT_OK) {
         replay->len = kept;
     } else if (call->conn != NULL) {
@@ -282,7 +300,10 @@ static qvt_rpc_client_call *call_of(struct http2_stream *stream)
 qvt_status client_on_header(struct http2_stream *stream, qvt_slice name, qvt_slice value)
 {
     qvt_rpc_client_call *call = call_of(stream);
-    return call->over ? QVT_OK : client_response_take(&call->response, name, value);
+    if (call->over) {
+        return QVT_OK;
+    }
+    return client_response_take(&call->response, name, value);
 }
 
 void client_on_headers(struct http2_stream *stream, bool end)
@@ -295,21 +316,23 @@ void client_on_headers(struct http2_stream *stream, bool end)
         client_call_fail(call, QVT_RESOURCE_EXHAUSTED, "the server's headers are too large");
         return;
     }
+
     enum client_block block = client_response_block(&call->response, end);
     if (block == CLIENT_BLOCK_FOREIGN) {
         client_call_set_over(call);
-        client_call_tell(call);
+        client_call_report_end(call);
     }
     if (block != CLIENT_BLOCK_INITIAL) {
         return;
     }
+
     client_forget_replay(call); /* the server has processed the call */
     if (call->callbacks.on_initial != NULL) {
         call->callbacks.on_initial(call, &call->response.initial.view, call->data);
     }
 }
 
-/* fault: what INTERNAL means. */
+/* `fault` is the error's message if the status is INTERNAL. */
 static void fail_decoding(qvt_rpc_client_call *call, qvt_status status, const char *fault)
 {
     if (status == QVT_RESOURCE_EXHAUSTED) {
@@ -327,6 +350,7 @@ static bool inflate_message(qvt_rpc_client_call *call)
         client_call_fail(call, QVT_INTERNAL, "the server's message is compressed with something else than gzip");
         return false;
     }
+
     buf_clear(&call->inflated);
     qvt_slice packed = buf_slice(&call->decoder.message);
     qvt_status status = gzip_inflate(&call->inflated, packed, call->channel->options.max_message_bytes);
@@ -336,12 +360,13 @@ static bool inflate_message(qvt_rpc_client_call *call)
     return status == QVT_OK;
 }
 
-static void deliver(qvt_rpc_client_call *call)
+static void deliver_message(qvt_rpc_client_call *call)
 {
     bool is_packed = frame_decoder_is_compressed(&call->decoder);
     if (is_packed && !inflate_message(call)) {
         return;
     }
+
     call->response.messages++;
     if (call->callbacks.on_message != NULL) {
         call->callbacks.on_message(call, buf_slice(is_packed ? &call->inflated : &call->decoder.message), call->data);
@@ -353,8 +378,8 @@ bool qvt_rpc_client_call_came_compressed(const qvt_rpc_client_call *call)
     return frame_decoder_is_compressed(&call->decoder);
 }
 
-/* Takes messages off the front until the call is held or over. */
-static void feed(qvt_rpc_client_call *call, qvt_slice *bytes)
+/* Delivers messages from the front of `bytes` until the call is held or over. */
+static void deliver_messages(qvt_rpc_client_call *call, qvt_slice *bytes)
 {
     call->feeding = true;
     while (bytes->len > 0 && !call->held && !call->over) {
@@ -363,13 +388,13 @@ static void feed(qvt_rpc_client_call *call, qvt_slice *bytes)
         if (status != QVT_OK) {
             fail_decoding(call, status, "the server's message has a bad prefix");
         } else if (whole) {
-            deliver(call);
+            deliver_message(call);
         }
     }
     call->feeding = false;
 }
 
-static void give_back(qvt_rpc_client_call *call, size_t count)
+static void consume_window(qvt_rpc_client_call *call, size_t count)
 {
     if (count > 0 && call->stream.session != NULL && http2_stream_consume(&call->stream, count) != QVT_OK) {
         client_call_fail(call, QVT_NO_MEMORY, "out of memory");
@@ -383,10 +408,12 @@ void client_on_data(struct http2_stream *stream, qvt_slice bytes)
     if (call->over) {
         return;
     }
+
     if (call->stash.len == 0 && !call->feeding) {
-        feed(call, &bytes);
+        deliver_messages(call, &bytes);
     }
-    give_back(call, len - bytes.len);
+    consume_window(call, len - bytes.len);
+
     if (bytes.len > 0 && !call->over && buf_append_slice(&call->stash, bytes) != QVT_OK) {
         client_call_fail(call, QVT_NO_MEMORY, "out of memory");
     }
@@ -402,13 +429,15 @@ static void finish(qvt_rpc_client_call *call)
 static void client_feed_stash(qvt_rpc_client_call *call)
 {
     qvt_slice rest = buf_slice(&call->stash);
-    feed(call, &rest);
+    deliver_messages(call, &rest);
+
     size_t taken = call->stash.len - rest.len;
     buf_drop_front(&call->stash, taken);
-    give_back(call, taken);
+    consume_window(call, taken);
+
     if (call->server_done && call->stash.len == 0 && !call->over) {
         finish(call);
-        client_call_tell(call);
+        client_call_report_end(call);
     }
 }
 
@@ -420,7 +449,7 @@ void client_on_end(struct http2_stream *stream)
         return;
     }
     finish(call);
-    client_call_tell(call);
+    client_call_report_end(call);
 }
 
 void client_on_drain(struct http2_stream *stream)
@@ -447,7 +476,7 @@ static void try_again(qvt_rpc_client_call *call)
 }
 
 /* The stream ended without an END_STREAM of the server. */
-static void judge_broken(qvt_rpc_client_call *call, const struct channel_conn *conn, uint32_t code)
+static void set_broken_ending(qvt_rpc_client_call *call, const struct channel_conn *conn, uint32_t code)
 {
     struct client_ending *ending = &call->response.ending;
     if (conn->lost != NULL || conn->closed) {
@@ -467,9 +496,11 @@ void client_on_close(struct http2_stream *stream, uint32_t code)
     struct channel_conn *conn = call->conn;
     call->conn = NULL;
     QVT_ASSERT(conn->streams > 0);
-    if (--conn->streams == 0 && conn->retired) {
+    conn->streams--;
+    if (conn->streams == 0 && conn->retired) {
         channel_soon(call->channel);
     }
+
     if (call->over || call->server_done) {
         client_call_release(call);
         return;
@@ -478,9 +509,10 @@ void client_on_close(struct http2_stream *stream, uint32_t code)
         try_again(call);
         return;
     }
-    judge_broken(call, conn, code);
+
+    set_broken_ending(call, conn, code);
     client_call_set_over(call);
-    client_call_tell(call);
+    client_call_report_end(call);
 }
 
 /* ---- starting, holding and cancelling ---- */
@@ -489,7 +521,7 @@ void client_call_work(qvt_rpc_client_call *call)
 {
     list_remove(&call->todo);
     if (call->over) {
-        client_call_tell(call);
+        client_call_report_end(call);
     } else if (!call->held) {
         client_feed_stash(call);
     }
@@ -504,7 +536,7 @@ void qvt_rpc_client_call_resume(qvt_rpc_client_call *call)
 {
     call->held = false;
     if (!call->over && !call->feeding && call->stash.len > 0) {
-        set_todo(call);
+        schedule_work(call);
     }
 }
 
@@ -526,6 +558,7 @@ static qvt_status apply_options(qvt_rpc_client_call *call, const qvt_rpc_call_op
     call->wait_for_ready = options.wait_for_ready;
     call->gzip_out = options.compress;
     call->compress = options.compress;
+
     const qvt_rpc_metadata *shared = &call->channel->metadata.view;
     for (size_t i = 0; i < shared->count; i++) {
         QVT_TRY(metadata_list_add(&call->metadata, shared->entries[i].name, shared->entries[i].value));
@@ -533,6 +566,7 @@ static qvt_status apply_options(qvt_rpc_client_call *call, const qvt_rpc_call_op
     for (size_t i = 0; i < options.metadata.count; i++) {
         QVT_TRY(runtime_add_metadata(&call->metadata, &options.metadata.entries[i]));
     }
+
     if (options.timeout_ms > 0) {
         call->deadline.on_due = on_deadline;
         call->deadline_ms = net_timer_now_ms() + options.timeout_ms;
@@ -545,20 +579,22 @@ static qvt_status apply_options(qvt_rpc_client_call *call, const qvt_rpc_call_op
 static void discard(qvt_rpc_client_call *call)
 {
     client_call_set_over(call);
-    call->told = true;
+    call->end_reported = true;
     client_call_release(call);
 }
 
-static qvt_status make(qvt_rpc_client_call **out, qvt_rpc_channel *channel, const qvt_rpc_method *method,
-                       const qvt_rpc_call_options *options, const qvt_rpc_client_callbacks *callbacks, void *data)
+static qvt_status new_call(qvt_rpc_client_call **out, qvt_rpc_channel *channel, const qvt_rpc_method *method,
+                           const qvt_rpc_call_options *options, const qvt_rpc_client_callbacks *callbacks, void *data)
 {
     if (channel->closing) {
         return QVT_UNAVAILABLE;
     }
+
     qvt_rpc_client_call *call = calloc(1, sizeof(*call));
     if (call == NULL) {
         return QVT_NO_MEMORY;
     }
+
     http2_stream_init(&call->stream);
     call->channel = channel;
     list_push_back(&channel->calls, &call->sibling);
@@ -569,11 +605,13 @@ static qvt_status make(qvt_rpc_client_call **out, qvt_rpc_channel *channel, cons
     call->data = data;
     call->replayable = true;
     frame_decoder_init(&call->decoder, channel->options.max_message_bytes);
+
     qvt_status status = apply_options(call, options);
     if (status != QVT_OK) {
         discard(call);
         return status;
     }
+
     *out = call;
     return QVT_OK;
 }
@@ -581,7 +619,11 @@ static qvt_status make(qvt_rpc_client_call **out, qvt_rpc_channel *channel, cons
 /* A connection that takes no new streams is about to be replaced, so the call waits for the next one. */
 static qvt_status launch(qvt_rpc_client_call *call)
 {
-    qvt_status status = channel_is_ready(call->channel) ? client_call_open(call) : QVT_UNAVAILABLE;
+    qvt_status status = QVT_UNAVAILABLE;
+    if (channel_is_ready(call->channel)) {
+        status = client_call_open(call);
+    }
+
     if (status == QVT_UNAVAILABLE) {
         list_push_back(&call->channel->waiting, &call->link);
         channel_soon(call->channel);
@@ -597,7 +639,7 @@ qvt_status qvt_rpc_client_call_start(qvt_rpc_client_call **out, qvt_rpc_channel 
                                      const qvt_rpc_call_options *options, const qvt_rpc_client_callbacks *callbacks,
                                      void *data)
 {
-    QVT_TRY(make(out, channel, method, options, callbacks, data));
+    QVT_TRY(new_call(out, channel, method, options, callbacks, data));
     return launch(*out);
 }
 
@@ -605,12 +647,13 @@ qvt_status qvt_rpc_client_call_unary(qvt_rpc_client_call **out, qvt_rpc_channel 
                                      qvt_slice request, const qvt_rpc_call_options *options,
                                      const qvt_rpc_client_callbacks *callbacks, void *data)
 {
-    QVT_TRY(make(out, channel, method, options, callbacks, data));
+    QVT_TRY(new_call(out, channel, method, options, callbacks, data));
     qvt_status status = qvt_rpc_client_call_send(*out, request);
     if (status != QVT_OK) {
         discard(*out);
         return status;
     }
+
     qvt_rpc_client_call_half_close(*out);
     return launch(*out);
 }

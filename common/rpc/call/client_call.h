@@ -14,8 +14,8 @@
 #include "rpc/wire/frame.h"
 #include "rpc/wire/metadata.h"
 
-/* Invariants: conn is set exactly while stream.session is. A call is over once its ending is known; it is told (on_end)
- * once after that, and freed when it is both told and without a stream. */
+/* Invariants: conn is set exactly while stream.session is. A call is over once its ending is known. After that,
+ * on_end reports the ending once. The call is freed when its ending is reported and it has no stream. */
 struct qvt_rpc_client_call {
     struct http2_stream stream;
     qvt_rpc_channel *channel;
@@ -28,7 +28,7 @@ struct qvt_rpc_client_call {
     void *data;
     struct net_timer deadline;
     uint64_t deadline_ms;          /* on net_timer_now_ms's clock; 0: none */
-    struct metadata_list metadata; /* of the request, as on the wire */
+    struct metadata_list metadata; /* the request's metadata, as on the wire */
     struct buf replay; /* messages as on the wire: all that were sent while replayable, else those that wait */
     struct frame_decoder decoder;
     struct buf stash;    /* data received while held */
@@ -37,24 +37,24 @@ struct qvt_rpc_client_call {
     unsigned attempts; /* streams opened so far */
     bool wait_for_ready;
     bool gzip_out; /* the headers say that messages may be compressed */
-    bool compress; /* those sent from now on are */
+    bool compress; /* messages are compressed from now on */
     bool half_closed;
     bool replayable;
     bool held;
     bool feeding;     /* messages are being delivered right now */
     bool server_done; /* END_STREAM came, perhaps behind stashed data */
     bool over;
-    bool told;
+    bool end_reported;
 };
 
 /* Ends the call with a status of our own and resets its stream; on_end follows from `soon`. Harmless when over. */
 void client_call_fail(qvt_rpc_client_call *call, qvt_status status, const char *format, ...) QVT_PRINTF(3, 4);
 
-/* Called from `soon`: on_end, or the messages that were stashed. */
+/* Calls on_end, or delivers the stashed messages. `soon` calls this. */
 void client_call_work(qvt_rpc_client_call *call);
 
-/* Opens the call's stream on the channel's connection with what is queued. UNAVAILABLE when that takes no new
- * streams, NO_MEMORY; both leave the call as it was. */
+/* Opens the call's stream on the channel's connection, and sends the queued messages. UNAVAILABLE if the connection
+ * takes no new streams, NO_MEMORY. Both errors leave the call as it was. */
 QVT_MUST_CHECK qvt_status client_call_open(qvt_rpc_client_call *call);
 
 /* The events of streams. */

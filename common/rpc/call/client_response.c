@@ -15,6 +15,7 @@ void client_ending_set(struct client_ending *ending, qvt_status status, const ch
     va_start(arguments, format);
     (void)utf8_vformat(text, sizeof(text), format, arguments);
     va_end(arguments);
+
     ending->status = status;
     buf_clear(&ending->details);
     buf_clear(&ending->text);
@@ -66,7 +67,7 @@ static int parse_http_status(qvt_slice value)
 }
 
 /* Details that cannot be decoded are ignored. The code and the message still count. */
-static qvt_status take_details(struct client_response *response, qvt_slice value)
+static qvt_status decode_details(struct client_response *response, qvt_slice value)
 {
     buf_clear(&response->ending.details);
     qvt_status status = base64_decode(&response->ending.details, value);
@@ -83,7 +84,9 @@ qvt_status client_response_take(struct client_response *response, qvt_slice name
     if (is_named(name, ":status")) {
         response->http_status = parse_http_status(value);
     } else if (is_named(name, "content-type")) {
-        response->content = response->started ? response->content : mapping_from_content_type(value);
+        if (!response->started) {
+            response->content = mapping_from_content_type(value);
+        }
     } else if (is_named(name, "grpc-status")) {
         response->has_grpc_status = true;
         response->ending.status = mapping_from_grpc_text(value);
@@ -91,7 +94,7 @@ qvt_status client_response_take(struct client_response *response, qvt_slice name
         buf_clear(&response->ending.text);
         return percent_decode(&response->ending.text, value);
     } else if (is_named(name, "grpc-status-details-bin")) {
-        return take_details(response, value);
+        return decode_details(response, value);
     } else if (is_named(name, "grpc-encoding")) {
         response->gzip = is_named(value, "gzip");
     } else if (!metadata_is_reserved(name)) {
@@ -100,7 +103,7 @@ qvt_status client_response_take(struct client_response *response, qvt_slice name
     return QVT_OK;
 }
 
-static void judge_foreign(struct client_response *response)
+static void set_foreign_ending(struct client_response *response)
 {
     qvt_status status = mapping_from_http(response->http_status);
     if (response->http_status == 200 && response->content == MAPPING_OTHER_CODEC) {
@@ -122,19 +125,22 @@ enum client_block client_response_block(struct client_response *response, bool e
     if (response->started) {
         return CLIENT_BLOCK_OTHER;
     }
+
     response->started = true;
     if (end) {
+        /* The answer is trailers-only, so its fields are trailing metadata. */
         struct metadata_list swapped = response->trailing;
         response->trailing = response->initial;
         response->initial = swapped;
         return CLIENT_BLOCK_OTHER;
     }
+
     /* Only trailers say how an answer with a body ended (grpc PROTOCOL-HTTP2). */
     forget_ending(response);
     if (response->http_status == 200 && response->content == MAPPING_PROTOBUF) {
         return CLIENT_BLOCK_INITIAL;
     }
-    judge_foreign(response);
+    set_foreign_ending(response);
     return CLIENT_BLOCK_FOREIGN;
 }
 
@@ -143,7 +149,7 @@ void client_response_finish(struct client_response *response, qvt_rpc_kind kind,
 {
     bool wants_one = kind == QVT_RPC_UNARY || kind == QVT_RPC_CLIENT_STREAMING;
     if (!response->has_grpc_status) {
-        judge_foreign(response);
+        set_foreign_ending(response);
     } else if (response->ending.status == QVT_OK && inside_message) {
         client_ending_set(&response->ending, QVT_INTERNAL, "the server's last message is cut");
     } else if (response->ending.status == QVT_OK && wants_one && response->messages != 1) {

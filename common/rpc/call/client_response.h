@@ -26,7 +26,7 @@ struct client_response {
     int http_status;
     enum mapping_content content;
     bool has_grpc_status;
-    bool gzip;    /* grpc-encoding says that messages may be compressed with it */
+    bool gzip;    /* grpc-encoding says that messages may be compressed with gzip */
     bool started; /* the first final block is complete */
 };
 
@@ -38,12 +38,12 @@ void client_response_deinit(struct client_response *response);
 /* Forgets everything, keeps memory. */
 void client_response_reset(struct client_response *response);
 
-/* Takes one header or trailer field. NO_MEMORY. */
+/* Parses one header or trailer field. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status client_response_take(struct client_response *response, qvt_slice name, qvt_slice value);
 
 enum client_block {
     CLIENT_BLOCK_INITIAL, /* messages may follow */
-    CLIENT_BLOCK_FOREIGN, /* no gRPC with protobuf, and more to come: `ending` says what it means */
+    CLIENT_BLOCK_FOREIGN, /* the answer is not gRPC with protobuf, and has a body; `ending` has the error */
     CLIENT_BLOCK_OTHER    /* trailers, trailers-only, or 1xx */
 };
 

@@ -25,6 +25,7 @@ static bool split_host(const char *text, const char *colon, const char **host, s
         *len = all < 2 ? 0 : all - 2;
         return all > 2 && text[all - 1] == ']' && is_made_of(*host, *len, ipv6_characters);
     }
+
     *host = text;
     *len = all;
     return is_made_of(text, all, name_characters);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/defaults.h"
 #include "base/descriptors.h"
+#include "base/minmax.h"
 #include "qvt/rpc/init.h"
 
 static void write_line(void *data, enum log_level level, qvt_slice line)
@@ -34,6 +35,7 @@ qvt_status qvt_rpc_runtime_new(qvt_rpc_runtime **out, const qvt_rpc_runtime_opti
         return QVT_NO_MEMORY;
     }
     init(runtime, options);
+
     qvt_status status = QVT_UNAVAILABLE;
     if (runtime->uv == NULL) {
         if (descriptors_prepare() != QVT_OK || uv_loop_init(&runtime->own_loop) != 0) {
@@ -41,12 +43,15 @@ qvt_status qvt_rpc_runtime_new(qvt_rpc_runtime **out, const qvt_rpc_runtime_opti
         }
         runtime->uv = &runtime->own_loop;
     }
+
     status = net_loop_new(&runtime->loop, runtime->uv);
     if (status != QVT_OK) {
         goto fail_net;
     }
+
     *out = runtime;
     return QVT_OK;
+
 fail_net:
     if (runtime->uv == &runtime->own_loop) {
         uv_loop_close(&runtime->own_loop);
@@ -61,6 +66,7 @@ void qvt_rpc_runtime_free(qvt_rpc_runtime *runtime)
     if (runtime == NULL) {
         return;
     }
+
     net_loop_close(runtime->loop);
     if (runtime->uv == &runtime->own_loop) {
         uv_run(runtime->uv, UV_RUN_DEFAULT);
@@ -95,7 +101,7 @@ void runtime_read_options(void *out, uint32_t out_size, const void *given)
     uint32_t given_size = 0;
     if (given != NULL) {
         memcpy(&given_size, given, sizeof(given_size));
-        memcpy(out, given, given_size < out_size ? given_size : out_size);
+        memcpy(out, given, min_u32(given_size, out_size));
         memcpy(out, &out_size, sizeof(out_size));
     }
 }
@@ -107,6 +113,7 @@ qvt_status runtime_add_metadata(struct metadata_list *out, const qvt_rpc_metadat
     if (!metadata_is_binary(entry->name)) {
         return metadata_list_add(out, entry->name, metadata_trim(entry->value));
     }
+
     qvt_status status = base64_encode(&encoded, entry->value);
     if (status == QVT_OK) {
         status = metadata_list_add(out, entry->name, buf_slice(&encoded));

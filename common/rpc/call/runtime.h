@@ -15,12 +15,12 @@ struct qvt_rpc_runtime {
     qvt_rpc_runtime_options options;
 };
 
-/* Events go to this log, with their fields, instead of to the options' on_log. Copied; its sink and clock must outlive
- * the runtime. */
+/* Sends events with their fields to this log, instead of to the options' on_log. The log is copied; its sink and
+ * clock must outlive the runtime. */
 void runtime_use_log(qvt_rpc_runtime *runtime, const struct log *log);
 
-/* Copies the given options, which begin with their size, over the defaults in out. Callers built against an older header
- * give fewer members, those built against a newer one more. given may be NULL. */
+/* Copies the given options, which begin with their size, over the defaults in `out`. A caller that was built against
+ * an older or newer header gives fewer or more members. `given` may be NULL. */
 void runtime_read_options(void *out, uint32_t out_size, const void *given);
 
 /* Adds an entry of the application in its form on the wire. INVALID_ARGUMENT, NO_MEMORY. */

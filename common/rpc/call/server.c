@@ -43,11 +43,15 @@ const struct server_method *server_methods_find(struct server_methods *methods, 
     if (methods->last != NULL && qvt_slice_equal(methods->last->path, path)) {
         return methods->last;
     }
+
     const struct server_method *method = *bucket_of(methods, path);
     while (method != NULL && !qvt_slice_equal(method->path, path)) {
         method = method->next;
     }
-    methods->last = method != NULL ? method : methods->last;
+
+    if (method != NULL) {
+        methods->last = method;
+    }
     return method;
 }
 
@@ -58,10 +62,12 @@ qvt_status server_methods_add(struct server_methods *methods, const qvt_rpc_meth
     if (server_methods_find(methods, path) != NULL) {
         return QVT_ALREADY_EXISTS;
     }
+
     struct server_method *added = malloc(sizeof(*added));
     if (added == NULL) {
         return QVT_NO_MEMORY;
     }
+
     struct server_method **bucket = bucket_of(methods, path);
     *added = (struct server_method){*bucket, method, *handler, data, path};
     *bucket = added;
@@ -70,9 +76,9 @@ qvt_status server_methods_add(struct server_methods *methods, const qvt_rpc_meth
 
 /* ---- stopping ---- */
 
-/* How long a peer may take to answer the PING that follows the announcement. The C core of gRPC reads nothing for up to 5 s
- * while it has no calls, and a server that stops does not wait for that. If such a client begins a call meanwhile, the last
- * GOAWAY tells it that the call may be sent elsewhere. */
+/* How long a peer may take to answer the PING that follows the first GOAWAY. The C core of gRPC reads nothing for up
+ * to 5 s while it has no calls, and a stopping server does not wait for that. If such a client begins a call
+ * meanwhile, the last GOAWAY tells it that the call may be sent elsewhere. */
 enum { PING_TIMEOUT_MS = 5000, IDLE_PING_TIMEOUT_MS = 250 };
 
 void server_stop_conn(struct server_conn *conn, const char *why)
@@ -80,9 +86,11 @@ void server_stop_conn(struct server_conn *conn, const char *why)
     if (conn->stop_announced || conn->net.closing) {
         return;
     }
+
     conn->stop_announced = true;
     /* A connection that ends for its age gets the longer timeout. */
     conn->owes_nothing = conn->server->stopping && conn->calls == 0;
+
     if (conn->net.securing) {
         /* No call can have begun, and no GOAWAY can be sent. */
         net_conn_close(&conn->net);
@@ -93,6 +101,7 @@ void server_stop_conn(struct server_conn *conn, const char *why)
         server_stop_conn_finally(conn);
         return;
     }
+
     if (http2_session_announce_stop(conn->net.session, why) != QVT_OK) {
         net_conn_close_soon(&conn->net);
         return;
@@ -127,12 +136,14 @@ void qvt_rpc_server_shutdown(qvt_rpc_server *server, uint32_t grace_ms, void (*o
     server->stopping = true;
     server->on_closed = on_closed;
     server->on_closed_data = data;
+
     for (struct list *node = server->listeners.next; node != &server->listeners; node = node->next) {
         net_listener_close(&LIST_ENTRY(node, struct server_listener, node)->net);
     }
     for (struct list *node = server->conns.next; node != &server->conns; node = node->next) {
         server_stop_conn(LIST_ENTRY(node, struct server_conn, node), "");
     }
+
     bool idle = list_is_empty(&server->listeners) && list_is_empty(&server->conns);
     server->stop_timer.on_due = on_grace_due;
     net_timer_start(&server->runtime->loop->timers, &server->stop_timer, idle ? 0 : grace_ms);
@@ -151,6 +162,7 @@ bool server_stop_stream(qvt_rpc_server_call *call)
 void qvt_rpc_server_end_streams(qvt_rpc_server *server, const qvt_error *error)
 {
     server->stream_end = *error;
+
     /* Ending one call may close its connection, and so end other calls of the list. A call that is held ends when it
      * resumes. */
     while (!list_is_empty(&server->streams)) {
@@ -169,8 +181,10 @@ void server_stop_check(qvt_rpc_server *server)
         server->counters.calls_open > 0) {
         return;
     }
+
     net_timer_stop(&server->runtime->loop->timers, &server->stop_timer);
     net_timer_stop(&server->runtime->loop->timers, &server->large_timer);
+
     void (*on_closed)(void *data) = server->on_closed;
     server->on_closed = NULL;
     if (on_closed != NULL) {
@@ -190,6 +204,7 @@ static void init(qvt_rpc_server *server, qvt_rpc_runtime *runtime, const qvt_rpc
     server->runtime = runtime;
     server->options = (qvt_rpc_server_options)QVT_RPC_SERVER_OPTIONS_INIT;
     runtime_read_options(&server->options, sizeof(server->options), options);
+
     server->http2_options = (struct http2_options){
         .max_concurrent_streams = server->options.max_concurrent_streams,
         .max_header_bytes = server->options.max_header_bytes,
@@ -205,6 +220,7 @@ static void init(qvt_rpc_server *server, qvt_rpc_runtime *runtime, const qvt_rpc
                 [HTTP2_NOISE_PRIORITY] = server->options.max_priorities,
             },
     };
+
     server->setup = (struct net_conn_setup){
         .loop = runtime->loop,
         .role = HTTP2_SERVER,
@@ -213,6 +229,7 @@ static void init(qvt_rpc_server *server, qvt_rpc_runtime *runtime, const qvt_rpc
         .events = &server_conn_net_events,
         .max_queued = server->options.max_queued_bytes,
     };
+
     list_init(&server->listeners);
     list_init(&server->conns);
     list_init(&server->unused);
@@ -252,11 +269,14 @@ qvt_status qvt_rpc_server_add_method(qvt_rpc_server *server, const qvt_rpc_metho
 void qvt_rpc_server_use_tls(qvt_rpc_server *server, qvt_rpc_tls *tls)
 {
     qvt_rpc_tls *old = server->setup.tls;
-    server->setup.tls = tls == NULL ? NULL : qvt_rpc_tls_ref(tls);
+    server->setup.tls = NULL;
+    if (tls != NULL) {
+        server->setup.tls = qvt_rpc_tls_ref(tls);
+    }
     qvt_rpc_tls_unref(old);
 }
 
-static void note_refused(qvt_rpc_server *server, const struct sockaddr_storage *peer, qvt_rpc_limit limit)
+static void report_refusal(qvt_rpc_server *server, const struct sockaddr_storage *peer, qvt_rpc_limit limit)
 {
     char text[NET_ADDRESS_TEXT_MAX];
     net_address_format(text, peer);
@@ -265,7 +285,7 @@ static void note_refused(qvt_rpc_server *server, const struct sockaddr_storage *
 
 static void on_refused(struct net_listener *net, const struct sockaddr_storage *peer)
 {
-    note_refused(LIST_ENTRY(net, struct server_listener, net)->server, peer, QVT_RPC_LIMIT_DESCRIPTORS);
+    report_refusal(LIST_ENTRY(net, struct server_listener, net)->server, peer, QVT_RPC_LIMIT_DESCRIPTORS);
 }
 
 static void on_accept(struct net_listener *net, int fd, const struct sockaddr_storage *peer)
@@ -274,17 +294,19 @@ static void on_accept(struct net_listener *net, int fd, const struct sockaddr_st
     uint32_t max = server->options.max_connections_per_address;
     struct net_address_count *address = NULL;
     if (server->counters.connections_open >= server->options.max_connections) {
-        note_refused(server, peer, QVT_RPC_LIMIT_CONNECTIONS);
+        report_refusal(server, peer, QVT_RPC_LIMIT_CONNECTIONS);
         close(fd);
         return;
     }
+
     qvt_status status = net_address_counts_take(&server->addresses, peer, max, &address);
     if (status == QVT_OK) {
         server_conn_accept(server, fd, peer, address);
         return;
     }
+
     if (status == QVT_RESOURCE_EXHAUSTED) {
-        note_refused(server, peer, QVT_RPC_LIMIT_CONNECTIONS_PER_ADDRESS);
+        report_refusal(server, peer, QVT_RPC_LIMIT_CONNECTIONS_PER_ADDRESS);
     }
     close(fd);
 }
@@ -304,6 +326,7 @@ qvt_status qvt_rpc_server_listen(qvt_rpc_server *server, const char *address, qv
     if (listener == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     listener->server = server;
     listener->net.on_accept = on_accept;
     listener->net.on_refused = on_refused;
@@ -313,6 +336,7 @@ qvt_status qvt_rpc_server_listen(qvt_rpc_server *server, const char *address, qv
         free(listener);
         return status;
     }
+
     list_push_back(&server->listeners, &listener->node);
     memcpy(server->address, listener->net.address, sizeof(server->address));
     return QVT_OK;

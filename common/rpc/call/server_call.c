@@ -27,8 +27,8 @@
 
 enum {
     SPARE_MAX = 256,   /* calls kept for later */
-    SPARE_LARGE = 32,  /* so many of them keep a large arena */
-    KEEP_BYTES = 4096, /* of each of a spare call's buffers */
+    SPARE_LARGE = 32,  /* at most this many spare calls keep a large arena */
+    KEEP_BYTES = 4096, /* a spare call keeps buffers up to this size */
 };
 
 static qvt_rpc_server_call *new_call(qvt_rpc_server *server)
@@ -37,6 +37,7 @@ static qvt_rpc_server_call *new_call(qvt_rpc_server *server)
     if (call == NULL) {
         return NULL;
     }
+
     *call = (qvt_rpc_server_call){.unary = {&server_call_carrier, 0, 0}, .server = server, .timeout_ns = -1};
     http2_stream_init(&call->stream);
     list_init(&call->waiting);
@@ -56,6 +57,7 @@ qvt_rpc_server_call *server_call_take(struct server_conn *conn)
     } else {
         call = new_call(server);
     }
+
     if (call != NULL) {
         call->conn = conn;
         conn->calls++;
@@ -97,7 +99,7 @@ static void clear_buf(struct buf *buf)
 }
 
 /* Resets the call to the state that new_call gives it, but keeps small buffers. */
-static void clean(qvt_rpc_server_call *call)
+static void reset_call(qvt_rpc_server_call *call)
 {
     http2_stream_recycle(&call->stream, KEEP_BYTES);
     frame_decoder_reset(&call->decoder, KEEP_BYTES);
@@ -108,11 +110,13 @@ static void clean(qvt_rpc_server_call *call)
     metadata_list_clear(&call->metadata);
     metadata_list_clear(&call->initial);
     metadata_list_clear(&call->trailing);
+
     if (call->arena.used > KEEP_BYTES && call->server->spare_count >= SPARE_LARGE) {
         arena_deinit(&call->arena);
     } else {
         arena_reset(&call->arena);
     }
+
     call->unary.caller = 0;
     call->conn = NULL;
     call->method = NULL;
@@ -130,21 +134,25 @@ static void server_call_release(qvt_rpc_server_call *call)
 {
     qvt_rpc_server *server = call->server;
     struct server_conn *conn = call->conn;
+
     server_unfinished_count(call, 0);
     server_large_forget(call);
     list_remove(&call->in_streams);
+
     conn->calls--;
     conn->owes_nothing = false;
     conn->idle_since_ms = net_timer_loop_ms(server->runtime->uv);
     server->counters.calls_open--;
+
     if (server->spare_count < SPARE_MAX) {
-        clean(call);
+        reset_call(call);
         call->next_spare = server->spare;
         server->spare = call;
         server->spare_count++;
     } else {
         free_call(call);
     }
+
     server_conn_release(conn);
     server_stop_check(server);
 }
@@ -155,11 +163,20 @@ void server_call_cancel(qvt_rpc_server_call *call)
     if (!flags->dispatched || flags->finished || flags->cancelled) {
         return;
     }
+
     flags->cancelled = true;
     const struct server_method *method = call->method;
     if (method->handler.on_cancel != NULL) {
         method->handler.on_cancel(call, method->data);
     }
+}
+
+static qvt_status final_status(const qvt_rpc_server_call *call)
+{
+    if (!call->flags.ended) {
+        return QVT_CANCELLED;
+    }
+    return call->flags.plain ? QVT_UNIMPLEMENTED : call->status;
 }
 
 static void report_end(const qvt_rpc_server_call *call)
@@ -168,12 +185,11 @@ static void report_end(const qvt_rpc_server_call *call)
     if (options->on_call_end == NULL || !call->flags.begun) {
         return;
     }
+
     const qvt_rpc_call_end end = {
         .call = call,
         .method = call->method == NULL ? NULL : call->method->method,
-        .status = !call->flags.ended  ? QVT_CANCELLED
-                  : call->flags.plain ? QVT_UNIMPLEMENTED
-                                      : call->status,
+        .status = final_status(call),
         .message = qvt_slice_make(call->status_text.data, call->status_message_len),
         .took_us = call->took_ns == 0 ? UINT64_MAX : call->took_ns / 1000,
         .served = call->flags.dispatched,
@@ -227,6 +243,7 @@ static size_t put_status(struct http2_header *out, const qvt_rpc_server_call *ca
     const uint8_t *text = call->status_text.data;
     size_t message_len = call->status_message_len;
     size_t details_len = call->status_text.len - message_len;
+
     out[count++] =
         (struct http2_header){LITERAL("grpc-status"), qvt_slice_text(mapping_to_grpc_text(call->status)), true};
     if (message_len > 0) {
@@ -245,6 +262,7 @@ static qvt_status server_respond_headers(qvt_rpc_server_call *call)
     if (call->stream.headers_sent) {
         return QVT_OK;
     }
+
     struct http2_header fields[HEAD_FIELDS + 1 + SERVER_METADATA_MAX];
     memcpy(fields, head, sizeof(head));
     size_t count = HEAD_FIELDS;
@@ -253,6 +271,7 @@ static qvt_status server_respond_headers(qvt_rpc_server_call *call)
         fields[count++] = (struct http2_header){LITERAL("grpc-encoding"), LITERAL("gzip"), true};
     }
     count += put_metadata(fields + count, &call->initial);
+
     return http2_stream_respond(&call->stream, fields, count, false);
 }
 
@@ -272,11 +291,13 @@ static void keep_status(qvt_rpc_server_call *call, const qvt_error *error, qvt_s
     struct buf *text = &call->status_text;
     buf_clear(text);
     call->status_message_len = 0;
+
     call->status = error == NULL ? QVT_OK : error->status;
     if (error == NULL || percent_encode(text, qvt_slice_text(error->message)) != QVT_OK) {
         return;
     }
     call->status_message_len = text->len;
+
     if (details.len == 0 && details_are_needed(error) && details_write(&own, error) == QVT_OK) {
         details = buf_slice(&own);
     }
@@ -294,22 +315,25 @@ static void server_respond_reset(qvt_rpc_server_call *call)
     }
 }
 
-/* Sends the end with what was kept. */
-static void end(qvt_rpc_server_call *call)
+/* Sends the end of the response, with the status that keep_status has stored. */
+static void send_end(qvt_rpc_server_call *call)
 {
     qvt_status status = QVT_OK;
     if (!call->stream.headers_sent && call->initial.view.count == 0) {
         status = respond_trailers_only(call);
     } else {
         status = server_respond_headers(call);
-        status = status == QVT_OK ? http2_stream_end(&call->stream) : status;
+        if (status == QVT_OK) {
+            status = http2_stream_end(&call->stream);
+        }
     }
+
     if (status != QVT_OK) {
         server_respond_reset(call);
     }
 }
 
-static bool is_sending(const qvt_rpc_server_call *call)
+static bool is_client_sending(const qvt_rpc_server_call *call)
 {
     return call->stream.session != NULL && !call->stream.remote_ended && !call->stream.reset_sent;
 }
@@ -319,10 +343,11 @@ void server_respond_end(qvt_rpc_server_call *call, const qvt_error *error, qvt_s
     if (call->began_ns != 0) {
         call->took_ns = uv_hrtime() - call->began_ns;
     }
+
     call->flags.ended = true;
     keep_status(call, error, details);
-    end(call);
-    if (is_sending(call)) {
+    send_end(call);
+    if (is_client_sending(call)) {
         http2_stream_reset_when_sent(&call->stream, HTTP2_NO_ERROR);
     }
 }
@@ -331,6 +356,7 @@ static void end_linger(qvt_rpc_server_call *call)
 {
     net_timer_stop(&call->server->runtime->loop->timers, &call->deadline);
     call->flags.lingering = false;
+
     if (call->stream.remote_ended) {
         return;
     }
@@ -351,6 +377,7 @@ void server_respond_discard(qvt_rpc_server_call *call, size_t len)
     if (!call->flags.lingering) {
         return;
     }
+
     call->discarded += len;
     if (call->discarded > DISCARD_MAX) {
         end_linger(call);
@@ -359,18 +386,19 @@ void server_respond_discard(qvt_rpc_server_call *call, size_t len)
     }
 }
 
-/* The answer is queued and the request is not whole. Clients that are reset while they send lose the answer. So the
- * server throws away what comes for a while, before it tells the client to stop. A client whose deadline has passed does
- * not wait for the answer. */
+/* The answer is queued, but the request is incomplete. Clients that are reset while they send lose the answer. So
+ * the server discards the request's bytes for a while, before it tells the client to stop. A client whose deadline
+ * has passed does not wait for the answer. */
 static void stop_request(qvt_rpc_server_call *call)
 {
-    if (!is_sending(call)) {
+    if (!is_client_sending(call)) {
         return;
     }
     if (call->status == QVT_DEADLINE_EXCEEDED) {
         http2_stream_reset_when_sent(&call->stream, HTTP2_CANCEL);
         return;
     }
+
     call->flags.lingering = true;
     call->discarded = 0;
     call->deadline.on_due = on_linger_due;
@@ -381,13 +409,15 @@ void server_respond_refuse(qvt_rpc_server_call *call, const qvt_error *error)
 {
     net_timer_stop(&call->server->runtime->loop->timers, &call->deadline);
     list_remove(&call->waiting);
+
     if (call->stream.session != NULL && !call->stream.local_ended) {
         http2_stream_drop(&call->stream);
         call->flags.ended = true;
         keep_status(call, error, qvt_slice_make(NULL, 0));
-        end(call);
+        send_end(call);
         stop_request(call);
     }
+
     server_call_cancel(call);
 }
 
@@ -399,6 +429,7 @@ void server_respond_abort(qvt_rpc_server_call *call, qvt_status status, const ch
     va_start(arguments, format);
     (void)utf8_vformat(text, sizeof(text), format, arguments);
     va_end(arguments);
+
     (void)qvt_error_set(&error, status, NULL, "%s", text);
     server_respond_refuse(call, &error);
 }
@@ -410,6 +441,7 @@ void server_respond_plain(qvt_rpc_server_call *call, const char *http_status, co
         {LITERAL("content-type"), LITERAL("text/plain; charset=utf-8"), true},
         {LITERAL("allow"), qvt_slice_text(allowed), true},
     };
+
     call->flags.ended = true;
     call->flags.plain = true;
     if (http2_stream_respond(&call->stream, fields, allowed == NULL ? 2 : 3, false) != QVT_OK ||
@@ -417,6 +449,7 @@ void server_respond_plain(qvt_rpc_server_call *call, const char *http_status, co
         http2_stream_end(&call->stream) != QVT_OK) {
         server_respond_reset(call);
     }
+
     stop_request(call);
 }
 
@@ -426,6 +459,7 @@ void server_respond_trailers(struct http2_stream *stream)
     if (call->flags.plain) {
         return;
     }
+
     struct http2_header fields[STATUS_FIELDS + SERVER_METADATA_MAX];
     size_t count = put_status(fields, call);
     if (http2_stream_trailers(stream, fields, count) != QVT_OK) {
@@ -483,20 +517,29 @@ void *qvt_rpc_server_call_alloc(qvt_rpc_server_call *call, size_t size)
 
 static qvt_status add_metadata(struct metadata_list *list, const qvt_rpc_metadata_entry *entry)
 {
-    return list->view.count == SERVER_METADATA_MAX ? QVT_INVALID_ARGUMENT : runtime_add_metadata(list, entry);
+    if (list->view.count == SERVER_METADATA_MAX) {
+        return QVT_INVALID_ARGUMENT;
+    }
+    return runtime_add_metadata(list, entry);
 }
 
 qvt_status qvt_rpc_server_call_add_initial(qvt_rpc_server_call *call, const qvt_rpc_metadata_entry *entry)
 {
-    return call->stream.headers_sent ? QVT_FAILED_PRECONDITION : add_metadata(&call->initial, entry);
+    if (call->stream.headers_sent) {
+        return QVT_FAILED_PRECONDITION;
+    }
+    return add_metadata(&call->initial, entry);
 }
 
 qvt_status qvt_rpc_server_call_add_trailing(qvt_rpc_server_call *call, const qvt_rpc_metadata_entry *entry)
 {
-    return call->flags.ended ? QVT_FAILED_PRECONDITION : add_metadata(&call->trailing, entry);
+    if (call->flags.ended) {
+        return QVT_FAILED_PRECONDITION;
+    }
+    return add_metadata(&call->trailing, entry);
 }
 
-/* Whether what the handler sends goes anywhere. */
+/* Whether the handler can still send to the client. */
 static bool is_open(const qvt_rpc_server_call *call)
 {
     return call->stream.session != NULL && !call->flags.ended;
@@ -504,12 +547,18 @@ static bool is_open(const qvt_rpc_server_call *call)
 
 qvt_status qvt_rpc_server_call_send_initial(qvt_rpc_server_call *call)
 {
-    return is_open(call) ? server_respond_headers(call) : QVT_OK;
+    if (!is_open(call)) {
+        return QVT_OK;
+    }
+    return server_respond_headers(call);
 }
 
 static qvt_status begin_message(qvt_rpc_server_call *call)
 {
-    return is_open(call) ? server_respond_headers(call) : QVT_CANCELLED;
+    if (!is_open(call)) {
+        return QVT_CANCELLED;
+    }
+    return server_respond_headers(call);
 }
 
 void qvt_rpc_server_call_compress(qvt_rpc_server_call *call, bool on)
@@ -536,8 +585,10 @@ static qvt_status send_compressed(qvt_rpc_server_call *call, const qvt_slice *pa
 qvt_status qvt_rpc_server_call_send(qvt_rpc_server_call *call, const qvt_slice *parts, size_t part_count)
 {
     QVT_TRY(begin_message(call));
-    return call->flags.compress && call->flags.gzip_out ? send_compressed(call, parts, part_count)
-                                                        : http2_stream_send(&call->stream, parts, part_count);
+    if (call->flags.compress && call->flags.gzip_out) {
+        return send_compressed(call, parts, part_count);
+    }
+    return http2_stream_send(&call->stream, parts, part_count);
 }
 
 qvt_status qvt_rpc_server_call_send_blob(qvt_rpc_server_call *call, qvt_blob *message)
@@ -579,19 +630,21 @@ bool qvt_rpc_server_call_is_cancelled(const qvt_rpc_server_call *call)
     return call->flags.cancelled;
 }
 
-/* The timer of the deadline starts when the request is read, which may be long after it has arrived. It arrived no later
- * than the last bytes of its connection. */
+/* The deadline's timer starts when the server reads the request, which may be long after the request has arrived.
+ * The request arrived no later than the last bytes of its connection. */
 static bool has_given_up(const qvt_rpc_server_call *call, struct net_socket_peer peer)
 {
     return peer.has_closed || (call->timeout_ns >= 0 && peer.silent_ms * INT64_C(1000000) > call->timeout_ns);
 }
 
-/* The calls of a connection share one answer of the kernel for a millisecond. Only a new answer says that a caller has gone. */
+/* The connection caches the kernel's state of the socket for a millisecond. If the cached state says that the caller
+ * has gone, the kernel is asked again. */
 bool server_caller_has_gone(const qvt_rpc_server_call *call)
 {
     if (call->flags.cancelled) {
         return true;
     }
+
     struct server_conn *conn = call->conn;
     const uint64_t now_ns = uv_hrtime();
     if (now_ns - conn->peer_asked_ns > 1000000 || has_given_up(call, conn->peer)) {
@@ -610,8 +663,10 @@ void qvt_rpc_server_call_finish_with_details(qvt_rpc_server_call *call, const qv
 {
     QVT_ASSERT(call->flags.dispatched && !call->flags.finished);
     call->flags.finished = true;
+
     server_large_forget(call); /* the client may take long to read the answer */
     server_receive_answered(call);
+
     if (call->stream.session == NULL) {
         server_call_release(call);
     } else if (!call->flags.ended) {
@@ -665,6 +720,7 @@ static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_coun
         qvt_rpc_server_call_finish(call, NULL);
         return;
     }
+
     qvt_error error;
     qvt_error_set(&error, status, NULL, "the answer could not be queued");
     qvt_rpc_server_call_finish(call, &error);

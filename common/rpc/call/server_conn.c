@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/minmax.h"
 #include "rpc/call/server_private.h"
 #include "rpc/net/tls_names.h"
 
@@ -22,7 +23,7 @@ enum { NOISE_WINDOW_MS = 1000 };
 static const struct {
     const char *name;
     bool is_quiet;     /* happens in the ordinary course of things */
-    const char *debug; /* what a client is told that is closed with ENHANCE_YOUR_CALM */
+    const char *debug; /* the debug data of the GOAWAY with ENHANCE_YOUR_CALM */
 } limits[QVT_RPC_LIMIT_COUNT] = {
     [QVT_RPC_LIMIT_CONNECTIONS] = {"connections", false, NULL},
     [QVT_RPC_LIMIT_CONNECTIONS_PER_ADDRESS] = {"connections_per_address", false, NULL},
@@ -58,7 +59,7 @@ void server_limit_passed(qvt_rpc_server *server, qvt_rpc_limit limit, const char
     }
 }
 
-/* The same for a connection that ends before its TLS handshake is complete. */
+/* Counts a connection that ends before its TLS handshake is complete. Logs at most one line a second. */
 static void server_handshake_failed(struct server_conn *conn, const char *reason)
 {
     qvt_rpc_server *server = conn->server;
@@ -91,7 +92,7 @@ static void server_calm(struct server_conn *conn, qvt_rpc_limit limit)
 }
 
 /* The session's on_noise. */
-static bool server_judge_noise(void *net_conn, enum http2_noise kind)
+static bool on_noise(void *net_conn, enum http2_noise kind)
 {
     static const qvt_rpc_limit passed[HTTP2_NOISE_COUNT] = {
         [HTTP2_NOISE_EMPTY_DATA] = QVT_RPC_LIMIT_EMPTY_DATA,
@@ -107,6 +108,7 @@ static bool server_judge_noise(void *net_conn, enum http2_noise kind)
         conn->noise_since_ms = now_ms;
         return true;
     }
+
     server_calm(conn, passed[kind]);
     return false;
 }
@@ -118,6 +120,7 @@ static void end_unused(struct server_conn *conn)
     if (conn->net.closing) {
         return;
     }
+
     server_limit_passed(conn->server, QVT_RPC_LIMIT_UNUSED_CONNECTIONS, conn->net.peer);
     if (http2_session_is_ready(conn->net.session) &&
         http2_session_goaway(conn->net.session, HTTP2_NO_ERROR, qvt_slice_text("too many unused connections")) ==
@@ -127,7 +130,7 @@ static void end_unused(struct server_conn *conn)
     net_conn_close(&conn->net);
 }
 
-/* Adds a new connection to the unused ones. If they are too many, the oldest is closed. */
+/* Adds a new connection to the unused ones. If there are too many, the oldest is closed. */
 static void server_unused_add(struct server_conn *conn)
 {
     qvt_rpc_server *server = conn->server;
@@ -151,10 +154,16 @@ static void set_unfinished(qvt_rpc_server_call *call, size_t bytes)
 {
     struct server_conn *conn = call->conn;
     qvt_rpc_server *server = call->server;
-    server->unfinished_conns -= conn->unfinished_bytes > 0 ? 1 : 0;
+
+    if (conn->unfinished_bytes > 0) {
+        server->unfinished_conns--;
+    }
     server->unfinished_bytes += bytes - call->unfinished_bytes;
     conn->unfinished_bytes += bytes - call->unfinished_bytes;
-    server->unfinished_conns += conn->unfinished_bytes > 0 ? 1 : 0;
+    if (conn->unfinished_bytes > 0) {
+        server->unfinished_conns++;
+    }
+
     call->unfinished_bytes = bytes;
 }
 
@@ -173,6 +182,7 @@ void server_unfinished_count(qvt_rpc_server_call *call, size_t bytes)
     if (counted == before) {
         return;
     }
+
     set_unfinished(call, counted);
     if (counted > before && has_too_much(call->conn)) {
         server_limit_passed(call->server, QVT_RPC_LIMIT_UNFINISHED_BYTES, call->conn->net.peer);
@@ -209,10 +219,12 @@ static uint64_t check_step(struct server_conn *conn, uint64_t now_ms)
     if (is_done) {
         return UINT64_MAX;
     }
+
     uint64_t waited_ms = since(now_ms, conn->step_ms);
     if (waited_ms < conn->step_max_ms) {
         return conn->step_max_ms - waited_ms;
     }
+
     if (conn->stop_announced) {
         conn->owes_nothing = conn->calls == 0;
         server_stop_conn_finally(conn);
@@ -231,9 +243,13 @@ static uint64_t check_silence(struct server_conn *conn, uint64_t now_ms)
     if (options->keepalive_ms == 0) {
         return UINT64_MAX;
     }
+
     uint64_t next_ms =
         net_conn_keepalive(&conn->net, now_ms, options->keepalive_ms, options->keepalive_timeout_ms, true);
-    return next_ms > 0 ? next_ms : close_for(conn, QVT_RPC_LIMIT_KEEPALIVE_TIMEOUT);
+    if (next_ms == 0) {
+        return close_for(conn, QVT_RPC_LIMIT_KEEPALIVE_TIMEOUT);
+    }
+    return next_ms;
 }
 
 static uint64_t check_idle(struct server_conn *conn, uint64_t now_ms)
@@ -245,10 +261,12 @@ static uint64_t check_idle(struct server_conn *conn, uint64_t now_ms)
     if (conn->calls > 0 || !http2_session_is_ready(conn->net.session)) {
         return max_ms;
     }
+
     uint64_t idle_ms = since(now_ms, conn->idle_since_ms);
     if (idle_ms < max_ms) {
         return max_ms - idle_ms;
     }
+
     server_limit_passed(conn->server, QVT_RPC_LIMIT_IDLE, conn->net.peer);
     server_stop_conn(conn, "max_idle");
     return UINT64_MAX;
@@ -266,6 +284,7 @@ static uint64_t check_age(struct server_conn *conn, uint64_t now_ms)
         net_conn_close(&conn->net);
         return UINT64_MAX;
     }
+
     uint64_t grace_ms = conn->server->options.max_age_grace_ms;
     conn->aged = true;
     server_limit_passed(conn->server, QVT_RPC_LIMIT_AGE, conn->net.peer);
@@ -281,8 +300,12 @@ static uint64_t check_write(struct server_conn *conn, uint64_t now_ms)
     if (max_ms == 0 || (!is_blocked && conn->net.shut_ms == 0)) {
         return UINT64_MAX;
     }
+
     uint64_t stuck_ms = since(now_ms, is_blocked ? conn->net.wrote_at_ms : conn->net.shut_ms);
-    return stuck_ms < max_ms ? max_ms - stuck_ms : close_for(conn, QVT_RPC_LIMIT_WRITE_TIMEOUT);
+    if (stuck_ms >= max_ms) {
+        return close_for(conn, QVT_RPC_LIMIT_WRITE_TIMEOUT);
+    }
+    return max_ms - stuck_ms;
 }
 
 /* The time counts only while the server reads: it must not blame a client for what it does not read itself. */
@@ -295,13 +318,17 @@ static uint64_t check_headers(struct server_conn *conn, uint64_t now_ms)
     if (!net_conn_is_read(&conn->net)) {
         return max_ms;
     }
-    uint64_t begun_ms = conn->headers_ms > conn->net.reading_ms ? conn->headers_ms : conn->net.reading_ms;
+
+    uint64_t begun_ms = max_u64(conn->headers_ms, conn->net.reading_ms);
     uint64_t waited_ms = since(now_ms, begun_ms);
-    return waited_ms < max_ms ? max_ms - waited_ms : close_for(conn, QVT_RPC_LIMIT_HEADER_TIMEOUT);
+    if (waited_ms >= max_ms) {
+        return close_for(conn, QVT_RPC_LIMIT_HEADER_TIMEOUT);
+    }
+    return max_ms - waited_ms;
 }
 
 /* Makes the timer due within max_ms. 0 stands for a limit that is off. */
-static void look_within(struct server_conn *conn, uint64_t max_ms)
+static void schedule_checks_within(struct server_conn *conn, uint64_t max_ms)
 {
     uint64_t due_ms = net_timer_now_ms() + max_ms;
     if (max_ms > 0 && (!net_timer_is_active(&conn->timer) || conn->timer.due_ms > due_ms)) {
@@ -316,12 +343,14 @@ static void on_due(struct net_timer *timer)
     struct server_conn *conn = LIST_ENTRY(timer, struct server_conn, timer);
     uint64_t now_ms = net_timer_now_ms();
     uint64_t next_ms = UINT64_MAX;
+
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]) && !conn->net.closing; i++) {
         uint64_t wanted_ms = checks[i](conn, now_ms);
-        next_ms = wanted_ms < next_ms ? wanted_ms : next_ms;
+        next_ms = min_u64(wanted_ms, next_ms);
     }
+
     if (!conn->net.closing && next_ms != UINT64_MAX) {
-        look_within(conn, next_ms); /* a check may have started the timer already */
+        schedule_checks_within(conn, next_ms); /* a check may have started the timer already */
     }
 }
 
@@ -329,11 +358,11 @@ void server_timer_step(struct server_conn *conn, uint32_t max_ms)
 {
     conn->step_ms = net_timer_now_ms();
     conn->step_max_ms = max_ms;
-    look_within(conn, max_ms);
+    schedule_checks_within(conn, max_ms);
 }
 
-/* Varies by a tenth, so that connections made at once do not end at once. */
-static uint64_t spread(uint64_t age_ms)
+/* Varies the age by up to a tenth, so that connections that began together do not end together. */
+static uint64_t jittered_age_ms(uint64_t age_ms)
 {
     uint64_t tenth = age_ms / 10;
     return age_ms - tenth + entropy_u64(entropy_system()) % (2 * tenth + 1);
@@ -345,7 +374,11 @@ static void server_timer_start(struct server_conn *conn)
     uint64_t now_ms = net_timer_now_ms();
     conn->timer.on_due = on_due;
     conn->idle_since_ms = now_ms;
-    conn->end_ms = options->max_age_ms == 0 ? 0 : now_ms + spread(options->max_age_ms);
+    conn->end_ms = 0;
+    if (options->max_age_ms != 0) {
+        conn->end_ms = now_ms + jittered_age_ms(options->max_age_ms);
+    }
+
     server_timer_step(conn, conn->net.securing ? options->handshake_timeout_ms : options->preface_timeout_ms);
     on_due(&conn->timer);
 }
@@ -358,14 +391,14 @@ static void server_timer_stop(struct server_conn *conn)
 static void server_timer_blocked(struct net_conn *net)
 {
     struct server_conn *conn = server_conn_of(net);
-    look_within(conn, conn->server->options.write_timeout_ms);
+    schedule_checks_within(conn, conn->server->options.write_timeout_ms);
 }
 
 static void server_timer_headers(void *net_conn)
 {
     struct server_conn *conn = server_conn_of(net_conn);
     conn->headers_ms = net_timer_now_ms();
-    look_within(conn, conn->server->options.header_timeout_ms);
+    schedule_checks_within(conn, conn->server->options.header_timeout_ms);
 }
 
 /* Counts PINGs that come too soon after the last timely one. A response of the server resets the count (grpc
@@ -376,15 +409,18 @@ static void server_timer_ping(void *net_conn)
     const qvt_rpc_server_options *options = &conn->server->options;
     uint64_t now_ms = uv_now(conn->server->runtime->uv);
     uint64_t min_ms = conn->calls > 0 ? options->min_ping_interval_ms : options->min_idle_ping_ms;
+
     if (http2_session_take_answered(conn->net.session)) {
         conn->ping_strikes = 0;
         conn->last_ping_ms = 0;
     }
+
     if (conn->last_ping_ms != 0 && since(now_ms, conn->last_ping_ms) < min_ms) {
         conn->ping_strikes++;
     } else {
         conn->last_ping_ms = now_ms;
     }
+
     if (options->max_ping_strikes != 0 && conn->ping_strikes > options->max_ping_strikes) {
         server_calm(conn, QVT_RPC_LIMIT_PING_INTERVAL);
     }
@@ -401,6 +437,7 @@ void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_st
         close(fd);
         return;
     }
+
     conn->address = address;
     conn->server = server;
     conn->noise_since_ms = uv_now(server->runtime->uv);
@@ -411,9 +448,11 @@ void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_st
         free(conn);
         return;
     }
+
     list_push_back(&server->conns, &conn->node);
     server->counters.connections_total++;
     server->counters.connections_open++;
+
     server_timer_start(conn);
     server_unused_add(conn);
     if (server->stopping) {
@@ -427,7 +466,7 @@ static void on_connected(struct net_conn *net, qvt_status status)
     struct server_conn *conn = server_conn_of(net);
     QVT_ASSERT(status == QVT_OK);
     conn->server->counters.handshakes_done++;
-    if (net_conn_take_names(net, &conn->names) == QVT_OK) {
+    if (net_conn_copy_peer_names(net, &conn->names) == QVT_OK) {
         server_timer_step(conn, conn->server->options.preface_timeout_ms);
     } else {
         net_conn_close(net);
@@ -443,10 +482,11 @@ static void on_ended(struct net_conn *net, qvt_status status, const char *reason
         log_write(&conn->server->runtime->log, LOG_INFO, "rpc connection failed", log_text("peer", net->peer),
                   log_text("reason", reason), log_text("status", qvt_status_text(status)));
     }
+
     if (status == QVT_OK) {
         net_conn_finish(net, !conn->owes_nothing);
     } else {
-        /* Nothing more is taken from a client that floods or breaks the protocol. */
+        /* The server reads nothing more from a client that floods or breaks the protocol. */
         net_conn_close(net);
     }
 }
@@ -463,13 +503,16 @@ static void on_closed(struct net_conn *net)
 {
     struct server_conn *conn = server_conn_of(net);
     qvt_rpc_server *server = conn->server;
+
     server_timer_stop(conn);
     server_unused_remove(conn);
     list_remove(&conn->node);
     net_address_counts_give_back(&server->addresses, conn->address);
+
     server->counters.connections_open--;
     server->counters.bytes_received += net->bytes_received;
     server->counters.bytes_sent += net->bytes_sent;
+
     conn->closed = true;
     server_conn_release(conn);
     server_stop_check(server);
@@ -514,12 +557,14 @@ static void on_close(struct http2_stream *stream, uint32_t code)
     (void)code;
     qvt_rpc_server_call *call = server_call_of(stream);
     struct server_conn *conn = call->conn;
-    conn->calls++; /* the connection stays while its waiting calls are looked at */
+
+    conn->calls++; /* keeps the connection alive while its waiting calls are dispatched */
     list_remove(&call->waiting);
     server_call_close(call);
     if (!list_is_empty(&conn->waiting)) {
         server_receive_waiting(conn);
     }
+
     conn->calls--;
     server_conn_release(conn);
 }
@@ -546,7 +591,7 @@ const struct http2_events server_conn_http2_events = {
     .on_close = on_close,
     .on_ping_ack = on_ping_ack,
     .on_ping = server_timer_ping,
-    .on_noise = server_judge_noise,
+    .on_noise = on_noise,
     .on_bomb = on_bomb,
     .on_unfinished_headers = server_timer_headers,
     .on_refused = on_refused,

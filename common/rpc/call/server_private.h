@@ -18,10 +18,10 @@ enum {
     SERVER_METADATA_MAX = 64,         /* entries that a handler may add to the headers or to the trailers */
     SERVER_SMALL_REQUEST = 64 * 1024, /* bytes that a call may hold without being counted */
     SERVER_LARGE_REQUEST = 16 * 1024, /* a message of this size waits in the queue of large requests */
-    SERVER_LARGE_ANSWERS = 16         /* that a connection may wait for before its next calls wait */
+    SERVER_LARGE_ANSWERS = 16         /* while a connection waits for this many large answers, its next calls wait */
 };
 
-/* A method with what serves it. */
+/* A method and its handler. */
 struct server_method {
     struct server_method *next; /* in its bucket */
     const qvt_rpc_method *method;
@@ -33,7 +33,7 @@ struct server_method {
 /* Methods by path. Start from zeroed memory. */
 struct server_methods {
     struct server_method *buckets[SERVER_METHOD_BUCKETS];
-    const struct server_method *last; /* found last: mostly the one that is asked for next */
+    const struct server_method *last; /* the method found last; the next call usually asks for it too */
 };
 
 void server_methods_deinit(struct server_methods *methods);
@@ -56,24 +56,24 @@ struct server_conn {
     struct net_conn net;
     qvt_rpc_server *server;
     struct list node;
-    struct list unused;                /* in the server's, while no call has come */
-    struct net_address_count *address; /* of the server's addresses */
+    struct list unused;                /* in server->unused until the first call comes */
+    struct net_address_count *address; /* the peer's entry in server->addresses */
     struct list waiting;               /* calls whose requests wait for queued answers to leave */
-    qvt_rpc_peer_names *names;         /* of the client's certificate; NULL: it has shown none */
+    qvt_rpc_peer_names *names;         /* the names in the client's certificate; NULL: it has shown none */
     size_t calls;
-    size_t unfinished_bytes; /* of requests that have not arrived whole */
-    size_t large_answers;    /* that handlers have announced and not given */
-    uint64_t turn;           /* of the loop, which the two below are about */
-    uint64_t turn_bytes;     /* sent and queued by the connection before it */
-    size_t turn_calls;       /* given to their handlers in it */
-    uint64_t noise_since_ms; /* when the session began to count */
+    size_t unfinished_bytes; /* bytes held by incomplete requests */
+    size_t large_answers;    /* large answers that handlers have announced and not yet given */
+    uint64_t turn;           /* the loop iteration that turn_bytes and turn_calls refer to */
+    uint64_t turn_bytes;     /* bytes that the connection had sent or queued before that iteration */
+    size_t turn_calls;       /* calls dispatched in that iteration */
+    uint64_t noise_since_ms; /* when the session began to count noise frames */
     struct net_timer timer;  /* checks the limits of time, by the members below */
     uint64_t step_ms; /* since when the client owes the handshake, the preface or the answer to the stop's PING */
     uint32_t step_max_ms;
-    uint64_t end_ms;        /* of its age; once it is passed, of its grace; 0: none */
+    uint64_t end_ms;        /* when the maximum age is reached; once `aged`, when the grace time ends; 0: never */
     uint64_t idle_since_ms; /* while calls is 0 */
-    uint64_t headers_ms;    /* when the header block began that is not whole */
-    uint64_t last_ping_ms;  /* the client's; 0: none since the last answer */
+    uint64_t headers_ms;    /* when the incomplete header block began */
+    uint64_t last_ping_ms;  /* when the client's last timely PING came; 0: none since the last answer */
     uint64_t peer_asked_ns; /* when the kernel gave `peer` */
     struct net_socket_peer peer;
     uint32_t ping_strikes;
@@ -108,13 +108,13 @@ struct qvt_rpc_server {
     struct list streams;  /* calls of clients that may send several messages */
     qvt_error stream_end; /* what such calls end with; OK: they go on */
     char address[NET_ADDRESS_TEXT_MAX];
-    size_t unfinished_bytes; /* of requests that have not arrived whole, on all connections */
-    size_t unfinished_conns; /* connections that hold some of them */
+    size_t unfinished_bytes; /* bytes held by incomplete requests, on all connections */
+    size_t unfinished_conns; /* connections that hold such bytes */
     struct list large;       /* the queue of large requests, of all connections */
-    uint64_t large_turn;     /* of the loop, which large_bytes is about */
-    size_t large_bytes;      /* of the large requests that were served in it */
-    size_t held_bytes;       /* memory of the unary ones that are not answered */
-    size_t served_bytes;     /* of large requests, since free memory was given back */
+    uint64_t large_turn;     /* the loop iteration that large_bytes refers to */
+    size_t large_bytes;      /* the size of the large requests served in that iteration */
+    size_t held_bytes;       /* memory held by large unary requests that are not answered yet */
+    size_t served_bytes;     /* the size of the large requests served since free memory was last given back */
     struct net_timer large_timer;
 };
 
@@ -127,19 +127,19 @@ struct server_call_flags {
     bool begun;        /* the request's headers are complete */
     bool has_request;  /* unary and server streaming: one message has come */
     bool dispatched;   /* the handler owns the call */
-    bool finished;     /* by the handler */
+    bool finished;     /* the handler has finished the call */
     bool cancelled;    /* on_cancel was due */
     bool ended;        /* how the call ends is decided */
     bool plain;        /* the answer is HTTP, not gRPC */
     bool held;         /* the handler wants no messages */
     bool delivering;   /* messages are being handed out */
-    bool end_received; /* and not handed out yet */
+    bool end_received; /* the request has ended, and the handler has not been notified yet */
     bool gzip_in;      /* the request's messages may be compressed */
-    bool accepts_gzip; /* the client does */
-    bool compress;     /* what is sent from now on */
-    bool gzip_out;     /* the headers said so */
+    bool accepts_gzip; /* the client accepts gzip */
+    bool compress;     /* messages are compressed from now on */
+    bool gzip_out;     /* the response's headers have announced gzip */
     bool owes_large;   /* counted in the connection's large_answers */
-    bool lingering;    /* answered before the request was whole; the rest of that is thrown away */
+    bool lingering;    /* the answer came before the request's end; the rest of the request is discarded */
 };
 
 /* A call is used again once its stream is closed and its handler, if it has reached one, has finished it. Invariants:
@@ -152,7 +152,7 @@ struct qvt_rpc_server_call {
     const struct server_method *method;
     void *context;
     qvt_rpc_server_call *next_spare;
-    struct list waiting; /* in the connection's, or in server->large */
+    struct list waiting; /* in conn->waiting, or in server->large */
     struct list in_streams;
     struct frame_decoder decoder;
     struct buf held_bytes;
@@ -163,10 +163,10 @@ struct qvt_rpc_server_call {
     struct buf status_text; /* grpc-message, then grpc-status-details-bin */
     size_t status_message_len;
     qvt_status status;
-    struct buf path; /* only of an unknown method */
+    struct buf path; /* set only if the method is unknown */
     struct arena arena;
     size_t arena_bytes;        /* as counted in server->held_bytes */
-    struct net_timer deadline; /* while lingering: its end */
+    struct net_timer deadline; /* also times the lingering */
     int64_t timeout_ns;        /* -1: none */
     uint64_t began_ns;         /* 0: not measured */
     uint64_t took_ns;
@@ -185,7 +185,7 @@ extern const qvt_rpc_unary_carrier server_call_carrier;
 /* Announces the stop to the peer: GOAWAY(2^31-1) and PING. why: what the GOAWAY says, such as "max_age", or "". */
 void server_stop_conn(struct server_conn *conn, const char *why);
 
-/* The client has answered the PING, or has had enough time to. */
+/* Sends the last GOAWAY. The client has answered the PING, or has had enough time to. */
 void server_stop_conn_finally(struct server_conn *conn);
 
 /* Ends the call if the server is ending all streams and the client may still send on this one. Returns whether it
@@ -209,13 +209,13 @@ void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_st
 /* Drops a reference that a call held. */
 void server_conn_release(struct server_conn *conn);
 
-/* Counts, and writes at most one line a second about each limit. peer is "ADDR:PORT". */
+/* Counts that a limit was passed, and logs at most one line a second about each limit. peer is "ADDR:PORT". */
 void server_limit_passed(qvt_rpc_server *server, qvt_rpc_limit limit, const char *peer);
 
-/* The connection has a call, or is closed. Harmless the second time. */
+/* Removes the connection from server->unused, because it has a call or is closed. A second call does nothing. */
 void server_unused_remove(struct server_conn *conn);
 
-/* Notes how many bytes the call's request holds. If all requests together hold too many, the call may be refused. */
+/* Records how many bytes the call's request holds. If all requests together hold too many, the call may be refused. */
 void server_unfinished_count(qvt_rpc_server_call *call, size_t bytes);
 
 /* The client has max_ms for the next step: the preface, or the answer to the stop's PING. */
@@ -247,12 +247,12 @@ void server_receive_room(void *net_conn);
 /* The connection's on_turn: calls that wait begin. */
 void server_receive_turn(struct net_conn *net);
 
-/* The handler needs the call's memory no more. Frees what a large request has taken. Harmless the second time. */
+/* Frees the memory of a large request, once the handler no longer needs it. A second call does nothing. */
 void server_large_forget(qvt_rpc_server_call *call);
 
 /* --- server_call.c --- */
 
-/* A call, fresh or used before; NULL when out of memory. */
+/* Takes a call from the pool, or allocates one. NULL: out of memory. */
 qvt_rpc_server_call *server_call_take(struct server_conn *conn);
 
 void server_call_free_spare(qvt_rpc_server *server);
@@ -275,7 +275,8 @@ static inline bool server_is_streaming_in(const qvt_rpc_server_call *call)
     return kind == QVT_RPC_CLIENT_STREAMING || kind == QVT_RPC_BIDI_STREAMING;
 }
 
-/* Ends the call after what is queued; error NULL: OK. details: an encoded google.rpc.Status; empty: made from the error. */
+/* Ends the call after the queued messages. A NULL error means OK. `details` is an encoded google.rpc.Status; if it
+ * is empty, the details are made from the error. */
 void server_respond_end(qvt_rpc_server_call *call, const qvt_error *error, qvt_slice details);
 
 /* Ends a call that the server itself has to end: drops what is queued, sends the error, and calls the handler's
@@ -283,10 +284,11 @@ void server_respond_end(qvt_rpc_server_call *call, const qvt_error *error, qvt_s
 void server_respond_refuse(qvt_rpc_server_call *call, const qvt_error *error);
 void server_respond_abort(qvt_rpc_server_call *call, qvt_status status, const char *format, ...) QVT_PRINTF(3, 4);
 
-/* More of the request has come after the answer. */
+/* Discards `len` bytes of the request that have come after the answer. */
 void server_respond_discard(qvt_rpc_server_call *call, size_t len);
 
-/* Answers in plain HTTP. allowed: the methods of a 405; NULL with other statuses. Both and the status are static. */
+/* Answers in plain HTTP. `allowed` lists the methods of a 405, and is NULL with other statuses. All three strings
+ * are static. */
 void server_respond_plain(qvt_rpc_server_call *call, const char *http_status, const char *allowed, const char *text);
 
 /* The session's on_trailers. */

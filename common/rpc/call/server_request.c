@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/portable.h"
 #include "rpc/call/server_private.h"
 #include "rpc/wire/gzip.h"
@@ -24,50 +25,54 @@ enum { NS_PER_MS = 1000000 };
 #define IS(slice, literal) qvt_slice_equal((slice), qvt_slice_text(literal))
 
 /* The first fault counts. */
-static void note_fault(qvt_rpc_server_call *call, enum server_fault fault)
+static void record_fault(qvt_rpc_server_call *call, enum server_fault fault)
 {
     if (call->fault == SERVER_FAULT_NONE) {
         call->fault = fault;
     }
 }
 
-static qvt_status take_path(qvt_rpc_server_call *call, qvt_slice path)
+static qvt_status resolve_path(qvt_rpc_server_call *call, qvt_slice path)
 {
     call->method = server_methods_find(&call->server->methods, path);
-    return call->method == NULL ? buf_append_slice(&call->path, path) : QVT_OK;
+    if (call->method == NULL) {
+        return buf_append_slice(&call->path, path);
+    }
+    return QVT_OK;
 }
 
-static void take_content_type(qvt_rpc_server_call *call, qvt_slice value)
+static void parse_content_type(qvt_rpc_server_call *call, qvt_slice value)
 {
     enum mapping_content content = mapping_from_content_type(value);
     call->flags.has_content_type = content != MAPPING_NOT_GRPC;
     if (content != MAPPING_PROTOBUF) {
-        note_fault(call, SERVER_FAULT_CODEC);
+        record_fault(call, SERVER_FAULT_CODEC);
     }
 }
 
-static void take_grpc(qvt_rpc_server_call *call, qvt_slice name, qvt_slice value)
+static void parse_grpc_header(qvt_rpc_server_call *call, qvt_slice name, qvt_slice value)
 {
     if (IS(name, "grpc-timeout")) {
         if (timeout_parse(value, &call->timeout_ns) != QVT_OK) {
-            note_fault(call, SERVER_FAULT_TIMEOUT);
+            record_fault(call, SERVER_FAULT_TIMEOUT);
         }
     } else if (IS(name, "grpc-accept-encoding")) {
         call->flags.accepts_gzip = gzip_is_listed(value);
     } else if (IS(name, "grpc-encoding") && IS(value, "gzip")) {
         call->flags.gzip_in = true;
     } else if (IS(name, "grpc-encoding") && !IS(value, "identity")) {
-        note_fault(call, SERVER_FAULT_ENCODING);
+        record_fault(call, SERVER_FAULT_ENCODING);
     }
 }
 
 /* Not inlined, because server_request_header would save registers for it with every field. */
-__attribute__((noinline)) static qvt_status take_regular(qvt_rpc_server_call *call, qvt_slice name, qvt_slice value)
+__attribute__((noinline)) static qvt_status parse_regular_header(qvt_rpc_server_call *call, qvt_slice name,
+                                                                 qvt_slice value)
 {
     if (!metadata_is_reserved(name)) {
         return metadata_list_add_wire(&call->metadata, name, value);
     }
-    take_grpc(call, name, value);
+    parse_grpc_header(call, name, value);
     return QVT_OK;
 }
 
@@ -77,15 +82,16 @@ qvt_status server_request_header(struct http2_stream *stream, qvt_slice name, qv
     if (call->flags.begun) {
         return QVT_OK;
     }
+
     if (IS(name, ":path")) {
-        return take_path(call, value);
+        return resolve_path(call, value);
     }
     if (IS(name, ":method")) {
         call->flags.is_post = IS(value, "POST");
     } else if (IS(name, "content-type")) {
-        take_content_type(call, value);
+        parse_content_type(call, value);
     } else if (name.len > 0 && name.data[0] != ':') {
-        return take_regular(call, name, value);
+        return parse_regular_header(call, name, value);
     }
     return QVT_OK;
 }
@@ -108,7 +114,7 @@ static void refuse_fault(qvt_rpc_server_call *call)
 }
 
 /* Refuses the call if its headers are not those of a gRPC call that the server can serve. */
-static void judge(qvt_rpc_server_call *call)
+static void check_headers(qvt_rpc_server_call *call)
 {
     enum { SHOWN_MAX = 200 };
     if (call->stream.headers_too_large) {
@@ -119,7 +125,7 @@ static void judge(qvt_rpc_server_call *call)
     } else if (!call->flags.has_content_type) {
         server_respond_plain(call, "415", NULL, "content-type is not application/grpc\n");
     } else if (call->method == NULL) {
-        int len = call->path.len > SHOWN_MAX ? SHOWN_MAX : (int)call->path.len;
+        int len = (int)min_size(call->path.len, SHOWN_MAX);
         server_respond_abort(call, QVT_UNIMPLEMENTED, "unknown method %.*s", len, (const char *)call->path.data);
     } else {
         refuse_fault(call);
@@ -156,10 +162,12 @@ void server_request_headers(struct http2_stream *stream, bool end)
     if (call->flags.begun) {
         return;
     }
+
     call->flags.begun = true;
     server_unused_remove(call->conn);
     call->unary.id = ++call->server->counters.calls_total;
-    judge(call);
+
+    check_headers(call);
     if (!call->flags.ended) {
         ask_application(call);
     }
@@ -170,6 +178,7 @@ void server_request_headers(struct http2_stream *stream, bool end)
         server_respond_refuse(call, &call->server->stream_end);
         return;
     }
+
     if (call->timeout_ns >= 0) {
         start_deadline(call);
     }
@@ -192,14 +201,13 @@ static bool is_over(const qvt_rpc_server_call *call)
     return call->flags.ended || call->flags.finished;
 }
 
-/* The message that the call has received last. Borrowed. The message that the decoder has; compressed ones were
- * inflated by then. */
+/* The message that the call has received last, inflated if it came compressed. Borrowed. */
 static qvt_slice server_receive_message(const qvt_rpc_server_call *call)
 {
     return buf_slice(frame_decoder_is_compressed(&call->decoder) ? &call->inflated : &call->decoder.message);
 }
 
-/* fault: what INTERNAL means. */
+/* `fault` is the error's message if the status is INTERNAL. */
 static void refuse_message(qvt_rpc_server_call *call, qvt_status status, const char *fault)
 {
     if (status == QVT_RESOURCE_EXHAUSTED) {
@@ -219,6 +227,7 @@ static bool inflate_message(qvt_rpc_server_call *call)
         server_respond_abort(call, QVT_INTERNAL, "a compressed message without grpc-encoding");
         return false;
     }
+
     buf_clear(&call->inflated);
     qvt_slice packed = buf_slice(&call->decoder.message);
     qvt_status status = gzip_inflate(&call->inflated, packed, call->server->options.max_message_bytes);
@@ -239,11 +248,12 @@ static void forget_message(qvt_rpc_server_call *call)
     server_unfinished_count(call, 0);
 }
 
-static void deliver(qvt_rpc_server_call *call)
+static void deliver_message(qvt_rpc_server_call *call)
 {
     if (frame_decoder_is_compressed(&call->decoder) && !inflate_message(call)) {
         return;
     }
+
     if (server_is_streaming_in(call)) {
         call->method->handler.on_message(call, server_receive_message(call), call->method->data);
         forget_message(call);
@@ -255,7 +265,7 @@ static void deliver(qvt_rpc_server_call *call)
 }
 
 /* Hands out whole messages until the bytes are used up, the handler wants no more, or the call is over. */
-static void feed(qvt_rpc_server_call *call, qvt_slice *bytes)
+static void deliver_messages(qvt_rpc_server_call *call, qvt_slice *bytes)
 {
     call->flags.delivering = true;
     while (bytes->len > 0 && !call->flags.held && !is_over(call)) {
@@ -264,13 +274,13 @@ static void feed(qvt_rpc_server_call *call, qvt_slice *bytes)
         if (status != QVT_OK) {
             refuse_message(call, status, "a message has an unknown flag");
         } else if (whole) {
-            deliver(call);
+            deliver_message(call);
         }
     }
     call->flags.delivering = false;
 }
 
-static void give_back(qvt_rpc_server_call *call, size_t count)
+static void consume_window(qvt_rpc_server_call *call, size_t count)
 {
     /* Without memory for the WINDOW_UPDATE the client stalls until its deadline or the end of the connection. */
     if (http2_stream_consume(&call->stream, count) != QVT_OK) {
@@ -286,8 +296,9 @@ void server_receive_data(struct http2_stream *stream, qvt_slice bytes)
         server_respond_discard(call, len);
         return;
     }
+
     if (call->held_bytes.len == 0) {
-        feed(call, &bytes);
+        deliver_messages(call, &bytes);
     }
     if (!is_over(call)) {
         /* A few bytes may have been inflated to many. */
@@ -296,9 +307,10 @@ void server_receive_data(struct http2_stream *stream, qvt_slice bytes)
     if (is_over(call)) {
         return;
     }
+
     /* The stream's window bounds what is held, because held bytes are not given back to it. */
     if (buf_append_slice(&call->held_bytes, bytes) == QVT_OK) {
-        give_back(call, len - bytes.len);
+        consume_window(call, len - bytes.len);
     } else {
         server_respond_abort(call, QVT_NO_MEMORY, "out of memory");
     }
@@ -313,7 +325,9 @@ static bool server_receive_is_full(const struct server_conn *conn)
 
 void qvt_rpc_server_call_expect_large(qvt_rpc_server_call *call)
 {
-    call->conn->large_answers += call->flags.owes_large ? 0 : 1;
+    if (!call->flags.owes_large) {
+        call->conn->large_answers++;
+    }
     call->flags.owes_large = true;
 }
 
@@ -323,6 +337,7 @@ void server_receive_answered(qvt_rpc_server_call *call)
     if (!call->flags.owes_large) {
         return;
     }
+
     call->flags.owes_large = false;
     conn->large_answers--;
     if (!list_is_empty(&conn->waiting)) {
@@ -351,6 +366,7 @@ static void server_receive_dispatch(qvt_rpc_server_call *call)
     if (!call->method->handler.unmeasured) {
         qvt_rpc_server_call_measure(call);
     }
+
     call->method->handler.on_request(call, server_receive_message(call), call->method->data);
     forget_message(call);
 }
@@ -366,17 +382,20 @@ void server_receive_waiting(struct server_conn *conn)
             net_conn_yield(&conn->net);
             break;
         }
+
         qvt_rpc_server_call *call = LIST_ENTRY(conn->waiting.next, qvt_rpc_server_call, waiting);
         list_remove(&call->waiting);
         if (is_over(call)) {
             continue;
         }
+
         if (server_receive_message(call).len >= SERVER_LARGE_REQUEST) {
             server_large_join(call);
         } else {
             server_receive_dispatch(call);
         }
     }
+
     if (!list_is_empty(&conn->server->large)) {
         server_large_serve(conn->server);
     }
@@ -406,6 +425,7 @@ static void admit(qvt_rpc_server_call *call)
         server_respond_abort(call, QVT_UNIMPLEMENTED, "no request message");
         return;
     }
+
     if (server_receive_is_full(conn)) {
         server_limit_passed(call->server, QVT_RPC_LIMIT_QUEUED_BYTES, conn->net.peer);
     }
@@ -424,6 +444,7 @@ static void deliver_end(qvt_rpc_server_call *call)
     if (is_over(call)) {
         return;
     }
+
     if (frame_decoder_is_inside(&call->decoder)) {
         server_respond_abort(call, QVT_INTERNAL, "the request ends inside a message");
     } else if (!server_is_streaming_in(call)) {
@@ -445,17 +466,22 @@ void server_receive_end(struct http2_stream *stream)
 
 void server_receive_resume(qvt_rpc_server_call *call)
 {
-    if (call->flags.delivering || call->flags.cancelled || is_over(call) || server_stop_stream(call)) {
+    if (call->flags.delivering || call->flags.cancelled || is_over(call)) {
         return;
     }
+    if (server_stop_stream(call)) {
+        return;
+    }
+
     qvt_slice rest = buf_slice(&call->held_bytes);
-    feed(call, &rest);
+    deliver_messages(call, &rest);
     size_t taken = call->held_bytes.len - rest.len;
     buf_drop_front(&call->held_bytes, taken);
     if (is_over(call)) {
         return;
     }
-    give_back(call, taken);
+
+    consume_window(call, taken);
     if (call->flags.end_received && !call->flags.held) {
         struct server_conn *conn = call->conn;
         call->flags.end_received = false;
@@ -476,12 +502,12 @@ static bool may_serve(const qvt_rpc_server *server)
     return !list_is_empty(&server->large) && server->held_bytes < HELD_BYTES_MAX;
 }
 
-static qvt_rpc_server_call *first_of(const qvt_rpc_server *server)
+static qvt_rpc_server_call *first_large_call(const qvt_rpc_server *server)
 {
     return LIST_ENTRY(server->large.next, qvt_rpc_server_call, waiting);
 }
 
-static void on_late(struct net_timer *timer)
+static void on_large_timer(struct net_timer *timer)
 {
     server_large_serve(LIST_ENTRY(timer, qvt_rpc_server, large_timer));
 }
@@ -493,11 +519,13 @@ static void want_turn(qvt_rpc_server *server)
     if (!may_serve(server)) {
         return;
     }
-    struct net_conn *net = &first_of(server)->conn->net;
+
+    struct net_conn *net = &first_large_call(server)->conn->net;
     net_conn_yield(net);
     net_conn_on_output(net);
+
     if (!net_timer_is_active(&server->large_timer)) {
-        server->large_timer.on_due = on_late;
+        server->large_timer.on_due = on_large_timer;
         net_timer_start(&server->runtime->loop->timers, &server->large_timer, 0);
     }
 }
@@ -533,6 +561,7 @@ static void serve(qvt_rpc_server_call *call)
         list_push_back(&call->conn->waiting, &call->waiting);
         return;
     }
+
     size_t len = server_receive_message(call).len;
     server->large_bytes += len;
     server->served_bytes += len;
@@ -548,13 +577,15 @@ static void server_large_serve(qvt_rpc_server *server)
         server->large_turn = turn;
         server->large_bytes = 0;
     }
+
     while (may_serve(server) && server->large_bytes < BYTES_A_TURN) {
-        qvt_rpc_server_call *call = first_of(server);
+        qvt_rpc_server_call *call = first_large_call(server);
         list_remove(&call->waiting);
         if (!call->conn->net.closing) {
             serve(call);
         }
     }
+
     want_turn(server);
     trim(server);
 }

@@ -19,9 +19,9 @@ struct assembly {
 /* The message that is being built, and how far its encoding has been read. */
 struct cursor {
     const ProtobufCMessageDescriptor *type;
-    const ProtobufCFieldDescriptor *field; /* of the last member that is known */
+    const ProtobufCFieldDescriptor *field; /* the field of the last known member */
     ProtobufCMessage *message;
-    qvt_slice rest; /* behind the member */
+    qvt_slice rest; /* the bytes after the current member */
 };
 
 static qvt_status assemble(struct assembly *assembly, const ProtobufCMessageDescriptor *type, qvt_slice wire,
@@ -39,7 +39,7 @@ static void put_64(void *member, uint64_t value)
 }
 
 /* ZigZag: a sign in the lowest bit (protobuf encoding). */
-static uint64_t unfold(uint64_t value)
+static uint64_t zigzag_decode(uint64_t value)
 {
     return (value >> 1) ^ (0 - (value & 1));
 }
@@ -48,15 +48,21 @@ static uint64_t unfold(uint64_t value)
 static void put_scalar(void *member, const ProtobufCFieldDescriptor *field, uint64_t value)
 {
     switch (field->type) {
-    case PROTOBUF_C_TYPE_SINT32: put_32(member, unfold((uint32_t)value)); break;
-    case PROTOBUF_C_TYPE_SINT64: put_64(member, unfold(value)); break;
+    case PROTOBUF_C_TYPE_SINT32: put_32(member, zigzag_decode((uint32_t)value)); break;
+    case PROTOBUF_C_TYPE_SINT64: put_64(member, zigzag_decode(value)); break;
     case PROTOBUF_C_TYPE_BOOL: put_32(member, value != 0); break;
-    default: (field_form(field)->size == sizeof value ? put_64 : put_32)(member, value); break;
+    default:
+        if (field_form(field)->size == sizeof value) {
+            put_64(member, value);
+        } else {
+            put_32(member, value);
+        }
+        break;
     }
 }
 
 /* Takes memory from the block. NULL: the message needs more than the pre-check counted. */
-static void *take(struct assembly *assembly, size_t size)
+static void *block_alloc(struct assembly *assembly, size_t size)
 {
     struct assemble_block *block = assembly->block;
     size_t rounded = precheck_round(size);
@@ -64,6 +70,7 @@ static void *take(struct assembly *assembly, size_t size)
         (void)qvt_error_set(assembly->error, QVT_INTERNAL, NULL, "the message costs more than was counted");
         return NULL;
     }
+
     void *memory = block->memory + block->used;
     block->used += rounded;
     return memory;
@@ -76,10 +83,11 @@ static void *member_at(ProtobufCMessage *message, size_t offset)
 
 static qvt_status put_text(struct assembly *assembly, void *member, qvt_slice bytes)
 {
-    char *text = take(assembly, bytes.len + 1);
+    char *text = block_alloc(assembly, bytes.len + 1);
     if (text == NULL) {
         return QVT_INTERNAL;
     }
+
     if (bytes.len > 0) {
         memcpy(text, bytes.data, bytes.len);
     }
@@ -92,7 +100,7 @@ static qvt_status put_bytes(struct assembly *assembly, void *member, qvt_slice b
 {
     ProtobufCBinaryData binary = {bytes.len, NULL};
     if (bytes.len > 0) {
-        binary.data = take(assembly, bytes.len);
+        binary.data = block_alloc(assembly, bytes.len);
         if (binary.data == NULL) {
             return QVT_INTERNAL;
         }
@@ -134,9 +142,11 @@ static void *make_array(struct assembly *assembly, const struct cursor *cursor, 
     qvt_slice rest = cursor->rest;
     struct wire_field other;
     while (wire_next(&rest, &other)) {
-        count += other.number == cursor->field->id ? count_values(cursor->field, &other) : 0;
+        if (other.number == cursor->field->id) {
+            count += count_values(cursor->field, &other);
+        }
     }
-    return take(assembly, count * field_form(cursor->field)->size);
+    return block_alloc(assembly, count * field_form(cursor->field)->size);
 }
 
 /* Returns how many values the payload has. */
@@ -157,6 +167,7 @@ static qvt_status put_repeated(struct assembly *assembly, const struct cursor *c
     unsigned char *array;
     void *array_member = member_at(cursor->message, field->offset);
     size_t *count = member_at(cursor->message, field->quantifier_offset);
+
     memcpy(&array, array_member, sizeof(array));
     if (array == NULL) {
         array = make_array(assembly, cursor, member);
@@ -165,6 +176,7 @@ static qvt_status put_repeated(struct assembly *assembly, const struct cursor *c
         }
         memcpy(array_member, &array, sizeof(array));
     }
+
     unsigned char *at = array + *count * field_form(field)->size;
     if (field_is_packed(field, member)) {
         *count += put_packed(at, field, member->bytes);
@@ -175,11 +187,14 @@ static qvt_status put_repeated(struct assembly *assembly, const struct cursor *c
 }
 
 /* Clears the member of the oneof that came before. */
-static void choose(const struct cursor *cursor)
+static void select_oneof_member(const struct cursor *cursor)
 {
     uint32_t *chosen = member_at(cursor->message, cursor->field->quantifier_offset);
-    const ProtobufCFieldDescriptor *before =
-        *chosen == 0 ? NULL : protobuf_c_message_descriptor_get_field(cursor->type, *chosen);
+    const ProtobufCFieldDescriptor *before = NULL;
+    if (*chosen != 0) {
+        before = protobuf_c_message_descriptor_get_field(cursor->type, *chosen);
+    }
+
     if (before != NULL) {
         memset(member_at(cursor->message, before->offset), 0, field_form(before)->size);
     }
@@ -197,52 +212,59 @@ static inline qvt_status put_known(struct assembly *assembly, const struct curso
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
         return put_repeated(assembly, cursor, member);
     }
+
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
-        choose(cursor);
+        select_oneof_member(cursor);
     } else if (field->label != PROTOBUF_C_LABEL_REQUIRED && field->quantifier_offset != 0) {
         *(protobuf_c_boolean *)member_at(cursor->message, field->quantifier_offset) = 1;
     }
     return put_value(assembly, member_at(cursor->message, field->offset), field, member);
 }
 
-/* For this unknown member and those behind it. */
+/* Allocates the array for this unknown member and all later ones. */
 static qvt_status make_unknown(struct assembly *assembly, const struct cursor *cursor)
 {
     size_t count = 1;
     qvt_slice rest = cursor->rest;
     struct wire_field other;
     while (wire_next(&rest, &other)) {
-        count += field_find(cursor->type, NULL, other.number) == NULL ? 1 : 0;
+        if (field_find(cursor->type, NULL, other.number) == NULL) {
+            count++;
+        }
     }
-    cursor->message->unknown_fields = take(assembly, count * sizeof(*cursor->message->unknown_fields));
+
+    cursor->message->unknown_fields = block_alloc(assembly, count * sizeof(*cursor->message->unknown_fields));
     return cursor->message->unknown_fields == NULL ? QVT_INTERNAL : QVT_OK;
 }
 
-/* protobuf-c keeps what stands behind the tag, lengths too. */
+/* protobuf-c keeps all bytes after the tag, including a length. */
 static qvt_status put_unknown(struct assembly *assembly, const struct cursor *cursor, const struct wire_field *member)
 {
     if (cursor->message->unknown_fields == NULL) {
         QVT_TRY(make_unknown(assembly, cursor));
     }
+
     qvt_slice content = member->raw;
     uint64_t tag;
     QVT_ASSERT(wire_next_number(&content, WIRE_VARINT, &tag));
+
     ProtobufCMessageUnknownField *unknown = &cursor->message->unknown_fields[cursor->message->n_unknown_fields];
     *unknown = (ProtobufCMessageUnknownField){
         .tag = member->number,
         .wire_type = (ProtobufCWireType)member->type,
         .len = content.len,
-        .data = take(assembly, content.len),
+        .data = block_alloc(assembly, content.len),
     };
     if (unknown->data == NULL) {
         return QVT_INTERNAL;
     }
+
     memcpy(unknown->data, content.data, unknown->len);
     cursor->message->n_unknown_fields++;
     return QVT_OK;
 }
 
-static bool is_there(qvt_slice wire, uint32_t number)
+static bool has_field(qvt_slice wire, uint32_t number)
 {
     struct wire_field member;
     while (wire_next(&wire, &member)) {
@@ -258,7 +280,7 @@ static qvt_status check_required(struct assembly *assembly, const ProtobufCMessa
 {
     const ProtobufCFieldDescriptor *field = type->fields;
     for (unsigned left = type->n_fields; left > 0; left--, field++) {
-        if (field->label == PROTOBUF_C_LABEL_REQUIRED && field->default_value == NULL && !is_there(wire, field->id)) {
+        if (field->label == PROTOBUF_C_LABEL_REQUIRED && field->default_value == NULL && !has_field(wire, field->id)) {
             return qvt_error_set(assembly->error, QVT_INTERNAL, NULL, "%s is not complete: its field %s is required",
                                  type->name, field->name);
         }
@@ -270,11 +292,12 @@ static qvt_status check_required(struct assembly *assembly, const ProtobufCMessa
 static qvt_status assemble(struct assembly *assembly, const ProtobufCMessageDescriptor *type, qvt_slice wire,
                            ProtobufCMessage **out)
 {
-    struct cursor cursor = {.type = type, .message = take(assembly, type->sizeof_message), .rest = wire};
+    struct cursor cursor = {.type = type, .message = block_alloc(assembly, type->sizeof_message), .rest = wire};
     if (cursor.message == NULL) {
         return QVT_INTERNAL;
     }
     protobuf_c_message_init(type, cursor.message);
+
     while (cursor.rest.len > 0) {
         struct wire_field member;
         QVT_ASSERT(wire_next(&cursor.rest, &member));
@@ -286,6 +309,7 @@ static qvt_status assemble(struct assembly *assembly, const ProtobufCMessageDesc
         cursor.field = field;
         QVT_TRY(put_known(assembly, &cursor, &member));
     }
+
     *out = cursor.message;
     return check_required(assembly, type, wire);
 }

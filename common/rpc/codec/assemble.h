@@ -1,5 +1,5 @@
-/* Puts the structs of protobuf-c together from an encoded message that the pre-check has found regular: its syntax, depth,
- * strings and cost need no second look, so that this costs little more than half of protobuf_c_message_unpack. */
+/* Builds the structs of protobuf-c from an encoded message that the pre-check has found regular. The syntax, depth,
+ * strings and cost are not checked again, so this costs little more than half of protobuf_c_message_unpack. */
 #ifndef QVT_RPC_CODEC_ASSEMBLE_H
 #define QVT_RPC_CODEC_ASSEMBLE_H
 

@@ -8,7 +8,7 @@
 
 struct field_form {
     uint8_t wire_type; /* enum wire_type */
-    uint8_t size;      /* of one element in the struct, or in the array of a repeated field */
+    uint8_t size;      /* the size of one element in the struct, or in the array of a repeated field */
 };
 
 static inline const struct field_form *field_form(const ProtobufCFieldDescriptor *field)
@@ -35,8 +35,9 @@ static inline const struct field_form *field_form(const ProtobufCFieldDescriptor
     return &forms[field->type];
 }
 
-/* The field of that number; NULL: the type has none. `last` is the field of the member before, NULL at the first: members
- * mostly come in the order of the descriptor, so it or the one behind it is tried first. */
+/* The field with this number, or NULL if the type has none. `last` is the field of the previous member, or NULL for
+ * the first member. Members mostly come in the order of the descriptor, so `last` and the field after it are tried
+ * first. */
 static inline const ProtobufCFieldDescriptor *field_find(const ProtobufCMessageDescriptor *type,
                                                          const ProtobufCFieldDescriptor *last, uint32_t number)
 {

@@ -28,6 +28,7 @@ static qvt_status decode_irregular(ProtobufCMessage **out, const ProtobufCMessag
     } else {
         (void)qvt_error_set(error, status, NULL, "out of memory");
     }
+
     if (status == QVT_OK) {
         status = build(out, type, buf_slice(&regular), checked.cost, memory, error);
     }
@@ -44,13 +45,14 @@ qvt_status qvt_rpc_message_decode(ProtobufCMessage **out, const ProtobufCMessage
     if (status != QVT_OK) {
         return status;
     }
+
     if (checked.irregular) {
         return decode_irregular(out, type, wire, budget, memory, error);
     }
     return build(out, type, wire, checked.cost, memory, error);
 }
 
-static void *take_from_unary(void *data, size_t size)
+static void *alloc_from_unary(void *data, size_t size)
 {
     return qvt_rpc_unary_alloc(data, size);
 }
@@ -58,7 +60,7 @@ static void *take_from_unary(void *data, size_t size)
 qvt_status qvt_rpc_unary_decode(qvt_rpc_unary *unary, const ProtobufCMessageDescriptor *type, qvt_slice wire,
                                 ProtobufCMessage **out, qvt_error *error)
 {
-    const qvt_rpc_message_memory memory = {take_from_unary, unary, 0};
+    const qvt_rpc_message_memory memory = {alloc_from_unary, unary, 0};
     return qvt_rpc_message_decode(out, type, wire, &memory, error);
 }
 
@@ -73,11 +75,15 @@ void qvt_rpc_unary_reply_message(qvt_rpc_unary *unary, const ProtobufCMessage *m
 {
     uint8_t small[STACK_REPLY];
     size_t size = protobuf_c_message_get_packed_size(message);
-    uint8_t *bytes = size <= sizeof(small) ? small : qvt_rpc_unary_alloc(unary, size);
+    uint8_t *bytes = small;
+    if (size > sizeof(small)) {
+        bytes = qvt_rpc_unary_alloc(unary, size);
+    }
     if (bytes == NULL) {
         fail_without_memory(unary, size);
         return;
     }
+
     qvt_slice part = qvt_slice_make(bytes, protobuf_c_message_pack(message, bytes));
     qvt_rpc_unary_reply(unary, &part, 1);
 }

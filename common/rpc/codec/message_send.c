@@ -8,6 +8,7 @@ qvt_status qvt_rpc_server_call_send_message(qvt_rpc_server_call *call, const Pro
     if (status != QVT_OK) {
         return status;
     }
+
     (void)protobuf_c_message_pack(message, bytes);
     status = qvt_rpc_server_call_send_blob(call, blob);
     qvt_blob_unref(blob);

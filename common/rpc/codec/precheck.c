@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "rpc/codec/field.h"
@@ -56,6 +57,7 @@ static size_t plain_prefix(qvt_slice text)
             return at;
         }
     }
+
     if (at > 0 && at < text.len) {
         return is_plain(text.data + text.len - sizeof(uint64_t)) ? text.len : at;
     }
@@ -72,6 +74,7 @@ static const char *find_text_fault(qvt_slice text)
     if (plain == text.len) {
         return NULL;
     }
+
     qvt_slice rest = qvt_slice_make(text.data + plain, text.len - plain);
     if (memchr(rest.data, '\0', rest.len) != NULL) {
         return "holds a NUL character";
@@ -84,7 +87,9 @@ static size_t count_occurrences(qvt_slice bytes, uint32_t number)
     size_t count = 0;
     struct wire_field member;
     while (wire_next_or_group(&bytes, &member) == WIRE_OK) {
-        count += member.number == number ? 1 : 0;
+        if (member.number == number) {
+            count++;
+        }
     }
     return count;
 }
@@ -97,13 +102,18 @@ static void write_path(const struct check *check, char *out, size_t size)
         const struct frame *frame = &check->frames[i];
         const char *dot = i == 0 ? "" : ".";
         qvt_slice before = qvt_slice_make(frame->start, (size_t)(frame->member_start - frame->start));
-        int len = frame->field->label != PROTOBUF_C_LABEL_REPEATED
-                      ? snprintf(out, size, "%s%s", dot, frame->field->name)
-                      : snprintf(out, size, "%s%s[%zu]", dot, frame->field->name,
-                                 count_occurrences(before, frame->field->id));
+
+        int len;
+        if (frame->field->label == PROTOBUF_C_LABEL_REPEATED) {
+            len =
+                snprintf(out, size, "%s%s[%zu]", dot, frame->field->name, count_occurrences(before, frame->field->id));
+        } else {
+            len = snprintf(out, size, "%s%s", dot, frame->field->name);
+        }
         if (len < 0 || (size_t)len >= size) {
             return;
         }
+
         out += len;
         size -= (size_t)len;
     }
@@ -115,6 +125,7 @@ static qvt_status refuse(const struct check *check, qvt_status status, const cha
     if (check->error == NULL) {
         return status;
     }
+
     write_path(check, path, sizeof(path));
     if (path[0] == '\0') {
         return qvt_error_set(check->error, status, NULL, "%s %s", check->frames[0].type->name, rule);
@@ -139,6 +150,7 @@ static qvt_status enter(struct check *check, const ProtobufCMessageDescriptor *t
     if (check->depth == WIRE_DEPTH_MAX) {
         return refuse(check, QVT_INVALID_ARGUMENT, "nests more than 64 messages in each other");
     }
+
     struct frame *frame = &check->frames[check->depth++];
     *frame = (struct frame){
         .type = type,
@@ -149,14 +161,15 @@ static qvt_status enter(struct check *check, const ProtobufCMessageDescriptor *t
     return charge(check, type->sizeof_message);
 }
 
-/* Notes a singular message; a second one needs the merge that protobuf-c gets wrong. */
-static void note_singular(struct check *check, struct frame *frame)
+/* Records that a singular message has occurred. A second occurrence needs the merge that protobuf-c gets wrong. */
+static void record_singular(struct check *check, struct frame *frame)
 {
     size_t index = (size_t)(frame->field - frame->type->fields);
     if (index >= SEEN_WORDS * 64u) {
         check->result.irregular = true;
         return;
     }
+
     uint64_t bit = UINT64_C(1) << (index % 64);
     check->result.irregular = check->result.irregular || (frame->seen[index / 64] & bit) != 0;
     frame->seen[index / 64] |= bit;
@@ -180,8 +193,8 @@ static qvt_status judge_text(struct check *check, qvt_slice text)
     return charge(check, text.len + 1);
 }
 
-/* Rounds each element of a repeated field up, though assemble.c makes one array of them: the cost may be too high, but never
- * too low. */
+/* Rounds each element of a repeated field up, though assemble.c makes one array of them: the cost may be too high, but
+ * never too low. */
 static qvt_status judge_known(struct check *check, struct frame *frame, const struct wire_field *member)
 {
     const ProtobufCFieldDescriptor *field = frame->field;
@@ -193,15 +206,17 @@ static qvt_status judge_known(struct check *check, struct frame *frame, const st
         }
         return refuse(check, QVT_INTERNAL, "has another wire type than its declaration");
     }
+
     if (repeated && charge(check, form->size) != QVT_OK) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     switch (field->type) {
     case PROTOBUF_C_TYPE_STRING: return judge_text(check, member->bytes);
     case PROTOBUF_C_TYPE_BYTES: return charge(check, member->bytes.len);
     case PROTOBUF_C_TYPE_MESSAGE:
         if (!repeated) {
-            note_singular(check, frame);
+            record_singular(check, frame);
         }
         return enter(check, field->descriptor, member->bytes);
     default: return QVT_OK;
@@ -227,9 +242,12 @@ static qvt_status judge_next(struct check *check, struct frame *frame)
     enum wire_result result = wire_next_or_group(&frame->rest, &member);
     if (result != WIRE_OK) {
         check->depth--;
-        return result == WIRE_BROKEN ? refuse(check, QVT_INTERNAL, "is not an encoded message")
-                                     : refuse(check, QVT_INVALID_ARGUMENT, "nests more than 64 groups in each other");
+        if (result == WIRE_BROKEN) {
+            return refuse(check, QVT_INTERNAL, "is not an encoded message");
+        }
+        return refuse(check, QVT_INVALID_ARGUMENT, "nests more than 64 groups in each other");
     }
+
     const ProtobufCFieldDescriptor *field = field_find(frame->type, frame->field, member.number);
     if (field == NULL) {
         return judge_unknown(check, &member);
@@ -247,6 +265,7 @@ qvt_status precheck_run(struct precheck *out, const ProtobufCMessageDescriptor *
     check.result = (struct precheck){0};
     check.error = error;
     check.frames[0].type = type;
+
     qvt_status status = enter(&check, type, wire);
     while (status == QVT_OK && check.depth > 0) {
         struct frame *frame = &check.frames[check.depth - 1];
@@ -256,6 +275,7 @@ qvt_status precheck_run(struct precheck *out, const ProtobufCMessageDescriptor *
             status = judge_next(&check, frame);
         }
     }
+
     if (status == QVT_OK) {
         *out = check.result;
     }
@@ -307,16 +327,19 @@ static qvt_status rewrite_member(struct task *task, const struct wire_field *mem
     if (member->type == WIRE_GROUP) {
         return QVT_OK;
     }
+
     const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(task->type, member->number);
     if (field != NULL && is_oneof(field)) {
         clear_rivals(task, field);
     }
+
     if (field == NULL || field->type != PROTOBUF_C_TYPE_MESSAGE) {
         return buf_append_slice(task->out, member->raw);
     }
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
         return append_message(task->out, field, member->bytes);
     }
+
     struct gathered *gathered = &task->fields[field - task->type->fields];
     gathered->present = true;
     return buf_append_slice(&gathered->bytes, member->bytes);
@@ -329,6 +352,7 @@ static qvt_status rewrite(struct task *task, qvt_slice wire)
         QVT_ASSERT(wire_next_or_group(&wire, &member) == WIRE_OK);
         QVT_TRY(rewrite_member(task, &member));
     }
+
     for (unsigned i = 0; i < task->type->n_fields; i++) {
         if (task->fields[i].present) {
             QVT_TRY(append_message(task->out, &task->type->fields[i], buf_slice(&task->fields[i].bytes)));
@@ -340,10 +364,11 @@ static qvt_status rewrite(struct task *task, qvt_slice wire)
 qvt_status normalize_run(struct buf *out, const ProtobufCMessageDescriptor *type, qvt_slice wire)
 {
     struct task task = {.type = type, .out = out};
-    task.fields = calloc(type->n_fields == 0 ? 1 : type->n_fields, sizeof(*task.fields));
+    task.fields = calloc(max_size(type->n_fields, 1), sizeof(*task.fields));
     if (task.fields == NULL) {
         return QVT_NO_MEMORY;
     }
+
     qvt_status status = rewrite(&task, wire);
     for (unsigned i = 0; i < type->n_fields; i++) {
         buf_deinit(&task.fields[i].bytes);

@@ -1,7 +1,8 @@
 /* Judges an encoded message by its descriptor before it is put together: syntax, depth, strings, and what it will cost.
  *
  * protobuf-c 1.4 recurses without bound, checks no UTF-8, cuts strings at a NUL, merges repeated occurrences of a
- * singular message wrongly and can turn 4 MiB into 486 MB. What passes here is put together within the cost reported. */
+ * singular message wrongly and can turn 4 MiB into 486 MB. What passes here is put together within the cost
+ * reported. */
 #ifndef QVT_RPC_CODEC_PRECHECK_H
 #define QVT_RPC_CODEC_PRECHECK_H
 
@@ -24,7 +25,8 @@ static inline size_t precheck_round(size_t size)
 
 struct precheck {
     size_t cost; /* bytes of its structs, texts and arrays, each rounded by precheck_round */
-    /* The message is valid, but normalize_run must rewrite it first: it holds groups, or a singular message more than once. */
+    /* The message is valid, but normalize_run must rewrite it first: it holds groups, or a singular message more than
+     * once. */
     bool irregular;
 };
 

@@ -5,7 +5,7 @@
 #include "base/minmax.h"
 
 /* The next frame's head, or NULL if the bytes end before it is whole. */
-static const uint8_t *take_head(struct http2_frames *frames, qvt_slice bytes, size_t *at)
+static const uint8_t *read_head(struct http2_frames *frames, qvt_slice bytes, size_t *at)
 {
     const uint8_t *next = bytes.data + *at;
     size_t left = bytes.len - *at;
@@ -13,6 +13,7 @@ static const uint8_t *take_head(struct http2_frames *frames, qvt_slice bytes, si
         *at += HTTP2_FRAME_HEAD_LEN;
         return next;
     }
+
     size_t taken = min_size(HTTP2_FRAME_HEAD_LEN - frames->head_len, left);
     memcpy(frames->head + frames->head_len, next, taken);
     frames->head_len += taken;
@@ -20,6 +21,7 @@ static const uint8_t *take_head(struct http2_frames *frames, qvt_slice bytes, si
     if (frames->head_len < HTTP2_FRAME_HEAD_LEN) {
         return NULL;
     }
+
     frames->head_len = 0;
     return frames->head;
 }
@@ -34,10 +36,15 @@ const nghttp2_frame_hd *http2_frames_next(struct http2_frames *frames, qvt_slice
     size_t skipped = min_size(frames->skip, bytes.len - *at);
     frames->skip -= skipped;
     *at += skipped;
-    const uint8_t *head = frames->skip > 0 ? NULL : take_head(frames, bytes, at);
+    if (frames->skip > 0) {
+        return NULL;
+    }
+
+    const uint8_t *head = read_head(frames, bytes, at);
     if (head == NULL) {
         return NULL;
     }
+
     frames->last = (nghttp2_frame_hd){
         .length = read_u32(head) >> 8, /* three bytes; the fourth is the type */
         .type = head[3],
@@ -45,6 +52,8 @@ const nghttp2_frame_hd *http2_frames_next(struct http2_frames *frames, qvt_slice
         .stream_id = (int32_t)(read_u32(head + 5) & 0x7fffffff),
     };
     frames->skip = frames->last.length;
-    frames->blocks += frames->last.type == NGHTTP2_HEADERS ? 1 : 0;
+    if (frames->last.type == NGHTTP2_HEADERS) {
+        frames->blocks++;
+    }
     return &frames->last;
 }

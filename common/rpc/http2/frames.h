@@ -1,5 +1,4 @@
-/* Follows the frames in received bytes. nghttp2 does not tell of DATA for streams that are over, nor of header blocks that
- * are not whole. */
+/* Tracks the frames in received bytes. nghttp2 reports neither DATA for closed streams nor incomplete header blocks. */
 #ifndef QVT_RPC_HTTP2_FRAMES_H
 #define QVT_RPC_HTTP2_FRAMES_H
 
@@ -17,7 +16,7 @@ struct http2_frames {
     size_t head_len;
     uint8_t head[HTTP2_FRAME_HEAD_LEN];
     nghttp2_frame_hd last; /* the last whole head */
-    uint32_t blocks;       /* of headers, begun so far */
+    uint32_t blocks;       /* header blocks begun so far */
 };
 
 /* Whether a header block has begun that is not whole (RFC 9113 §4.3). */
@@ -34,8 +33,8 @@ static inline void http2_frames_init(struct http2_frames *frames, size_t preface
     *frames = (struct http2_frames){.skip = preface_len};
 }
 
-/* Goes on at bytes.data[*at] to the end of the next frame's head, or to the end of the bytes. Returns the head, borrowed
- * until the next call, or NULL if it is not whole. */
+/* Advances *at to the end of the next frame's head, or to the end of the bytes. Returns the head, borrowed until the
+ * next call, or NULL if the head is incomplete. */
 const nghttp2_frame_hd *http2_frames_next(struct http2_frames *frames, qvt_slice bytes, size_t *at);
 
 #endif

@@ -20,12 +20,14 @@ void http2_output_add(struct http2_output *output, const void *bytes, size_t len
     if (len == 0) {
         return;
     }
+
     struct http2_piece *last = output->count == 0 ? NULL : &output->pieces[output->count - 1];
     if (last == NULL || last->blob != NULL) {
         QVT_ASSERT(output->count < HTTP2_OUTPUT_PIECES);
         last = &output->pieces[output->count++];
         *last = (struct http2_piece){{output->buffer + output->len, 0}, NULL};
     }
+
     uint8_t *end = output->buffer + output->len;
     last->bytes.len += len;
     output->len += len;
@@ -40,6 +42,7 @@ void http2_output_add_blob(struct http2_output *output, qvt_blob *blob, qvt_slic
         http2_output_add(output, part.data, part.len);
         return;
     }
+
     output->pieces[output->count++] = (struct http2_piece){part, qvt_blob_ref(blob)};
     output->total += part.len;
 }

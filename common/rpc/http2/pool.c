@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/secrets.h"
 
-/* In front of every block. */
+/* The header in front of every block. */
 struct http2_pool_block {
     alignas(max_align_t) struct http2_pool_block *next; /* while it is spare */
     uint32_t class;                                     /* CLASSES: too large to be kept */
@@ -15,7 +15,7 @@ struct http2_pool_block {
 
 enum { HEAD = sizeof(struct http2_pool_block) };
 
-/* AddressSanitizer shall see every block come and go. */
+/* With AddressSanitizer the pool keeps nothing, so that the sanitizer sees every allocation and free. */
 #if defined(__SANITIZE_ADDRESS__)
 enum { KEEP = 0 };
 #else
@@ -44,6 +44,7 @@ void http2_pool_deinit(struct http2_pool *pool)
             free(block);
         }
     }
+
     if (pool->frame != NULL) {
         free(head_of(pool->frame));
     }
@@ -58,7 +59,11 @@ static size_t block_size(const struct http2_pool_block *block)
 /* block: NULL for a new one. */
 static void *resize(struct http2_pool_block *block, size_t size, uint32_t class)
 {
-    struct http2_pool_block *resized = size > SIZE_MAX - HEAD ? NULL : realloc(block, HEAD + size);
+    if (size > SIZE_MAX - HEAD) {
+        return NULL;
+    }
+
+    struct http2_pool_block *resized = realloc(block, HEAD + size);
     if (resized == NULL) {
         return NULL;
     }
@@ -69,14 +74,16 @@ static void *resize(struct http2_pool_block *block, size_t size, uint32_t class)
 void *http2_pool_malloc(size_t size, void *data)
 {
     struct http2_pool *pool = data;
-    size_t class = (size - 1) / HTTP2_POOL_STEP; /* of 0 bytes: too large */
+    size_t class = (size - 1) / HTTP2_POOL_STEP; /* a size of 0 wraps around, and counts as too large */
     if (class >= HTTP2_POOL_CLASSES) {
         return resize(NULL, size, HTTP2_POOL_CLASSES);
     }
+
     struct http2_pool_block *block = pool->spare[class];
     if (block == NULL) {
         return resize(NULL, (class + 1) * HTTP2_POOL_STEP, (uint32_t) class);
     }
+
     pool->spare[class] = block->next;
     pool->room[class]++;
     return (char *)block + HEAD;
@@ -113,6 +120,7 @@ void http2_pool_free(void *memory, void *data)
     if (memory == NULL || memory == pool->frame) {
         return;
     }
+
     struct http2_pool_block *block = head_of(memory);
     if (has_room(pool, block) && !pool->holds_secrets) {
         keep(pool, block);
@@ -126,20 +134,28 @@ void *http2_pool_calloc(size_t count, size_t size, void *data)
     if (size != 0 && count > SIZE_MAX / size) {
         return NULL;
     }
+
     void *memory = http2_pool_malloc(count * size, data);
-    return memory == NULL ? NULL : memset(memory, 0, count * size);
+    if (memory == NULL) {
+        return NULL;
+    }
+    return memset(memory, 0, count * size);
 }
 
 void *http2_pool_realloc(void *memory, size_t size, void *data)
 {
     struct http2_pool *pool = data;
     if (memory == NULL && pool->sharing_frame && size == HTTP2_POOL_FRAME) {
-        pool->frame = pool->frame == NULL ? resize(NULL, size, HTTP2_POOL_CLASSES) : pool->frame;
+        if (pool->frame == NULL) {
+            pool->frame = resize(NULL, size, HTTP2_POOL_CLASSES);
+        }
         return pool->frame;
     }
+
     if (memory == NULL) {
         return http2_pool_malloc(size, pool);
     }
+
     QVT_ASSERT(memory != pool->frame);
     struct http2_pool_block *block = head_of(memory);
     if (block->class == HTTP2_POOL_CLASSES) {
@@ -148,6 +164,7 @@ void *http2_pool_realloc(void *memory, size_t size, void *data)
     if (size <= block_size(block)) {
         return memory;
     }
+
     void *larger = http2_pool_malloc(size, data);
     if (larger != NULL) {
         memcpy(larger, memory, block_size(block));

@@ -11,8 +11,8 @@ enum {
     HTTP2_POOL_STEP = 32,
     HTTP2_POOL_CLASSES = 16,      /* blocks of up to STEP × CLASSES bytes are kept */
     HTTP2_POOL_KEEP = 256 * 1024, /* bytes kept of each class */
-    HTTP2_POOL_FRAME =
-        16394 /* what nghttp2 1.52 asks for at first: head, pad length, payload; other sizes are not shared */
+    /* The first size of nghttp2 1.52's frame buffer: head, pad length and payload. Other sizes are not shared. */
+    HTTP2_POOL_FRAME = 16394
 };
 
 struct http2_pool_block;

@@ -9,15 +9,16 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rpc/http2/output.h"
 #include "rpc/wire/frame.h"
 
-/* A run of bytes. Without a blob: the next bytes of queue->bytes. With one: the rest of the prefix, then the blob's bytes
- * from `at` on. */
+/* A run of bytes. A segment without a blob stands for the next bytes of queue->bytes. A segment with a blob stands
+ * for the rest of the prefix, and then the blob's bytes from `at` on. */
 struct http2_segment {
     qvt_blob *blob;
     const uint8_t *at;
-    size_t left; /* of both */
+    size_t left; /* bytes left to send, including the prefix */
     uint8_t prefix[FRAME_PREFIX_LEN];
     uint8_t prefix_left;
 };
@@ -34,6 +35,7 @@ void http2_queue_clear(struct http2_queue *queue, size_t keep_cap)
     for (uint32_t i = 0; i < queue->count; i++) {
         qvt_blob_unref(segment_at(queue, i)->blob);
     }
+
     buf_clear(&queue->bytes);
     if (queue->bytes.cap > keep_cap) {
         buf_deinit(&queue->bytes);
@@ -43,6 +45,7 @@ void http2_queue_clear(struct http2_queue *queue, size_t keep_cap)
         queue->ring = NULL;
         queue->cap = 0;
     }
+
     queue->size = 0;
     queue->taken = 0;
     queue->first = 0;
@@ -65,6 +68,7 @@ static qvt_status reserve_segments(struct http2_queue *queue, size_t extra)
     if (queue->cap > UINT32_MAX / 4 || extra > UINT32_MAX / 4) {
         return QVT_NO_MEMORY;
     }
+
     uint32_t cap = queue->cap == 0 ? RING_MIN : queue->cap * 2;
     while (cap - queue->count < extra) {
         cap *= 2;
@@ -73,6 +77,7 @@ static qvt_status reserve_segments(struct http2_queue *queue, size_t extra)
     if (ring == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (uint32_t i = 0; i < queue->count; i++) {
         ring[i] = *segment_at(queue, i);
     }
@@ -80,10 +85,11 @@ static qvt_status reserve_segments(struct http2_queue *queue, size_t extra)
     queue->ring = ring;
     queue->first = 0;
     queue->cap = cap;
+
     return QVT_OK;
 }
 
-/* Room for len bytes and so many segments. */
+/* Makes room for len more bytes and this many more segments. */
 static qvt_status reserve(struct http2_queue *queue, size_t len, size_t segments)
 {
     struct buf *bytes = &queue->bytes;
@@ -91,6 +97,7 @@ static qvt_status reserve(struct http2_queue *queue, size_t len, size_t segments
         buf_drop_front(bytes, queue->taken);
         queue->taken = 0;
     }
+
     QVT_TRY(reserve_segments(queue, segments));
     return buf_reserve(bytes, len);
 }
@@ -101,17 +108,19 @@ static void push(struct http2_queue *queue, qvt_blob *blob, qvt_slice part)
     if (len == 0) {
         return;
     }
+
     queue->size += len;
     struct http2_segment *last = queue->count == 0 ? NULL : segment_at(queue, queue->count - 1);
     if (blob == NULL && last != NULL && last->blob == NULL) {
         last->left += len;
         return;
     }
+
     queue->count++;
     *segment_at(queue, queue->count - 1) = (struct http2_segment){.blob = blob, .at = part.data, .left = len};
 }
 
-/* Copies to the end of the bytes, where there is room. push follows. */
+/* Appends the part to queue->bytes, which must have room. The caller then pushes a segment for it. */
 static void copy(struct http2_queue *queue, qvt_slice part)
 {
     if (part.len > 0) {
@@ -140,6 +149,7 @@ qvt_status http2_queue_add_message(struct http2_queue *queue, const qvt_slice *p
         }
         len += parts[i].len;
     }
+
     QVT_TRY(reserve(queue, FRAME_PREFIX_LEN + len, 1));
     copy_prefix(queue, len);
     for (size_t i = 0; i < part_count; i++) {
@@ -149,7 +159,7 @@ qvt_status http2_queue_add_message(struct http2_queue *queue, const qvt_slice *p
     return QVT_OK;
 }
 
-/* How much of the parts is to be copied, and shared. */
+/* Counts the bytes of the parts that are copied, and those that are shared. */
 static qvt_status measure(const qvt_blob_part *parts, size_t part_count, size_t *copied, size_t *shared)
 {
     *copied = *shared = 0;
@@ -169,6 +179,7 @@ qvt_status http2_queue_add_parts(struct http2_queue *queue, const qvt_blob_part 
     size_t shared;
     QVT_TRY(measure(parts, part_count, &copied, &shared));
     QVT_TRY(reserve(queue, FRAME_PREFIX_LEN + copied, part_count + 1));
+
     copy_prefix(queue, copied + shared);
     push_copied(queue, FRAME_PREFIX_LEN);
     for (size_t i = 0; i < part_count; i++) {
@@ -189,6 +200,7 @@ qvt_status http2_queue_add_blob(struct http2_queue *queue, qvt_blob *message)
         qvt_blob_part whole = {bytes, message};
         return http2_queue_add_parts(queue, &whole, 1);
     }
+
     QVT_TRY(reserve_segments(queue, 1));
     struct http2_segment *segment = segment_at(queue, queue->count++);
     *segment = (struct http2_segment){.blob = qvt_blob_ref(message), .at = bytes.data};
@@ -219,12 +231,13 @@ static void move_bytes(struct http2_queue *queue, size_t len, struct http2_outpu
 
 static void move_blob(struct http2_segment *segment, size_t len, struct http2_output *output)
 {
-    size_t prefix = len < segment->prefix_left ? len : segment->prefix_left;
+    size_t prefix = min_size(len, segment->prefix_left);
     if (prefix > 0) {
         http2_output_add(output, segment->prefix + FRAME_PREFIX_LEN - segment->prefix_left, prefix);
         segment->prefix_left = (uint8_t)(segment->prefix_left - prefix);
         len -= prefix;
     }
+
     if (len > 0) {
         http2_output_add_blob(output, segment->blob, qvt_slice_make(segment->at, len));
         segment->at += len;
@@ -235,14 +248,16 @@ void http2_queue_move(struct http2_queue *queue, size_t len, struct http2_output
 {
     QVT_ASSERT(len <= queue->size);
     queue->size -= len;
+
     while (len > 0) {
         struct http2_segment *segment = segment_at(queue, 0);
-        size_t count = len < segment->left ? len : segment->left;
+        size_t count = min_size(len, segment->left);
         if (segment->blob == NULL) {
             move_bytes(queue, count, output);
         } else {
             move_blob(segment, count, output);
         }
+
         segment->left -= count;
         len -= count;
         if (segment->left == 0) {

@@ -45,7 +45,7 @@ QVT_MUST_CHECK qvt_status http2_queue_add_parts(struct http2_queue *queue, const
 /* Adds plain bytes, copied, without prefix. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status http2_queue_add_bytes(struct http2_queue *queue, qvt_slice bytes);
 
-/* Moves the first len bytes to the output, len <= size, room as http2_output demands. */
+/* Moves the first len bytes to the output. len must be at most queue->size, and the output must have room. */
 void http2_queue_move(struct http2_queue *queue, size_t len, struct http2_output *output);
 
 #endif

@@ -8,6 +8,7 @@
  * is asked when they are too many. Headers that are a little too large fail only their call. */
 #include <string.h>
 
+#include "base/minmax.h"
 #include "rpc/http2/pool.h"
 #include "rpc/http2/session_private.h"
 #include "rpc/wire/metadata.h"
@@ -34,6 +35,7 @@ static int judge_noise(struct http2_session *session, enum http2_noise kind)
     if (limit == 0 || session->noise[kind] <= limit) {
         return 0;
     }
+
     if (session->events->on_noise(session->data, kind)) {
         memset(session->noise, 0, sizeof(session->noise));
         return 0;
@@ -60,10 +62,13 @@ static bool is_empty(const nghttp2_frame_hd *head)
 static int judge_ended(struct http2_session *session, int32_t id)
 {
     for (size_t i = 0; i < HTTP2_ENDED_KEPT && id <= session->ended_highest; i++) {
-        if (session->ended[i].id == id) {
-            return session->ended[i].by_reset ? reset_stream(session, id, NGHTTP2_STREAM_CLOSED)
-                                              : fail_connection(session, NGHTTP2_STREAM_CLOSED);
+        if (session->ended[i].id != id) {
+            continue;
         }
+        if (session->ended[i].by_reset) {
+            return reset_stream(session, id, NGHTTP2_STREAM_CLOSED);
+        }
+        return fail_connection(session, NGHTTP2_STREAM_CLOSED);
     }
     return 0;
 }
@@ -75,19 +80,22 @@ static int judge_headers(struct http2_session *session, int32_t id)
     if (id >= session->skipped_low && id <= session->skipped_high) {
         return fail_connection(session, NGHTTP2_PROTOCOL_ERROR);
     }
-    return id <= session->last_id ? judge_ended(session, id) : 0;
+    if (id <= session->last_id) {
+        return judge_ended(session, id);
+    }
+    return 0;
 }
 
-/* Whether http2_judge_frame has to see this DATA before nghttp2 does. It need not if the stream begins in the same bytes:
- * then nghttp2 does not ignore the DATA. last_id: of the requests that came before the bytes; was_reset: there is an
- * RST_STREAM among the bytes. */
+/* Whether http2_judge_frame has to see this DATA before nghttp2 does. It need not if the stream begins in the same
+ * bytes, because nghttp2 then does not ignore the DATA. last_id is the id of the last request that came before the
+ * bytes. was_reset says that there is an RST_STREAM among the bytes. */
 static bool http2_data_needs_judge(const nghttp2_frame_hd *head, int32_t last_id, bool was_reset)
 {
     return head->stream_id <= last_id || was_reset || is_empty(head);
 }
 
-/* A frame has begun. nghttp2 does not report DATA that it ignores, so the session looks for DATA itself. 0, or
- * NGHTTP2_ERR_CALLBACK_FAILURE: the connection has to end. */
+/* Checks a frame that has begun. nghttp2 does not report DATA that it ignores, so the session looks for DATA itself.
+ * Returns 0, or NGHTTP2_ERR_CALLBACK_FAILURE if the connection has to end. */
 static int http2_judge_frame(struct http2_session *session, const nghttp2_frame_hd *head)
 {
     int result = 0;
@@ -99,9 +107,13 @@ static int http2_judge_frame(struct http2_session *session, const nghttp2_frame_
     if (result != 0) {
         return result;
     }
+
     switch (head->type) {
     case NGHTTP2_DATA:
-        return is_empty(head) ? count_noise(session, HTTP2_NOISE_EMPTY_DATA) : judge_noise(session, HTTP2_NOISE_RESET);
+        if (is_empty(head)) {
+            return count_noise(session, HTTP2_NOISE_EMPTY_DATA);
+        }
+        return judge_noise(session, HTTP2_NOISE_RESET);
     case NGHTTP2_HEADERS: return judge_noise(session, HTTP2_NOISE_RESET);
     case NGHTTP2_RST_STREAM: return count_noise(session, HTTP2_NOISE_RESET);
     case NGHTTP2_SETTINGS: return count_noise(session, HTTP2_NOISE_SETTINGS);
@@ -114,7 +126,10 @@ static int http2_judge_frame(struct http2_session *session, const nghttp2_frame_
 static int on_begin_frame(nghttp2_session *ng, const nghttp2_frame_hd *head, void *data)
 {
     (void)ng;
-    return head->type == NGHTTP2_DATA ? 0 : http2_judge_frame(data, head);
+    if (head->type == NGHTTP2_DATA) {
+        return 0;
+    }
+    return http2_judge_frame(data, head);
 }
 
 /* A header list that is a little too large fails only its call. A few bytes that expand to a huge list are an attack
@@ -129,13 +144,14 @@ static int judge_size(struct http2_session *session, const struct http2_stream *
     return NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
-static int take_field(struct http2_session *session, struct http2_stream *stream, qvt_slice name, qvt_slice value)
+static int deliver_field(struct http2_session *session, struct http2_stream *stream, qvt_slice name, qvt_slice value)
 {
     stream->header_bytes += (uint32_t)(name.len + value.len + HTTP2_FIELD_OVERHEAD);
     if (stream->header_bytes > session->options.max_header_bytes) {
         stream->headers_too_large = true;
         return judge_size(session, stream);
     }
+
     value = metadata_trim(value);
     if (session->repeating) {
         http2_repeat_add(&session->repeat, name, value);
@@ -144,13 +160,13 @@ static int take_field(struct http2_session *session, struct http2_stream *stream
     return status == QVT_OK ? 0 : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 }
 
-static bool is_known(const struct http2_session *session)
+static bool is_known_block(const struct http2_session *session)
 {
     return session->repeating && session->repeat.state == HTTP2_REPEAT_KNOWN;
 }
 
-/* nghttp2 has a short block instead of these fields. */
-static int take_known_fields(struct http2_session *session, struct http2_stream *stream)
+/* Delivers the stored fields of a repeated block. nghttp2 has got only the short block. */
+static int deliver_known_fields(struct http2_session *session, struct http2_stream *stream)
 {
     const qvt_rpc_metadata *fields = &session->repeat.fields.view;
     qvt_status status = QVT_OK;
@@ -164,23 +180,29 @@ static int take_known_fields(struct http2_session *session, struct http2_stream 
 static int begin_request(struct http2_session *session, int32_t id)
 {
     if (session->events->on_request == NULL) {
-        /* nghttp2 also tells a client of requests, which servers must not send. */
+        /* nghttp2 reports requests to a client too, although servers must not send them. */
         return NGHTTP2_ERR_CALLBACK_FAILURE;
     }
+
     if (id > session->last_id + 2) {
         session->skipped_low = session->last_id + 1;
         session->skipped_high = id - 1;
     }
     session->last_id = id;
+
     struct http2_stream *stream = session->events->on_request(session->data);
     session->receiving = stream;
     if (stream == NULL) {
         return reset_stream(session, id, NGHTTP2_REFUSED_STREAM);
     }
+
     http2_stream_attach(stream, session, id);
     nghttp2_session_set_stream_user_data(session->ng, id, stream);
     session->recent = stream;
-    return is_known(session) ? take_known_fields(session, stream) : 0;
+    if (is_known_block(session)) {
+        return deliver_known_fields(session, stream);
+    }
+    return 0;
 }
 
 static int on_begin_headers(nghttp2_session *ng, const nghttp2_frame *frame, void *data)
@@ -190,6 +212,7 @@ static int on_begin_headers(nghttp2_session *ng, const nghttp2_frame *frame, voi
     if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         return begin_request(session, frame->hd.stream_id);
     }
+
     session->receiving = http2_session_find(session, frame->hd.stream_id);
     if (session->receiving != NULL) {
         session->receiving->header_bytes = 0;
@@ -203,19 +226,21 @@ static int on_header(nghttp2_session *ng, const nghttp2_frame *frame, const uint
     (void)ng;
     (void)frame;
     (void)flags;
+
     struct http2_session *session = data;
     struct http2_stream *stream = session->receiving;
     qvt_slice field = qvt_slice_make(name, name_len);
-    if (is_known(session)) {
+    if (is_known_block(session)) {
         return 0;
     }
+
     if (qvt_slice_equal(field, qvt_slice_text("authorization"))) {
         session->options.pool->holds_secrets = true;
     }
     if (stream == NULL) {
         return 0;
     }
-    return take_field(session, stream, field, qvt_slice_make(value, value_len));
+    return deliver_field(session, stream, field, qvt_slice_make(value, value_len));
 }
 
 static int on_data_chunk(nghttp2_session *ng, uint8_t flags, int32_t id, const uint8_t *bytes, size_t len, void *data)
@@ -227,28 +252,34 @@ static int on_data_chunk(nghttp2_session *ng, uint8_t flags, int32_t id, const u
     if (stream == NULL) {
         return 0;
     }
-    /* Known before the frame is whole: the window of a stream that ends needs no update. */
+
+    /* The end is recorded before the frame is whole, because the window of an ending stream needs no update. */
     stream->remote_ended = stream->remote_ended || (flags & NGHTTP2_FLAG_END_STREAM) != 0;
     session->events->on_data(stream, qvt_slice_make(bytes, len));
     return 0;
 }
 
-/* HEADERS with all their fields, or DATA. */
+/* Handles a complete HEADERS or DATA frame. */
 static void receive_content(struct http2_session *session, const nghttp2_frame_hd *head)
 {
     bool is_headers = head->type == NGHTTP2_HEADERS;
     bool end = (head->flags & NGHTTP2_FLAG_END_STREAM) != 0;
-    struct http2_stream *stream = is_headers ? session->receiving : http2_session_find(session, head->stream_id);
+    struct http2_stream *stream = session->receiving;
+    if (!is_headers) {
+        stream = http2_session_find(session, head->stream_id);
+    }
     session->receiving = NULL;
     if (stream == NULL) {
         return;
     }
+
     if (is_headers && session->repeating && !stream->headers_too_large) {
         http2_repeat_finish(&session->repeat, stream->header_bytes);
     }
     if (is_headers) {
         session->events->on_headers(stream, end);
     }
+
     if (end) {
         stream->remote_ended = true;
         session->events->on_end(stream);
@@ -322,6 +353,7 @@ static int on_frame_recv(nghttp2_session *ng, const nghttp2_frame *frame, void *
     case NGHTTP2_GOAWAY: receive_goaway(session, &frame->goaway); break;
     default: break;
     }
+
     return session->calmed ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
 }
 
@@ -333,17 +365,21 @@ static int on_stream_close(nghttp2_session *ng, int32_t id, uint32_t code, void 
     if (stream == NULL) {
         return 0;
     }
+
     if (session->role == HTTP2_SERVER && (stream->reset_received || stream->remote_ended)) {
         uint32_t at = session->ended_count++ % HTTP2_ENDED_KEPT;
         session->ended[at].id = id;
         session->ended[at].by_reset = stream->reset_received;
-        session->ended_highest = id > session->ended_highest ? id : session->ended_highest;
+        session->ended_highest = max_int(id, session->ended_highest);
     }
+
     stream->close_code = stream->refused ? HTTP2_REFUSED_STREAM : code;
     if (session->output == NULL) {
         http2_stream_detach(stream, stream->close_code);
         return 0;
     }
+
+    /* The session is sending, so on_close waits until the end of http2_session_send. */
     session->recent = NULL; /* nghttp2 does not find the stream any more */
     list_remove(&stream->open);
     list_push_back(&session->over, &stream->open);
@@ -362,7 +398,7 @@ void http2_receive_callbacks(nghttp2_session_callbacks *callbacks)
 
 /* ---- giving bytes to nghttp2 ---- */
 
-static int give(struct http2_session *session, const uint8_t *bytes, size_t len)
+static int give_to_nghttp2(struct http2_session *session, const uint8_t *bytes, size_t len)
 {
     ssize_t taken = nghttp2_session_mem_recv(session->ng, bytes, len);
     return taken < 0 ? (int)taken : 0;
@@ -376,7 +412,7 @@ static int feed(struct http2_session *session, qvt_slice bytes, size_t *fed, siz
     }
     size_t from = *fed;
     *fed = end;
-    return give(session, bytes.data + from, end - from);
+    return give_to_nghttp2(session, bytes.data + from, end - from);
 }
 
 /* Gives nghttp2 the frame with the short block instead of its own. */
@@ -388,10 +424,10 @@ static int feed_short(struct http2_session *session, const uint8_t *head)
     frame[0] = frame[1] = 0;
     frame[2] = repeat->short_len;
     memcpy(frame + HTTP2_FRAME_HEAD_LEN, repeat->short_block, sizeof(repeat->short_block));
-    return give(session, frame, HTTP2_FRAME_HEAD_LEN + (size_t)repeat->short_len);
+    return give_to_nghttp2(session, frame, HTTP2_FRAME_HEAD_LEN + (size_t)repeat->short_len);
 }
 
-/* HEADERS; their head ends at `at`. */
+/* Handles a HEADERS frame whose head ends at `at`. */
 static int feed_headers(struct http2_session *session, const nghttp2_frame_hd *head, qvt_slice bytes, size_t *fed,
                         size_t at)
 {
@@ -401,10 +437,12 @@ static int feed_headers(struct http2_session *session, const nghttp2_frame_hd *h
         http2_repeat_forget(&session->repeat);
         return 0;
     }
-    enum http2_repeat_state state = http2_repeat_look(&session->repeat, qvt_slice_make(bytes.data + at, head->length));
+
+    enum http2_repeat_state state = http2_repeat_match(&session->repeat, qvt_slice_make(bytes.data + at, head->length));
     if (state == HTTP2_REPEAT_NEW) {
         return 0;
     }
+
     int result = feed(session, bytes, fed, at - HTTP2_FRAME_HEAD_LEN);
     session->repeating = true;
     if (result == 0 && state == HTTP2_REPEAT_KNOWN) {
@@ -423,14 +461,20 @@ static int feed_judged(struct http2_session *session, const nghttp2_frame_hd *he
                        size_t at)
 {
     int result = feed(session, bytes, fed, at < HTTP2_FRAME_HEAD_LEN ? 0 : at - HTTP2_FRAME_HEAD_LEN);
-    return result == 0 ? http2_judge_frame(session, head) : result;
+    if (result != 0) {
+        return result;
+    }
+    return http2_judge_frame(session, head);
 }
 
 static int give_window_back(struct http2_session *session)
 {
     size_t consumed = session->unconsumed;
     session->unconsumed = 0;
-    return consumed == 0 ? 0 : nghttp2_session_consume_connection(session->ng, consumed);
+    if (consumed == 0) {
+        return 0;
+    }
+    return nghttp2_session_consume_connection(session->ng, consumed);
 }
 
 int http2_session_feed(struct http2_session *session, qvt_slice bytes)
@@ -440,11 +484,13 @@ int http2_session_feed(struct http2_session *session, qvt_slice bytes)
     size_t at = 0;
     int result = 0;
     bool was_reset = false;
+
     while (at < bytes.len && result == 0) {
         const nghttp2_frame_hd *head = http2_frames_next(&session->frames, bytes, &at);
         if (head == NULL) {
             continue;
         }
+
         was_reset = was_reset || head->type == NGHTTP2_RST_STREAM;
         if (head->type == NGHTTP2_HEADERS && session->role == HTTP2_SERVER) {
             result = feed_headers(session, head, bytes, &fed, at);
@@ -452,6 +498,12 @@ int http2_session_feed(struct http2_session *session, qvt_slice bytes)
             result = feed_judged(session, head, bytes, &fed, at);
         }
     }
-    result = result == 0 ? feed(session, bytes, &fed, bytes.len) : result;
-    return result == 0 ? give_window_back(session) : result;
+
+    if (result == 0) {
+        result = feed(session, bytes, &fed, bytes.len);
+    }
+    if (result != 0) {
+        return result;
+    }
+    return give_window_back(session);
 }

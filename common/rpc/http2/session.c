@@ -17,29 +17,34 @@
 
 enum { STOP_WHY_MAX = 64 };
 
-void http2_session_tell_output(struct http2_session *session)
+void http2_session_notify_output(struct http2_session *session)
 {
-    if (!session->output_told && session->output == NULL) {
-        session->output_told = true;
+    if (!session->output_notified && session->output == NULL) {
+        session->output_notified = true;
         session->events->on_output(session->data);
     }
 }
 
-static int make_with(struct http2_session *session, const nghttp2_session_callbacks *callbacks,
-                     const nghttp2_option *option)
+static int make_ng_with(struct http2_session *session, const nghttp2_session_callbacks *callbacks,
+                        const nghttp2_option *option)
 {
     struct http2_pool *pool = session->options.pool;
     bool is_server = session->role == HTTP2_SERVER;
     nghttp2_mem mem = {pool, http2_pool_malloc, http2_pool_free, http2_pool_calloc, http2_pool_realloc};
+
     pool->holds_secrets |= !is_server; /* a client's calls may carry a token */
     pool->sharing_frame = is_server;   /* a client's buffer holds its preface until that leaves */
-    int result = is_server ? nghttp2_session_server_new3(&session->ng, callbacks, session, option, &mem)
-                           : nghttp2_session_client_new3(&session->ng, callbacks, session, option, &mem);
+    int result;
+    if (is_server) {
+        result = nghttp2_session_server_new3(&session->ng, callbacks, session, option, &mem);
+    } else {
+        result = nghttp2_session_client_new3(&session->ng, callbacks, session, option, &mem);
+    }
     pool->sharing_frame = false;
     return result;
 }
 
-static int make(struct http2_session *session)
+static int make_ng(struct http2_session *session)
 {
     nghttp2_session_callbacks *callbacks = NULL;
     nghttp2_option *option = NULL;
@@ -47,17 +52,21 @@ static int make(struct http2_session *session)
     if (nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&option) == 0) {
         http2_receive_callbacks(callbacks);
         http2_send_callbacks(callbacks);
+
         nghttp2_option_set_no_auto_window_update(option, 1);
         nghttp2_option_set_no_closed_streams(option, 1);
         /* Without this, nghttp2 resets a stream for a blank at the end of a header, which some peers send. */
         nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(option, 1);
+
         uint32_t resets = session->options.noise_limits[HTTP2_NOISE_RESET];
         if (resets > 0) {
             /* nghttp2's own limit is 33 a second: clients whose deadlines pass reach that. */
             nghttp2_option_set_stream_reset_rate_limit(option, UINT64_C(4) * resets, resets);
         }
-        result = make_with(session, callbacks, option);
+
+        result = make_ng_with(session, callbacks, option);
     }
+
     nghttp2_option_del(option);
     nghttp2_session_callbacks_del(callbacks);
     return result;
@@ -77,6 +86,7 @@ static int submit_settings(struct http2_session *session, const struct http2_opt
         entries[2] = (nghttp2_settings_entry){NGHTTP2_SETTINGS_ENABLE_PUSH, 0};
         count--;
     }
+
     int result = nghttp2_submit_settings(session->ng, NGHTTP2_FLAG_NONE, entries, count);
     if (result != 0) {
         return result;
@@ -86,14 +96,15 @@ static int submit_settings(struct http2_session *session, const struct http2_opt
 }
 
 /* Makes the session of nghttp2, unless there is one. */
-static qvt_status begin(struct http2_session *session)
+static qvt_status ensure_ng(struct http2_session *session)
 {
     if (session->ng != NULL) {
         return QVT_OK;
     }
-    if (make(session) == 0 && submit_settings(session, &session->options) == 0) {
+    if (make_ng(session) == 0 && submit_settings(session, &session->options) == 0) {
         return QVT_OK;
     }
+
     nghttp2_session_del(session->ng);
     session->ng = NULL;
     return QVT_NO_MEMORY;
@@ -107,6 +118,7 @@ qvt_status http2_session_new(struct http2_session **out, enum http2_role role, c
     if (session == NULL) {
         return QVT_NO_MEMORY;
     }
+
     session->role = role;
     session->events = events;
     session->data = data;
@@ -115,10 +127,12 @@ qvt_status http2_session_new(struct http2_session **out, enum http2_role role, c
     http2_frames_init(&session->frames, role == HTTP2_SERVER ? HTTP2_PREFACE_LEN : 0);
     list_init(&session->streams);
     list_init(&session->over);
-    if (role == HTTP2_CLIENT && begin(session) != QVT_OK) {
+
+    if (role == HTTP2_CLIENT && ensure_ng(session) != QVT_OK) {
         free(session);
         return QVT_NO_MEMORY;
     }
+
     *out = session;
     return QVT_OK;
 }
@@ -128,6 +142,7 @@ void http2_session_free(struct http2_session *session)
     if (session == NULL) {
         return;
     }
+
     /* nghttp2 calls no callback when it frees its streams. */
     while (!list_is_empty(&session->streams)) {
         http2_stream_detach(LIST_ENTRY(session->streams.next, struct http2_stream, open), HTTP2_CANCEL);
@@ -137,17 +152,18 @@ void http2_session_free(struct http2_session *session)
     free(session);
 }
 
-static void tell_unfinished(struct http2_session *session)
+static void report_unfinished_headers(struct http2_session *session)
 {
     const struct http2_frames *frames = &session->frames;
     if (!http2_frames_in_block(frames)) {
         return;
     }
+
     session->options.pool->holds_secrets = true; /* the header that is not whole may be a token */
-    if (frames->blocks == session->blocks_told) {
+    if (frames->blocks == session->blocks_reported) {
         return;
     }
-    session->blocks_told = frames->blocks;
+    session->blocks_reported = frames->blocks;
     if (session->events->on_unfinished_headers != NULL) {
         session->events->on_unfinished_headers(session->data);
     }
@@ -158,13 +174,15 @@ qvt_status http2_session_receive(struct http2_session *session, qvt_slice bytes)
     if (bytes.len == 0) {
         return QVT_OK;
     }
-    QVT_TRY(begin(session));
+
+    QVT_TRY(ensure_ng(session));
     int result = http2_session_feed(session, bytes);
     if (nghttp2_session_want_write(session->ng)) {
-        http2_session_tell_output(session);
+        http2_session_notify_output(session);
     }
+
     if (result == 0) {
-        tell_unfinished(session);
+        report_unfinished_headers(session);
         return QVT_OK;
     }
     if (session->calmed) {
@@ -178,7 +196,8 @@ qvt_status http2_session_receive(struct http2_session *session, qvt_slice bytes)
     }
 }
 
-/* nghttp2 cannot add debug data to the GOAWAY that announces a stop. True: this was one, and it is added with them. */
+/* nghttp2 cannot add debug data to the GOAWAY that announces a stop. If the bytes are such a GOAWAY, this adds it to
+ * the output with `why` as debug data, and returns true. */
 static bool add_announcement(struct http2_output *output, const uint8_t *bytes, size_t len, const char *why)
 {
     static const uint8_t any_id[] = {0x7f, 0xff, 0xff, 0xff};
@@ -187,6 +206,7 @@ static bool add_announcement(struct http2_output *output, const uint8_t *bytes, 
         memcmp(bytes + HTTP2_FRAME_HEAD_LEN, any_id, sizeof(any_id)) != 0) {
         return false;
     }
+
     uint8_t frame[GOAWAY_LEN];
     memcpy(frame, bytes, sizeof(frame));
     frame[2] = (uint8_t)(frame[2] + strlen(why));
@@ -195,7 +215,7 @@ static bool add_announcement(struct http2_output *output, const uint8_t *bytes, 
     return true;
 }
 
-static qvt_status fill(struct http2_session *session, struct http2_output *output)
+static qvt_status fill_output(struct http2_session *session, struct http2_output *output)
 {
     while (session->ng != NULL && http2_output_has_room(output)) {
         const uint8_t *bytes = NULL;
@@ -206,6 +226,7 @@ static qvt_status fill(struct http2_session *session, struct http2_output *outpu
         if (len == 0) {
             break;
         }
+
         if (session->stop_why[0] == '\0' || !add_announcement(output, bytes, (size_t)len, session->stop_why)) {
             http2_output_add(output, bytes, (size_t)len);
         }
@@ -217,17 +238,19 @@ qvt_status http2_session_send(struct http2_session *session, struct http2_output
 {
     qvt_status status = QVT_OK;
     session->output = output;
+
     if (session->stop_due) {
         /* Not earlier: the GOAWAY must include calls that a client sent right behind its answer to the PING. */
         session->stop_due = false;
         status = http2_session_goaway(session, HTTP2_NO_ERROR, qvt_slice_text(session->stop_why));
     }
     if (status == QVT_OK) {
-        status = fill(session, output);
+        status = fill_output(session, output);
     }
+
     session->output = NULL;
-    session->output_told = false;
-    http2_session_tell_over(session);
+    session->output_notified = false;
+    http2_session_detach_ended(session);
     return status;
 }
 
@@ -269,41 +292,43 @@ size_t http2_session_backlog(const struct http2_session *session)
     return session->queued + frames * FRAME_COST;
 }
 
-/* For frames of the connection itself, where each failure means that there is no memory. */
-static qvt_status told(struct http2_session *session, int result)
+/* Notifies the owner after a frame of the connection itself was submitted. For such frames, each failure of nghttp2
+ * means that there is no memory. */
+static qvt_status notify_submitted(struct http2_session *session, int result)
 {
-    http2_session_tell_output(session);
+    http2_session_notify_output(session);
     return result == 0 ? QVT_OK : QVT_NO_MEMORY;
 }
 
 qvt_status http2_session_ping(struct http2_session *session)
 {
-    QVT_TRY(begin(session));
-    return told(session, nghttp2_submit_ping(session->ng, NGHTTP2_FLAG_NONE, (const uint8_t *)"qvt live"));
+    QVT_TRY(ensure_ng(session));
+    return notify_submitted(session, nghttp2_submit_ping(session->ng, NGHTTP2_FLAG_NONE, (const uint8_t *)"qvt live"));
 }
 
 qvt_status http2_session_announce_stop(struct http2_session *session, const char *why)
 {
-    QVT_TRY(begin(session));
+    QVT_TRY(ensure_ng(session));
     QVT_ASSERT(strlen(why) <= STOP_WHY_MAX);
     session->stop_why = why;
     session->ping_after_goaway = true;
-    return told(session, nghttp2_submit_shutdown_notice(session->ng));
+    return notify_submitted(session, nghttp2_submit_shutdown_notice(session->ng));
 }
 
 qvt_status http2_session_stop(struct http2_session *session)
 {
-    QVT_TRY(begin(session));
+    QVT_TRY(ensure_ng(session));
     session->stop_due = true;
-    http2_session_tell_output(session);
+    http2_session_notify_output(session);
     return QVT_OK;
 }
 
 qvt_status http2_session_goaway(struct http2_session *session, uint32_t code, qvt_slice debug)
 {
-    QVT_TRY(begin(session));
+    QVT_TRY(ensure_ng(session));
     int32_t last_id = nghttp2_session_get_last_proc_stream_id(session->ng);
-    return told(session, nghttp2_submit_goaway(session->ng, NGHTTP2_FLAG_NONE, last_id, code, debug.data, debug.len));
+    return notify_submitted(
+        session, nghttp2_submit_goaway(session->ng, NGHTTP2_FLAG_NONE, last_id, code, debug.data, debug.len));
 }
 
 void http2_session_calm(struct http2_session *session, const char *debug)

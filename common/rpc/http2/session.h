@@ -31,7 +31,7 @@ struct http2_stream {
     struct http2_session *session;
     struct list open;         /* in the session */
     int32_t id;               /* -1 before it is opened */
-    uint32_t header_bytes;    /* of the block being received, as RFC 9113 §6.5.2 counts */
+    uint32_t header_bytes;    /* the size of the block being received, as RFC 9113 §6.5.2 counts it */
     struct http2_queue queue; /* read it; change it only through this header */
     uint32_t reset_code;
     uint32_t close_code;    /* for on_close, once the stream is over */
@@ -41,7 +41,7 @@ struct http2_stream {
     bool end_wanted;        /* http2_stream_end was called */
     bool local_ended;       /* END_STREAM is on its way or sent */
     bool data_started;      /* nghttp2 has a data source for the stream */
-    bool data_deferred;     /* the source was asked in vain */
+    bool data_deferred;     /* nghttp2 asked the source when it had no data */
     bool reset_after_end;   /* see http2_stream_reset_when_sent */
     bool reset_sent;
     bool reset_received;
@@ -72,27 +72,27 @@ struct http2_events {
     void (*on_data)(struct http2_stream *stream, qvt_slice bytes);
     /* The peer will send no more on this stream. */
     void (*on_end)(struct http2_stream *stream);
-    /* The queue ran empty after it was not. (may be NULL) */
+    /* The queue has become empty. (may be NULL) */
     void (*on_drain)(struct http2_stream *stream);
     /* Message bytes have left a queue. (may be NULL) */
     void (*on_sent)(void *data);
-    /* After http2_stream_end, once the queue is empty: the time for http2_stream_trailers. Without them, END_STREAM goes
-     * with the last DATA. (may be NULL) */
+    /* Runs after http2_stream_end, once the queue is empty. Call http2_stream_trailers in it. Without trailers,
+     * END_STREAM goes with the last DATA. (may be NULL) */
     void (*on_trailers)(struct http2_stream *stream);
-    /* The stream is over, and its memory is the owner's again. Of streams that end while frames are sent, the session tells
-     * at the end of http2_session_send. code: HTTP2_NO_ERROR, or that of the reset, ours or
-     * theirs; REFUSED_STREAM also for streams above the last id of a GOAWAY. */
+    /* The stream is over, and its memory is the owner's again. If a stream ends while frames are sent, this runs at
+     * the end of http2_session_send. `code` is HTTP2_NO_ERROR, or the code of the reset by either side. Streams
+     * above the last id of a GOAWAY get REFUSED_STREAM. */
     void (*on_close)(struct http2_stream *stream, uint32_t code);
     /* The peer's first SETTINGS has come: the connection works. (may be NULL) */
     void (*on_settings)(void *data);
     /* GOAWAY received: no new streams; debug is borrowed. (may be NULL) */
     void (*on_goaway)(void *data, int32_t last_id, uint32_t code, qvt_slice debug);
-    /* Our PING was answered. of_stop: that of http2_session_announce_stop. (may be NULL) */
+    /* Our PING was answered. of_stop: it was the PING of http2_session_announce_stop. (may be NULL) */
     void (*on_ping_ack)(void *data, bool of_stop);
-    /* A PING came; it is answered by itself. (may be NULL) */
+    /* A PING came. The session answers it. (may be NULL) */
     void (*on_ping)(void *data);
-    /* More frames of this kind have been counted than noise_limits allows. True: all counts start again from zero. False:
-     * http2_session_calm was called. (may be NULL without limits) */
+    /* More frames of this kind have been counted than noise_limits allows. True: all counts start again from zero.
+     * False: http2_session_calm was called. (may be NULL without limits) */
     bool (*on_noise)(void *data, enum http2_noise kind);
     /* A header list is many times as large as max_header_bytes. Call http2_session_calm. (may be NULL) */
     void (*on_bomb)(void *data);
@@ -105,7 +105,7 @@ struct http2_events {
 };
 
 struct http2_options {
-    uint32_t max_concurrent_streams; /* that the peer may open; clients: ignored */
+    uint32_t max_concurrent_streams; /* streams that the peer may open; clients ignore this */
     uint32_t max_header_bytes;       /* a received header list; announced and enforced */
     uint32_t stream_window;          /* bytes of one stream that may be unconsumed; 65535 is HTTP/2's default */
     uint32_t connection_window;      /* at least 65535 */
@@ -121,8 +121,8 @@ QVT_MUST_CHECK qvt_status http2_session_new(struct http2_session **out, enum htt
 /* Frees the session; open streams get on_close with HTTP2_CANCEL first. NULL is fine. */
 void http2_session_free(struct http2_session *session);
 
-/* Handles bytes that arrived. After an error, send what is queued (perhaps a GOAWAY) and close. INVALID_ARGUMENT for what
- * is not HTTP/2, UNAVAILABLE for a peer that floods, NO_MEMORY. */
+/* Handles bytes that arrived. After an error, send what is queued (perhaps a GOAWAY) and close. INVALID_ARGUMENT for
+ * what is not HTTP/2, UNAVAILABLE for a peer that floods, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status http2_session_receive(struct http2_session *session, qvt_slice bytes);
 
 /* Adds frames to the output until nothing is left to send or the batch is full (then http2_session_wants_send stays
@@ -150,9 +150,9 @@ size_t http2_session_backlog(const struct http2_session *session);
 /* Sends PING. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status http2_session_ping(struct http2_session *session);
 
-/* First step of a graceful stop: GOAWAY(2^31-1) asks for no new streams, but they are still served. When the PING behind
- * it is acknowledged, the peer has read it. why is the debug data of the GOAWAYs of both steps: static, at most 64 bytes,
- * or "". NO_MEMORY. */
+/* First step of a graceful stop: GOAWAY(2^31-1) asks for no new streams, but they are still served. When the PING
+ * behind it is acknowledged, the peer has read it. why is the debug data of the GOAWAYs of both steps: static, at most
+ * 64 bytes, or "". NO_MEMORY. */
 QVT_MUST_CHECK qvt_status http2_session_announce_stop(struct http2_session *session, const char *why);
 
 /* Second step: GOAWAY with the last stream that has come when the frame leaves; later streams are ignored. Open streams
@@ -166,8 +166,8 @@ QVT_MUST_CHECK qvt_status http2_session_goaway(struct http2_session *session, ui
 /* Whether HEADERS or DATA were sent since the last time this was asked. */
 bool http2_session_take_answered(struct http2_session *session);
 
-/* Ends the connection for what the peer does: GOAWAY(ENHANCE_YOUR_CALM) with this text. In on_noise, on_bomb and on_ping
- * only; http2_session_receive then returns UNAVAILABLE. */
+/* Ends the connection of a misbehaving peer with GOAWAY(ENHANCE_YOUR_CALM) and this text. Call it only in on_noise,
+ * on_bomb and on_ping. http2_session_receive then returns UNAVAILABLE. */
 void http2_session_calm(struct http2_session *session, const char *debug);
 
 /* --- streams ---

@@ -24,21 +24,21 @@ struct http2_session {
     void *data;
     struct list streams;            /* http2_stream.open */
     struct list over;               /* streams that ended within http2_session_send; on_close is due */
-    struct http2_stream *receiving; /* whose header block is being received; NULL: nobody's */
-    struct http2_stream *recent;    /* found or read last: mostly the one that is looked for next; NULL: none */
+    struct http2_stream *receiving; /* the stream whose header block is being received, or NULL */
+    struct http2_stream *recent;    /* the stream found or read last, or NULL; it is usually needed next */
     struct http2_output *output;    /* only within http2_session_send */
-    struct http2_stream *emptied;   /* whose last data are in the frame being sent; NULL: nobody's */
+    struct http2_stream *emptied;   /* the stream whose last data are in the frame being sent, or NULL */
     size_t unconsumed;              /* bytes of DATA that the connection's window has not got back yet */
     size_t queued;
     uint64_t sent;                     /* message bytes */
     size_t resets_waiting;             /* streams with reset_after_end */
     uint32_t noise[HTTP2_NOISE_COUNT]; /* frames counted */
-    int32_t last_id;                   /* of the requests received */
+    int32_t last_id;                   /* the id of the last request received */
     int32_t skipped_low;               /* the range of ids that the client passed over last; 0: none */
     int32_t skipped_high;
     struct http2_frames frames;
-    struct http2_repeat repeat; /* servers: of the last request */
-    uint32_t blocks_told;       /* on_unfinished_headers was called for this one */
+    struct http2_repeat repeat; /* servers: the header block of the last request */
+    uint32_t blocks_reported;   /* frames.blocks when on_unfinished_headers was last called */
     struct {
         int32_t id;
         bool by_reset;         /* false: by END_STREAM */
@@ -53,7 +53,7 @@ struct http2_session {
     bool stop_due;          /* http2_session_stop was called, and its GOAWAY is not queued yet */
     bool answered;          /* HEADERS or DATA were sent, see http2_session_take_answered */
     bool calmed;            /* http2_session_calm was called */
-    bool output_told;       /* on_output was called and http2_session_send was not since */
+    bool output_notified;   /* on_output was called and http2_session_send was not since */
 };
 
 /* The stream, or NULL if it is over or was refused. */
@@ -79,10 +79,10 @@ void http2_stream_attach(struct http2_stream *stream, struct http2_session *sess
 void http2_stream_detach(struct http2_stream *stream, uint32_t code);
 
 /* Calls on_close for the streams that ended within http2_session_send. */
-void http2_session_tell_over(struct http2_session *session);
+void http2_session_detach_ended(struct http2_session *session);
 
 /* Calls on_output, unless that was done since the last send. */
-void http2_session_tell_output(struct http2_session *session);
+void http2_session_notify_output(struct http2_session *session);
 
 /* NO_MEMORY for nghttp2's fatal errors. The others concern a stream that is over, which on_close reports. */
 static inline qvt_status http2_session_check(int result)

@@ -7,6 +7,7 @@
  * A header block that is too large is refused before anything is sent. A fatal error of nghttp2 is NO_MEMORY. Its
  * other errors concern a stream that is over, which on_close reports. */
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rpc/http2/session_private.h"
 
 /* ---- the callbacks of nghttp2 that send ---- */
@@ -32,16 +33,19 @@ static ssize_t http2_stream_read(nghttp2_session *ng, int32_t id, uint8_t *bytes
     (void)id;
     (void)bytes;
     (void)data;
+
     struct http2_stream *stream = source->ptr;
     if (!http2_output_has_room(stream->session->output)) {
         return NGHTTP2_ERR_PAUSE;
     }
+
     stream->session->recent = stream;
-    size_t count = len < stream->queue.size ? len : stream->queue.size;
+    size_t count = min_size(len, stream->queue.size);
     if (count == 0 && !stream->end_wanted) {
         stream->data_deferred = true;
         return NGHTTP2_ERR_DEFERRED;
     }
+
     if (count > 0) {
         *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     }
@@ -64,17 +68,20 @@ static int renew_source(struct http2_session *session)
     session->emptied = NULL;
     stream->data_started = false;
     bool more = stream->queue.size > 0 || (stream->end_wanted && !stream->local_ended);
-    return more ? http2_stream_offer(stream) : 0;
+    if (more) {
+        return http2_stream_offer(stream);
+    }
+    return 0;
 }
 
-/* A client may answer a DATA frame with a WINDOW_UPDATE for the stream, one for the connection, and a PING that
- * measures. */
+/* A client may answer a DATA frame with a WINDOW_UPDATE for the stream, one for the connection, and a PING to
+ * measure the connection. These frames do not count as noise. */
 static void allow_answers(uint32_t noise[HTTP2_NOISE_COUNT])
 {
     uint32_t *updates = &noise[HTTP2_NOISE_WINDOW_UPDATE];
     uint32_t *pings = &noise[HTTP2_NOISE_PING];
-    *updates -= *updates < 2 ? *updates : 2;
-    *pings -= *pings < 1 ? 0 : 1;
+    *updates -= min_u32(*updates, 2);
+    *pings -= min_u32(*pings, 1);
 }
 
 static int on_send_data(nghttp2_session *ng, nghttp2_frame *frame, const uint8_t *head, size_t len,
@@ -82,6 +89,7 @@ static int on_send_data(nghttp2_session *ng, nghttp2_frame *frame, const uint8_t
 {
     (void)ng;
     (void)frame;
+
     struct http2_session *session = data;
     struct http2_stream *stream = source->ptr;
     http2_output_add(session->output, head, HTTP2_FRAME_HEAD_LEN);
@@ -89,6 +97,7 @@ static int on_send_data(nghttp2_session *ng, nghttp2_frame *frame, const uint8_t
     session->queued -= len;
     session->sent += len;
     allow_answers(session->noise);
+
     if (stream->queue.size == 0 && !stream->end_wanted && session->events->on_drain != NULL) {
         session->events->on_drain(stream);
     }
@@ -104,6 +113,7 @@ static int send_waiting_reset(struct http2_session *session, int32_t id)
     if (stream == NULL || !stream->reset_after_end) {
         return 0;
     }
+
     stream->reset_after_end = false;
     session->resets_waiting--;
     return nghttp2_submit_rst_stream(session->ng, NGHTTP2_FLAG_NONE, id, stream->reset_code);
@@ -118,10 +128,14 @@ static int after_content(struct http2_session *session, const nghttp2_frame_hd *
             return result;
         }
     }
-    return session->emptied != NULL && head->type == NGHTTP2_DATA ? renew_source(session) : 0;
+
+    if (session->emptied != NULL && head->type == NGHTTP2_DATA) {
+        return renew_source(session);
+    }
+    return 0;
 }
 
-static void note_reset(struct http2_session *session, uint32_t code)
+static void on_reset_sent(struct http2_session *session, uint32_t code)
 {
     /* Resets that the peer provokes count like its own. */
     if (code != HTTP2_NO_ERROR && code != HTTP2_CANCEL && code != HTTP2_INTERNAL_ERROR) {
@@ -140,11 +154,12 @@ static int on_frame_send(nghttp2_session *ng, const nghttp2_frame *frame, void *
         session->answered = true;
         result = after_content(session, &frame->hd);
     } else if (frame->hd.type == NGHTTP2_RST_STREAM) {
-        note_reset(session, frame->rst_stream.error_code);
+        on_reset_sent(session, frame->rst_stream.error_code);
     } else if (session->ping_after_goaway && frame->hd.type == NGHTTP2_GOAWAY) {
         session->ping_after_goaway = false;
         result = nghttp2_submit_ping(ng, NGHTTP2_FLAG_NONE, HTTP2_STOP_PING);
     }
+
     return result != 0 && nghttp2_is_fatal(result) ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
 }
 
@@ -163,9 +178,9 @@ static int on_frame_not_send(nghttp2_session *ng, const nghttp2_frame *frame, in
     return 0;
 }
 
-/* The code that sends frames and the code that ends calls do not fit into the processor's cache together. So the session
- * first sends all frames, and then tells of the streams that ended with them. */
-void http2_session_tell_over(struct http2_session *session)
+/* The code that sends frames and the code that ends calls do not fit into the processor's cache together. So the
+ * session first sends all frames, and then reports the streams that ended with them. */
+void http2_session_detach_ended(struct http2_session *session)
 {
     while (!list_is_empty(&session->over)) {
         struct http2_stream *stream = LIST_ENTRY(session->over.next, struct http2_stream, open);
@@ -223,10 +238,13 @@ void http2_stream_attach(struct http2_stream *stream, struct http2_session *sess
 void http2_stream_detach(struct http2_stream *stream, uint32_t code)
 {
     struct http2_session *session = stream->session;
-    session->resets_waiting -= stream->reset_after_end ? 1 : 0;
+    if (stream->reset_after_end) {
+        session->resets_waiting--;
+    }
     if (stream->queue.size > 0) {
         http2_stream_drop(stream);
     }
+
     list_remove(&stream->open);
     stream->session = NULL;
     if (session->receiving == stream) {
@@ -238,14 +256,16 @@ void http2_stream_detach(struct http2_stream *stream, uint32_t code)
     if (session->emptied == stream) {
         session->emptied = NULL;
     }
+
     session->events->on_close(stream, code);
 }
 
-static qvt_status convert(nghttp2_nv *out, const struct http2_header *headers, size_t count)
+static qvt_status convert_headers(nghttp2_nv *out, const struct http2_header *headers, size_t count)
 {
     if (count > HTTP2_HEADERS_MAX) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     size_t total = 0;
     for (size_t i = 0; i < count; i++) {
         total += headers[i].name.len + headers[i].value.len + HTTP2_FIELD_OVERHEAD;
@@ -261,6 +281,7 @@ static qvt_status convert(nghttp2_nv *out, const struct http2_header *headers, s
         out[i].flags =
             headers[i].kept ? NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE : NGHTTP2_NV_FLAG_NONE;
     }
+
     return total > BLOCK_BYTES_MAX ? QVT_RESOURCE_EXHAUSTED : QVT_OK;
 }
 
@@ -268,7 +289,8 @@ qvt_status http2_stream_open(struct http2_stream *stream, struct http2_session *
                              const struct http2_header *headers, size_t count)
 {
     nghttp2_nv fields[HTTP2_HEADERS_MAX];
-    QVT_TRY(convert(fields, headers, count));
+    QVT_TRY(convert_headers(fields, headers, count));
+
     nghttp2_data_provider provider = {.source = {.ptr = stream}, .read_callback = http2_stream_read};
     if (!nghttp2_session_check_request_allowed(session->ng)) {
         return QVT_UNAVAILABLE;
@@ -277,10 +299,11 @@ qvt_status http2_stream_open(struct http2_stream *stream, struct http2_session *
     if (id < 0) {
         return id == NGHTTP2_ERR_NOMEM ? QVT_NO_MEMORY : QVT_UNAVAILABLE;
     }
+
     http2_stream_attach(stream, session, id);
     stream->headers_sent = true;
     stream->data_started = true;
-    http2_session_tell_output(session);
+    http2_session_notify_output(session);
     return QVT_OK;
 }
 
@@ -288,12 +311,13 @@ qvt_status http2_stream_respond(struct http2_stream *stream, const struct http2_
 {
     QVT_ASSERT(stream->session != NULL && !stream->headers_sent);
     nghttp2_nv fields[HTTP2_HEADERS_MAX];
-    QVT_TRY(convert(fields, headers, count));
+    QVT_TRY(convert_headers(fields, headers, count));
+
     stream->headers_sent = true;
     stream->local_ended = end;
     uint8_t flags = end ? NGHTTP2_FLAG_END_STREAM : NGHTTP2_FLAG_NONE;
     int result = nghttp2_submit_headers(stream->session->ng, flags, stream->id, NULL, fields, count, NULL);
-    http2_session_tell_output(stream->session);
+    http2_session_notify_output(stream->session);
     return http2_session_check(result);
 }
 
@@ -301,10 +325,11 @@ qvt_status http2_stream_trailers(struct http2_stream *stream, const struct http2
 {
     QVT_ASSERT(stream->session != NULL && stream->headers_sent && !stream->local_ended);
     nghttp2_nv fields[HTTP2_HEADERS_MAX];
-    QVT_TRY(convert(fields, headers, count));
+    QVT_TRY(convert_headers(fields, headers, count));
+
     stream->local_ended = true;
     int result = nghttp2_submit_trailer(stream->session->ng, stream->id, fields, count);
-    http2_session_tell_output(stream->session);
+    http2_session_notify_output(stream->session);
     return http2_session_check(result);
 }
 
@@ -321,7 +346,8 @@ static int http2_stream_offer(struct http2_stream *stream)
         result = nghttp2_session_resume_data(ng, stream->id);
         stream->data_deferred = result != 0;
     }
-    http2_session_tell_output(stream->session);
+
+    http2_session_notify_output(stream->session);
     return result;
 }
 
@@ -331,7 +357,7 @@ static size_t begin_sending(const struct http2_stream *stream)
     return stream->queue.size;
 }
 
-/* before: the queue's size; added: how adding to it went. */
+/* `before` is the queue's size before the message was added, and `added` is the result of adding it. */
 static qvt_status finish_sending(struct http2_stream *stream, size_t before, qvt_status added)
 {
     QVT_TRY(added);
@@ -367,6 +393,7 @@ qvt_status http2_stream_end(struct http2_stream *stream)
 {
     QVT_ASSERT(stream->session != NULL && stream->headers_sent && !stream->local_ended);
     stream->end_wanted = true;
+
     const struct http2_events *events = stream->session->events;
     if (stream->queue.size == 0 && events->on_trailers != NULL) {
         /* Without DATA to go with, the trailers need not wait to be asked for. */
@@ -375,6 +402,7 @@ qvt_status http2_stream_end(struct http2_stream *stream)
             return QVT_OK;
         }
     }
+
     return http2_session_check(http2_stream_offer(stream));
 }
 
@@ -387,7 +415,9 @@ void http2_stream_drop(struct http2_stream *stream)
 void http2_stream_reset_when_sent(struct http2_stream *stream, uint32_t code)
 {
     QVT_ASSERT(stream->session != NULL);
-    stream->session->resets_waiting += stream->reset_after_end ? 0 : 1;
+    if (!stream->reset_after_end) {
+        stream->session->resets_waiting++;
+    }
     stream->reset_after_end = true;
     stream->reset_code = code;
 }
@@ -403,9 +433,10 @@ qvt_status http2_stream_reset(struct http2_stream *stream, uint32_t code)
     if (stream->reset_sent) {
         return QVT_OK;
     }
+
     stream->reset_sent = true;
     int result = nghttp2_submit_rst_stream(stream->session->ng, NGHTTP2_FLAG_NONE, stream->id, code);
-    http2_session_tell_output(stream->session);
+    http2_session_notify_output(stream->session);
     return http2_session_check(result);
 }
 
@@ -414,10 +445,11 @@ qvt_status http2_stream_consume(struct http2_stream *stream, size_t count)
     if (stream->session == NULL || stream->remote_ended || count == 0) {
         return QVT_OK;
     }
+
     int result = nghttp2_session_consume_stream(stream->session->ng, stream->id, count);
-    /* Whether a WINDOW_UPDATE is due is nghttp2's to decide. */
+    /* nghttp2 decides whether a WINDOW_UPDATE is due. */
     if (nghttp2_session_want_write(stream->session->ng)) {
-        http2_session_tell_output(stream->session);
+        http2_session_notify_output(stream->session);
     }
     return http2_session_check(result);
 }

@@ -46,10 +46,17 @@ qvt_status net_address_parse(struct sockaddr_storage *out, const char *text)
     if (colon == NULL || len >= sizeof(host) || !net_address_parse_port(colon + 1, &port)) {
         return QVT_INVALID_ARGUMENT;
     }
+
     memcpy(host, text, len);
     host[len] = '\0';
     memset(out, 0, sizeof(*out));
-    bool parsed = host[0] == '[' ? parse_host6(host, len, port, out) : parse_host4(host, port, out);
+
+    bool parsed;
+    if (host[0] == '[') {
+        parsed = parse_host6(host, len, port, out);
+    } else {
+        parsed = parse_host4(host, port, out);
+    }
     return parsed ? QVT_OK : QVT_INVALID_ARGUMENT;
 }
 

@@ -25,6 +25,7 @@ static void fill_key(uint8_t key[KEY_LEN], const struct sockaddr_storage *peer)
         memcpy(key, address, memcmp(address, mapped, sizeof(mapped)) == 0 ? KEY_LEN : PREFIX_LEN);
         return;
     }
+
     memcpy(key, mapped, sizeof(mapped));
     memcpy(key + sizeof(mapped), &((const struct sockaddr_in *)peer)->sin_addr, KEY_LEN - sizeof(mapped));
 }
@@ -58,6 +59,7 @@ qvt_status net_address_counts_take(struct net_address_counts *addresses, const s
     if (max == 0 || net_address_is_loopback(peer)) {
         return QVT_OK;
     }
+
     struct net_address_count **link = find(addresses, key);
     if (*link == NULL) {
         *link = calloc(1, sizeof(**link));
@@ -66,6 +68,7 @@ qvt_status net_address_counts_take(struct net_address_counts *addresses, const s
         }
         memcpy((*link)->key, key, KEY_LEN);
     }
+
     if ((*link)->open >= max) {
         return QVT_RESOURCE_EXHAUSTED;
     }
@@ -76,9 +79,14 @@ qvt_status net_address_counts_take(struct net_address_counts *addresses, const s
 
 void net_address_counts_give_back(struct net_address_counts *addresses, struct net_address_count *count)
 {
-    if (count == NULL || --count->open > 0) {
+    if (count == NULL) {
         return;
     }
+    count->open--;
+    if (count->open > 0) {
+        return;
+    }
+
     struct net_address_count **link = find(addresses, count->key);
     QVT_ASSERT(*link == count);
     *link = count->next;

@@ -24,7 +24,7 @@ QVT_MUST_CHECK qvt_status net_address_counts_take(struct net_address_counts *add
                                                   const struct sockaddr_storage *peer, uint32_t max,
                                                   struct net_address_count **out);
 
-/* One connection less. NULL is fine. */
+/* Subtracts a closed connection from the count. NULL is fine. */
 void net_address_counts_give_back(struct net_address_counts *addresses, struct net_address_count *count);
 
 #endif

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/secrets.h"
 #include "rpc/net/conn_private.h"
 #include "rpc/net/socket.h"
@@ -126,12 +127,15 @@ static void finish_connect(struct net_conn *conn)
     int error = 0;
     socklen_t len = sizeof(error);
     conn->connecting = false;
+
     qvt_status status = QVT_UNAVAILABLE;
     if (getsockopt(conn->fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 && error == 0) {
         status = make_session(conn);
     }
+
     conn->broken = status != QVT_OK;
     net_conn_update_poll(conn);
+
     if (status == QVT_OK && conn->securing) {
         net_conn_tls_start(conn);
         return;
@@ -159,6 +163,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
         net_conn_lose(conn);
         return;
     }
+
     if ((events & UV_WRITABLE) != 0) {
         net_conn_write_ready(conn);
     }
@@ -167,13 +172,14 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     }
 }
 
-static void note_changes(struct net_conn *conn, int events)
+static void record_poll_changes(struct net_conn *conn, int events)
 {
     const struct net_conn_setup *setup = conn->setup;
     int added = events & ~conn->poll_events;
     if ((added & UV_READABLE) != 0) {
         conn->reading_ms = net_timer_loop_ms(setup->loop->uv);
     }
+
     if ((added & UV_WRITABLE) != 0 && !conn->connecting) {
         /* The loop's time may be that of a turn which has lasted long. */
         conn->wrote_at_ms = net_timer_now_ms();
@@ -190,6 +196,7 @@ void net_conn_update_poll(struct net_conn *conn)
     if (conn->closing || conn->doomed) {
         return;
     }
+
     bool blocked = net_conn_is_blocked(conn);
     if (conn->connecting || (blocked && !conn->broken)) {
         events |= UV_WRITABLE;
@@ -198,12 +205,18 @@ void net_conn_update_poll(struct net_conn *conn)
         !(blocked && http2_session_backlog(conn->session) > conn->setup->max_queued)) {
         events |= UV_READABLE;
     }
+
     if (events == conn->poll_events) {
         return;
     }
-    note_changes(conn, events);
+    record_poll_changes(conn, events);
     conn->poll_events = events;
-    int result = events == 0 ? uv_poll_stop(&conn->poll) : uv_poll_start(&conn->poll, events, on_poll);
+    int result;
+    if (events == 0) {
+        result = uv_poll_stop(&conn->poll);
+    } else {
+        result = uv_poll_start(&conn->poll, events, on_poll);
+    }
     QVT_ASSERT(result == 0);
 }
 
@@ -229,6 +242,7 @@ qvt_status net_conn_accept(struct net_conn *conn, const struct net_conn_setup *s
     if (status == QVT_OK) {
         status = start_poll(conn);
     }
+
     if (status != QVT_OK) {
         http2_session_free(conn->session);
         tls_session_free(conn->tls);
@@ -236,6 +250,7 @@ qvt_status net_conn_accept(struct net_conn *conn, const struct net_conn_setup *s
         close(fd);
         return status;
     }
+
     net_conn_on_output(conn);
     return QVT_OK;
 }
@@ -258,15 +273,20 @@ qvt_status net_conn_connect(struct net_conn *conn, const struct net_conn_setup *
     if (fd < 0) {
         return QVT_UNAVAILABLE;
     }
+
     init(conn, setup, fd, address);
     conn->connecting = true;
     qvt_status status = net_conn_tls_init(conn);
+    if (status == QVT_OK && !net_socket_prepare(fd)) {
+        status = QVT_UNAVAILABLE;
+    }
     if (status == QVT_OK) {
-        status = net_socket_prepare(fd) ? begin_connect(fd, address) : QVT_UNAVAILABLE;
+        status = begin_connect(fd, address);
     }
     if (status == QVT_OK) {
         status = start_poll(conn);
     }
+
     if (status != QVT_OK) {
         tls_session_free(conn->tls);
         close(fd);
@@ -281,7 +301,7 @@ enum {
     PENDING_KEEP = 4096, /* a buffer that grew larger than this is not kept for the next time */
     LONG_READ = 16 * 1024,
     SHORT_READ = 2048,      /* what each connection still gets in a turn whose long reads have brought TURN_BYTES */
-    TURN_BYTES = 256 * 1024 /* sent in one turn: nobody waits long for a connection that takes all it can get */
+    TURN_BYTES = 256 * 1024 /* the bytes of one turn, so that a fast connection cannot delay others for long */
 };
 
 void net_conn_on_output(void *data)
@@ -295,20 +315,21 @@ void net_conn_on_output(void *data)
 /* Whether these first bytes are a request or an answer of HTTP/1.1. That happens if somebody uses the wrong port. */
 static bool is_http1(const struct net_conn *conn, qvt_slice bytes)
 {
-    bool is_client = conn->setup->role == HTTP2_CLIENT;
-    return is_client
-               ? qvt_slice_starts_with(bytes, qvt_slice_text("HTTP/1."))
-               : bytes.len >= 3 && bytes.data[0] >= 'A' && bytes.data[0] <= 'Z' && memcmp(bytes.data, "PRI", 3) != 0;
+    if (conn->setup->role == HTTP2_CLIENT) {
+        return qvt_slice_starts_with(bytes, qvt_slice_text("HTTP/1."));
+    }
+    return bytes.len >= 3 && bytes.data[0] >= 'A' && bytes.data[0] <= 'Z' && memcmp(bytes.data, "PRI", 3) != 0;
 }
 
 void net_conn_receive(struct net_conn *conn, qvt_slice bytes)
 {
-    bool http1 = !conn->heard && is_http1(conn, bytes);
-    conn->heard = true;
+    bool http1 = !conn->has_received && is_http1(conn, bytes);
+    conn->has_received = true;
     if (http1 && conn->setup->role == HTTP2_CLIENT) {
         net_conn_end(conn, QVT_UNAVAILABLE, "the server speaks HTTP/1.1 on this port, not gRPC");
         return;
     }
+
     net_conn_enter(conn);
     qvt_status status = http2_session_receive(conn->session, bytes);
     if (status == QVT_OK && !conn->closing && conn->setup->events->on_received != NULL) {
@@ -318,6 +339,7 @@ void net_conn_receive(struct net_conn *conn, qvt_slice bytes)
     if (conn->closing) {
         return;
     }
+
     /* Sends ready answers now, while their data are still in the processor's cache. After an error, this sends the
      * GOAWAY with the reason before the connection ends. */
     net_conn_flush(conn);
@@ -326,38 +348,41 @@ void net_conn_receive(struct net_conn *conn, qvt_slice bytes)
     }
 }
 
-void net_conn_forget(const struct net_conn *conn, void *received, size_t len)
+void net_conn_wipe_received(const struct net_conn *conn, void *received, size_t len)
 {
     if (conn->setup->loop->pool.holds_secrets) {
         secrets_wipe(received, len);
     }
 }
 
-/* The socket has bytes, or its end. False: no bytes came. */
+/* Reads once from the socket, and handles its bytes or its end. Returns whether bytes came. */
 static bool net_conn_read(struct net_conn *conn)
 {
     struct net_loop *loop = conn->setup->loop;
     char *buffer = loop->read_buffer;
     ssize_t len = recv(conn->fd, buffer, loop->turn_bytes < TURN_BYTES ? NET_READ_CAP : SHORT_READ, 0);
-    loop->turn_bytes += len >= LONG_READ ? (size_t)len : 0;
+    if (len >= LONG_READ) {
+        loop->turn_bytes += (size_t)len;
+    }
+
     if (len > 0) {
         qvt_slice bytes = qvt_slice_make(buffer, (size_t)len);
         conn->bytes_received += bytes.len;
         conn->read_at_ms = net_timer_loop_ms(conn->setup->loop->uv);
         if (conn->tls == NULL) {
             net_conn_receive(conn, bytes);
-            net_conn_forget(conn, buffer, bytes.len);
+            net_conn_wipe_received(conn, buffer, bytes.len);
         } else {
             net_conn_tls_receive(conn, bytes);
         }
+    } else if (len == 0 && conn->bytes_received == TLS_ALERT_BYTES && conn->tls == NULL) {
+        net_conn_end(conn, QVT_UNAVAILABLE, "closed by the peer, which seems to speak TLS");
     } else if (len == 0) {
-        net_conn_end(conn, QVT_UNAVAILABLE,
-                     conn->bytes_received == TLS_ALERT_BYTES && conn->tls == NULL
-                         ? "closed by the peer, which seems to speak TLS"
-                         : "closed by the peer");
+        net_conn_end(conn, QVT_UNAVAILABLE, "closed by the peer");
     } else if (errno != EAGAIN && errno != EINTR) {
         net_conn_end(conn, QVT_UNAVAILABLE, "connection lost");
     }
+
     return len > 0;
 }
 
@@ -370,6 +395,7 @@ void net_conn_lose(struct net_conn *conn)
         conn->lost = true;
         return;
     }
+
     bool more = !conn->decrypting && (is_client || conn->tls != NULL);
     while (more && !conn->broken && !conn->closing) {
         more = net_conn_read(conn) && is_client;
@@ -398,6 +424,7 @@ static ssize_t send_pieces(struct net_conn *conn, struct iovec *pieces, size_t c
     if (sent < 0) {
         return errno == EAGAIN ? 0 : -1;
     }
+
     conn->bytes_sent += (uint64_t)sent;
     conn->wrote_at_ms = net_timer_loop_ms(conn->setup->loop->uv);
     return sent;
@@ -416,13 +443,17 @@ static struct iovec piece_of(qvt_slice bytes)
 /* Sends the pieces after the bytes that wait, and keeps what the socket does not take. */
 static qvt_status send_or_keep(struct net_conn *conn, struct iovec *pieces, size_t count)
 {
-    ssize_t sent = conn->pending.len == 0 ? send_pieces(conn, pieces, count) : 0;
+    ssize_t sent = 0;
+    if (conn->pending.len == 0) {
+        sent = send_pieces(conn, pieces, count);
+    }
     if (sent < 0) {
         return QVT_UNAVAILABLE;
     }
+
     size_t skip = (size_t)sent;
     for (size_t i = 0; i < count; i++) {
-        size_t skipped = skip < pieces[i].iov_len ? skip : pieces[i].iov_len;
+        size_t skipped = min_size(skip, pieces[i].iov_len);
         skip -= skipped;
         QVT_TRY(buf_append(&conn->pending, (const char *)pieces[i].iov_base + skipped, pieces[i].iov_len - skipped));
     }
@@ -437,6 +468,10 @@ qvt_status net_conn_send_bytes(struct net_conn *conn, qvt_slice bytes)
 
 static qvt_status send_output(struct net_conn *conn, const struct http2_output *output)
 {
+    if (conn->tls != NULL) {
+        return net_conn_tls_send(conn, output);
+    }
+
     struct iovec pieces[HTTP2_OUTPUT_PIECES];
     for (size_t i = 0; i < output->count; i++) {
         pieces[i] = piece_of(output->pieces[i].bytes);
@@ -449,20 +484,24 @@ static qvt_status send_batch(struct net_conn *conn, struct http2_output *output,
 {
     *more = false;
     net_conn_enter(conn);
+
     qvt_status status = http2_session_send(conn->session, output);
     if (output->total > 0) {
-        qvt_status sent = conn->tls == NULL ? send_output(conn, output) : net_conn_tls_send(conn, output);
-        status = status == QVT_OK ? sent : status;
+        qvt_status sent = send_output(conn, output);
+        if (status == QVT_OK) {
+            status = sent;
+        }
         *more = status == QVT_OK && conn->pending.len == 0 && http2_session_wants_send(conn->session);
     }
+
     http2_output_clear(output);
     net_conn_leave(conn);
     return status;
 }
 
-/* If the socket is not blocked and the session still has messages, they wait for the peer's window. Notes since
- * when. */
-static void note_window(struct net_conn *conn)
+/* If the socket is not blocked and the session still has messages, they wait for the peer's window. Records when
+ * that wait began. */
+static void record_window_wait(struct net_conn *conn)
 {
     uint64_t sent = http2_session_sent(conn->session);
     bool waits = !net_conn_is_blocked(conn) && http2_session_queued(conn->session) > 0;
@@ -470,6 +509,7 @@ static void note_window(struct net_conn *conn)
     if (waits == waited && (!waits || sent == conn->messages_sent)) {
         return;
     }
+
     conn->messages_sent = sent;
     conn->shut_ms = waits ? net_timer_now_ms() : 0;
     if (waits && !waited && conn->setup->events->on_blocked != NULL) {
@@ -484,6 +524,7 @@ void net_conn_flush(struct net_conn *conn)
         net_conn_close(conn);
         return;
     }
+
     qvt_status status = QVT_OK;
     bool more = conn->pending.len == 0 && !conn->securing && !conn->yielded && !conn->mute;
     const uint64_t sent_before = conn->bytes_sent;
@@ -494,6 +535,7 @@ void net_conn_flush(struct net_conn *conn)
         }
         status = send_batch(conn, &conn->setup->loop->output, &more);
     }
+
     if (conn->closing) {
         return;
     }
@@ -505,7 +547,8 @@ void net_conn_flush(struct net_conn *conn)
         net_conn_end(conn, status, "connection lost");
         return;
     }
-    note_window(conn);
+
+    record_window_wait(conn);
     net_conn_update_poll(conn);
     if (!conn->broken && !conn->closing && conn->pending.len == 0 && http2_session_is_done(conn->session)) {
         net_conn_end(conn, QVT_OK, "session done");
@@ -519,16 +562,19 @@ static void write_pending(struct net_conn *conn)
         net_conn_flush(conn);
         return;
     }
+
     struct iovec rest = {pending->data + conn->pending_sent, pending->len - conn->pending_sent};
     ssize_t sent = send_pieces(conn, &rest, 1);
     if (sent < 0) {
         net_conn_lose(conn);
         return;
     }
+
     conn->pending_sent += (size_t)sent;
     if (conn->pending_sent < pending->len) {
         return;
     }
+
     conn->pending_sent = 0;
     buf_clear(pending);
     if (pending->cap > PENDING_KEEP) {
@@ -544,6 +590,7 @@ static void net_conn_write_ready(struct net_conn *conn)
     bool was_yielded = conn->yielded;
     conn->yielded = false;
     write_pending(conn);
+
     if (was_yielded && !conn->broken && !conn->closing && conn->setup->events->on_turn != NULL) {
         net_conn_enter(conn);
         conn->setup->events->on_turn(conn);

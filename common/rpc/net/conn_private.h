@@ -10,15 +10,15 @@ void net_conn_end(struct net_conn *conn, qvt_status status, const char *reason);
 /* Makes the poll handle wait for what the connection needs now. */
 void net_conn_update_poll(struct net_conn *conn);
 
-/* The socket takes no more bytes. A client still reads what the server sent before. A server reads at most the TLS alert
- * that says why, because its answers would reach nobody. Then the connection ends. */
+/* The socket takes no more bytes. A client still reads what the server sent before. A server reads at most the TLS
+ * alert that says why, because its answers would reach nobody. Then the connection ends. */
 void net_conn_lose(struct net_conn *conn);
 
 /* Hands bytes in clear to the session, and sends what it answers. */
 void net_conn_receive(struct net_conn *conn, qvt_slice bytes);
 
 /* Wipes bytes in clear that were handled, if they may have held a token. */
-void net_conn_forget(const struct net_conn *conn, void *received, size_t len);
+void net_conn_wipe_received(const struct net_conn *conn, void *received, size_t len);
 
 /* Sends the bytes after those that wait, and keeps what the socket does not take. UNAVAILABLE, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status net_conn_send_bytes(struct net_conn *conn, qvt_slice bytes);

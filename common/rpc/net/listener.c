@@ -16,7 +16,7 @@ enum {
     PAUSE_MS = 50
 };
 
-static int accept_one(struct net_listener *listener, struct sockaddr_storage *peer)
+static int accept_socket(struct net_listener *listener, struct sockaddr_storage *peer)
 {
     socklen_t len = sizeof(*peer);
     return accept(listener->fd, (struct sockaddr *)peer, &len);
@@ -32,11 +32,12 @@ static void refuse_one(struct net_listener *listener)
 {
     struct sockaddr_storage peer = {0};
     close(listener->spare_fd);
-    int fd = accept_one(listener, &peer);
+    int fd = accept_socket(listener, &peer);
     if (fd >= 0) {
         close(fd);
     }
     listener->spare_fd = open_spare();
+
     if (fd >= 0 && listener->on_refused != NULL) {
         listener->on_refused(listener, &peer);
     }
@@ -56,10 +57,11 @@ static void on_pause_over(uv_timer_t *handle)
 }
 
 /* Accepts one connection. Returns whether to try another one at once. */
-static bool take_one(struct net_listener *listener)
+static bool accept_next(struct net_listener *listener)
 {
     struct sockaddr_storage peer = {0};
-    int fd = accept_one(listener, &peer);
+    int fd = accept_socket(listener, &peer);
+
     if (fd < 0 && (errno == EMFILE || errno == ENFILE) && listener->spare_fd >= 0) {
         refuse_one(listener);
     } else if (fd < 0) {
@@ -75,6 +77,7 @@ static bool take_one(struct net_listener *listener)
     } else {
         close(fd);
     }
+
     return true;
 }
 
@@ -84,15 +87,24 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     (void)events;
     struct net_listener *listener = handle->data;
     if (listener->spare_fd < 0) {
-        /* None was free when the last one was closed. */
+        /* No descriptor was free when the spare one was last reopened. */
         listener->spare_fd = open_spare();
     }
-    for (int i = 0; i < ACCEPT_BURST && listener->fd >= 0 && take_one(listener); i++) {}
+
+    for (int i = 0; i < ACCEPT_BURST && listener->fd >= 0; i++) {
+        if (!accept_next(listener)) {
+            break;
+        }
+    }
 }
 
 void net_listener_take_waiting(struct net_listener *listener)
 {
-    for (int i = 0; i < BACKLOG && take_one(listener); i++) {}
+    for (int i = 0; i < BACKLOG; i++) {
+        if (!accept_next(listener)) {
+            break;
+        }
+    }
 }
 
 static bool bind_and_listen(int fd, const struct sockaddr_storage *address)
@@ -111,11 +123,13 @@ static bool start(struct net_listener *listener, uv_loop_t *uv)
         return false;
     }
     net_address_format(listener->address, &real);
+
     int result = uv_poll_init(uv, &listener->poll, listener->fd);
     if (result != 0) {
         errno = -result;
         return false;
     }
+
     uv_timer_init(uv, &listener->pause);
     listener->poll.data = listener->pause.data = listener;
     listener->handles_open = 2;
@@ -135,6 +149,7 @@ qvt_status net_listener_open(struct net_listener *listener, uv_loop_t *uv, const
     if (net_address_parse(&address, text) != QVT_OK) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s is not ADDR:PORT with a numeric address", text);
     }
+
     listener->fd = socket(address.ss_family, SOCK_STREAM, 0);
     if (listener->fd < 0) {
         return refuse(error, text);

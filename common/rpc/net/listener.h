@@ -23,13 +23,13 @@ struct net_listener {
     int spare_fd; /* closed for a moment to accept and refuse a connection when no other descriptor is left */
 };
 
-/* Binds and listens. Not OK: nothing is owed; INVALID_ARGUMENT for the text, UNAVAILABLE when the address cannot be
- * had; error (may be NULL) says which and why. */
+/* Binds and listens. INVALID_ARGUMENT if the text is not an address, UNAVAILABLE if the address cannot be bound.
+ * `error` (may be NULL) says why. After an error the caller has nothing to clean up. */
 QVT_MUST_CHECK qvt_status net_listener_open(struct net_listener *listener, uv_loop_t *uv, const char *text,
                                             qvt_error *error);
 
-/* Accepts the clients that have connected already. Call this before net_listener_close to serve them, because the kernel
- * resets those that nobody accepted. */
+/* Accepts the clients that have connected already. Call this before net_listener_close to serve them, because the
+ * kernel resets those that nobody accepted. */
 void net_listener_take_waiting(struct net_listener *listener);
 
 /* Refuses further connections; on_closed runs within a later turn. */

@@ -1,7 +1,7 @@
 /* Looks host names up without blocking a loop, and remembers the last answer for each name.
  *
- * All loops of the process share the look-ups and their answers. A look-up goes on when its caller gives up, so the next
- * caller gets its answer. It runs on a thread of this module. libuv's pool of threads is not used, because the
+ * All loops of the process share the look-ups and their answers. A look-up goes on when its caller gives up, so the
+ * next caller gets its answer. It runs on a thread of this module. libuv's pool of threads is not used, because the
  * application may have filled it, and because a forked child of a process with that pool crashes in exit(). */
 #ifndef QVT_RPC_NET_LOOKUP_H
 #define QVT_RPC_NET_LOOKUP_H

@@ -21,15 +21,18 @@ qvt_status net_loop_new(struct net_loop **out, uv_loop_t *uv)
     if (loop == NULL) {
         return QVT_NO_MEMORY;
     }
+
     loop->uv = uv;
     list_init(&loop->unflushed);
     net_timers_init(&loop->timers, uv);
     http2_pool_init(&loop->pool);
+
     uv_prepare_init(uv, &loop->flush);
     loop->flush.data = loop;
     uv_prepare_start(&loop->flush, on_flush);
     uv_unref((uv_handle_t *)&loop->flush);
     loop->handles_open = 2;
+
     *out = loop;
     return QVT_OK;
 }

@@ -23,8 +23,8 @@ struct net_loop {
     struct net_timers timers;
     uv_prepare_t flush;     /* before the loop sleeps: what a turn produced for a connection goes out in one write */
     struct list unflushed;  /* net_conn.unflushed */
-    uint64_t turn;          /* of the loop: how often it has gone to sleep */
-    size_t turn_bytes;      /* that long reads have brought in this turn */
+    uint64_t turn;          /* counts the loop's iterations: how often it has gone to sleep */
+    size_t turn_bytes;      /* bytes that long reads have brought in this turn */
     struct http2_pool pool; /* for the sessions of all connections */
     int handles_open;
     struct buf tls_out; /* what a TLS session has made; sent at once */

@@ -8,7 +8,7 @@
 /* Makes the socket non-blocking and closed on exec. False when the descriptor is bad. */
 bool net_socket_prepare(int fd);
 
-/* What the kernel knows of the peer of a TCP socket, also if the process has not read it yet. */
+/* What the kernel knows of the peer of a TCP socket, even if the process has not read it yet. */
 struct net_socket_peer {
     bool has_closed;    /* it sends no more, or the connection is broken */
     uint32_t silent_ms; /* since its last bytes arrived */

@@ -3,6 +3,7 @@
 #include <stddef.h>
 
 #include "base/awake.h"
+#include "base/minmax.h"
 
 /* Each thread that runs loops has a clock of its own. */
 static _Thread_local struct awake awake;
@@ -15,9 +16,12 @@ uint64_t net_timer_now_ms(void)
     if (!stands_still) {
         return (uint64_t)now_ms;
     }
+
     int64_t lost_ms = awake.lost;
     uint64_t awake_ms = (uint64_t)awake_time(&awake, now_ms, AWAKE_GAP_MS);
-    resumed_ms = awake.lost != lost_ms ? awake_ms : resumed_ms;
+    if (awake.lost != lost_ms) {
+        resumed_ms = awake_ms;
+    }
     return awake_ms;
 }
 
@@ -25,7 +29,7 @@ uint64_t net_timer_now_ms(void)
 uint64_t net_timer_loop_ms(const uv_loop_t *loop)
 {
     int64_t loop_ms = (int64_t)uv_now(loop) - awake.lost;
-    return loop_ms > (int64_t)resumed_ms ? (uint64_t)loop_ms : resumed_ms;
+    return (uint64_t)later_of(loop_ms, (int64_t)resumed_ms);
 }
 
 void net_timer_stand_still(void)
@@ -41,12 +45,13 @@ static void set_next(struct net_timer *timer, struct net_timer *next)
     }
 }
 
-/* Joins two heaps; either may be NULL. The result's link and next are the caller's to set. */
+/* Joins two heaps; either may be NULL. The caller sets the result's link and next. */
 static struct net_timer *meld(struct net_timer *a, struct net_timer *b)
 {
     if (a == NULL || b == NULL) {
         return a == NULL ? b : a;
     }
+
     struct net_timer *first = b->due_ms < a->due_ms ? b : a;
     struct net_timer *second = first == a ? b : a;
     set_next(second, first->child);
@@ -71,6 +76,7 @@ static struct net_timer *meld_siblings(struct net_timer *siblings)
         pair->next = pairs;
         pairs = pair;
     }
+
     struct net_timer *root = NULL;
     while (pairs != NULL) {
         struct net_timer *pair = pairs;
@@ -97,6 +103,7 @@ static void unlink_timer(struct net_timers *timers, struct net_timer *timer)
     if (timer->next != NULL) {
         timer->next->link = timer->link;
     }
+
     timer->child = NULL;
     timer->next = NULL;
     timer->link = NULL;
@@ -115,6 +122,7 @@ static void on_handle(uv_timer_t *handle)
         unlink_timer(timers, timer);
         timer->on_due(timer);
     }
+
     arm(timers);
 }
 
@@ -127,10 +135,12 @@ static void arm(struct net_timers *timers)
         uv_timer_stop(&timers->handle);
         return;
     }
+
     uint64_t due_ms = timers->root->due_ms;
     if (timers->armed_ms != 0 && timers->armed_ms <= due_ms) {
         return;
     }
+
     timers->armed_ms = due_ms;
     uint64_t loop_ms = net_timer_loop_ms(timers->handle.loop);
     uv_timer_start(&timers->handle, on_handle, due_ms > loop_ms ? due_ms - loop_ms : 0, 0);
@@ -148,6 +158,7 @@ void net_timer_start(struct net_timers *timers, struct net_timer *timer, uint64_
     if (timer->link != NULL) {
         unlink_timer(timers, timer);
     }
+
     uint64_t now_ms = net_timer_now_ms();
     /* The clock's reading is cut to whole milliseconds: one more makes sure that the delay has passed. */
     timer->due_ms = delay_ms < UINT64_MAX - now_ms - 1 ? now_ms + delay_ms + 1 : UINT64_MAX;

@@ -12,7 +12,7 @@
 struct net_timer {
     void (*on_due)(struct net_timer *timer); /* once; the timer is already removed and may be added again or freed */
     uint64_t due_ms;
-    struct net_timer *child; /* of the pairing heap */
+    struct net_timer *child; /* the first child in the pairing heap */
     struct net_timer *next;
     struct net_timer **link; /* what points here; NULL when not added */
 };
@@ -42,8 +42,8 @@ uint64_t net_timer_now_ms(void);
 /* The same clock at the loop's last reading. It makes no system call. */
 uint64_t net_timer_loop_ms(const uv_loop_t *loop);
 
-/* From now on, the clock stands still while the process does not run (base/awake.h). Call it in the thread of the loop, which
- * then reads the clock at least every AWAKE_LOOK_MS. */
+/* From now on, the clock stands still while the process does not run (base/awake.h). Call it in the thread of the loop,
+ * which then reads the clock at least every AWAKE_LOOK_MS. */
 void net_timer_stand_still(void);
 
 #endif

@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/file_stamp.h"
+#include "base/minmax.h"
 #include "base/secrets.h"
 #include "qvt/error.h"
 #include "qvt/slice.h"
@@ -36,7 +37,7 @@ static inline bool tls_source_is_given(const struct tls_source *source)
     return source->pem.len > 0 || (source->file != NULL && source->file[0] != '\0');
 }
 
-/* ---- certificates, keys and authorities from PEM ---- */
+/* ---- certificates, keys and CAs from PEM ---- */
 
 enum { FILE_BYTES_MAX = 4 << 20 };
 
@@ -74,13 +75,13 @@ static qvt_status refuse_empty(qvt_error *error, const char *what, const char *f
 }
 
 /* Wipes and frees content that may be a key. */
-static void forget(struct buf *content)
+static void wipe_and_free(struct buf *content)
 {
     secrets_wipe(content->data, content->len);
     buf_deinit(content);
 }
 
-/* What it is called in errors. */
+/* The source's name in errors. */
 static const char *name_of(const struct tls_source *source)
 {
     return source->pem.len > 0 ? "given as PEM" : source->file;
@@ -95,10 +96,12 @@ static void narrow_utf16(struct buf *text)
     if (!is_little && (text->len < 2 || data[0] != 0xfe || data[1] != 0xff)) {
         return;
     }
+
     for (size_t i = 2; i + 1 < text->len; i += 2) {
         uint8_t low = data[is_little ? i : i + 1], high = data[is_little ? i + 1 : i];
         data[len++] = high == 0 ? low : '?';
     }
+
     secrets_wipe(data + len, text->len - len);
     text->len = len;
 }
@@ -110,6 +113,7 @@ static qvt_status read_stream(struct buf *out, FILE *stream, const char *what, c
     if (buf_reserve(out, FILE_BYTES_MAX + 1) != QVT_OK) {
         return no_memory(error);
     }
+
     out->len = fread(out->data, 1, FILE_BYTES_MAX + 1, stream);
     if (ferror(stream)) {
         return refuse_reading(error, what, file);
@@ -118,6 +122,7 @@ static qvt_status read_stream(struct buf *out, FILE *stream, const char *what, c
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "TLS %s %s is over %d bytes", what, file,
                              FILE_BYTES_MAX);
     }
+
     narrow_utf16(out);
     return QVT_OK;
 }
@@ -125,16 +130,21 @@ static qvt_status read_stream(struct buf *out, FILE *stream, const char *what, c
 static qvt_status read_source(struct buf *out, const char *what, const struct tls_source *source, qvt_error *error)
 {
     if (source->pem.len > 0) {
-        return buf_append_slice(out, source->pem) == QVT_OK ? QVT_OK : no_memory(error);
+        if (buf_append_slice(out, source->pem) != QVT_OK) {
+            return no_memory(error);
+        }
+        return QVT_OK;
     }
+
     FILE *stream = fopen(source->file, "re");
     if (stream == NULL) {
         return refuse_reading(error, what, source->file);
     }
+
     qvt_status status = read_stream(out, stream, what, source->file, error);
     (void)fclose(stream);
     if (status != QVT_OK) {
-        forget(out);
+        wipe_and_free(out);
     }
     return status;
 }
@@ -149,13 +159,18 @@ static qvt_status read_chain(struct chain *out, const struct tls_source *source,
     struct buf content = BUF_INIT;
     const char *file = name_of(source);
     QVT_TRY(read_source(&content, "certificate file", source, error));
+
     gnutls_datum_t datum = datum_of(&content);
     int code = gnutls_x509_crt_list_import2(&out->certificates, &out->count, &datum, GNUTLS_X509_FMT_PEM, 0);
     buf_deinit(&content);
+
     if (code == GNUTLS_E_NO_CERTIFICATE_FOUND || (code >= 0 && out->count == 0)) {
         return refuse_empty(error, "certificate file", file, "certificate");
     }
-    return code < 0 ? refuse(error, "certificate file", file, code) : QVT_OK;
+    if (code < 0) {
+        return refuse(error, "certificate file", file, code);
+    }
+    return QVT_OK;
 }
 
 static qvt_status read_key(gnutls_x509_privkey_t key, const struct tls_source *source, qvt_error *error)
@@ -163,9 +178,11 @@ static qvt_status read_key(gnutls_x509_privkey_t key, const struct tls_source *s
     struct buf content = BUF_INIT;
     const char *file = name_of(source);
     QVT_TRY(read_source(&content, "key file", source, error));
+
     gnutls_datum_t datum = datum_of(&content);
     int code = gnutls_x509_privkey_import2(key, &datum, GNUTLS_X509_FMT_PEM, NULL, 0);
-    forget(&content);
+    wipe_and_free(&content);
+
     if (code == GNUTLS_E_DECRYPTION_FAILED) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "TLS key file %s is protected by a password", file);
     }
@@ -176,15 +193,17 @@ static qvt_status read_key(gnutls_x509_privkey_t key, const struct tls_source *s
         return no_memory(error);
     }
     /* GnuTLS has the same errors for a damaged key and for one on a curve that it does not know. */
-    return code < 0 ? qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                                    "TLS key file %s: the key is damaged or of an unknown kind (%s); " USABLE_KEYS,
-                                    file, gnutls_strerror(code))
-                    : QVT_OK;
+    if (code < 0) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                             "TLS key file %s: the key is damaged or of an unknown kind (%s); " USABLE_KEYS, file,
+                             gnutls_strerror(code));
+    }
+    return QVT_OK;
 }
 
-static qvt_status give(gnutls_certificate_credentials_t credentials, const struct chain *chain,
-                       const struct tls_source *certificate_source, const struct tls_source *key_source,
-                       qvt_error *error)
+static qvt_status set_chain_and_key(gnutls_certificate_credentials_t credentials, const struct chain *chain,
+                                    const struct tls_source *certificate_source, const struct tls_source *key_source,
+                                    qvt_error *error)
 {
     const char *certificate_file = name_of(certificate_source);
     const char *key_file = name_of(key_source);
@@ -193,6 +212,7 @@ static qvt_status give(gnutls_certificate_credentials_t credentials, const struc
     if (code < 0) {
         return refuse(error, "key file", key_file, code);
     }
+
     qvt_status status = read_key(key, key_source, error);
     if (status == QVT_OK) {
         code = gnutls_certificate_set_x509_key(credentials, chain->certificates, (int)chain->count, key);
@@ -204,6 +224,7 @@ static qvt_status give(gnutls_certificate_credentials_t credentials, const struc
             status = refuse(error, "certificate file", certificate_file, code);
         }
     }
+
     gnutls_x509_privkey_deinit(key);
     return status;
 }
@@ -219,11 +240,13 @@ static qvt_status try_certificate(const qvt_rpc_tls *tls, gnutls_x509_crt_t cert
     if (code == GNUTLS_E_MEMORY_ERROR) {
         return no_memory(error);
     }
+
     unsigned bits = 0, usage = 0;
     if (gnutls_x509_crt_get_key_usage(certificate, &usage, NULL) >= 0 && (usage & GNUTLS_KEY_DIGITAL_SIGNATURE) == 0) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
                              "TLS certificate file %s lacks the key usage digitalSignature", file);
     }
+
     int algorithm = gnutls_x509_crt_get_pk_algorithm(certificate, &bits);
     const char *name = algorithm < 0 ? NULL : gnutls_pk_algorithm_get_name((gnutls_pk_algorithm_t)algorithm);
     return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
@@ -231,18 +254,20 @@ static qvt_status try_certificate(const qvt_rpc_tls *tls, gnutls_x509_crt_t cert
                          name == NULL ? "unknown" : name, bits);
 }
 
-/* Gives the credentials a certificate chain and its key, and notes when the first certificate ends. INVALID_ARGUMENT
- * (error says which source and why; may be NULL), NO_MEMORY. */
-static qvt_status tls_files_certificate(qvt_rpc_tls *tls, const struct tls_source *certificate,
-                                        const struct tls_source *key, qvt_error *error)
+/* Gives the credentials a certificate chain and its key, and records when the first certificate expires.
+ * INVALID_ARGUMENT (error says which source and why; may be NULL), NO_MEMORY. */
+static qvt_status load_certificate(qvt_rpc_tls *tls, const struct tls_source *certificate, const struct tls_source *key,
+                                   qvt_error *error)
 {
     struct chain chain = {NULL, 0};
     QVT_TRY(read_chain(&chain, certificate, error));
+
     tls->expires_at = (int64_t)gnutls_x509_crt_get_expiration_time(chain.certificates[0]);
-    qvt_status status = give(tls->certificate, &chain, certificate, key, error);
+    qvt_status status = set_chain_and_key(tls->certificate, &chain, certificate, key, error);
     if (status == QVT_OK) {
         status = try_certificate(tls, chain.certificates[0], name_of(certificate), error);
     }
+
     for (unsigned i = 0; i < chain.count; i++) {
         gnutls_x509_crt_deinit(chain.certificates[i]);
     }
@@ -250,20 +275,25 @@ static qvt_status tls_files_certificate(qvt_rpc_tls *tls, const struct tls_sourc
     return status;
 }
 
-/* Makes the credentials trust the authorities in the source. As above. */
-static qvt_status tls_files_authorities(gnutls_certificate_credentials_t credentials, const struct tls_source *source,
-                                        qvt_error *error)
+/* Makes the credentials trust the CAs in the source. The errors are those of load_certificate. */
+static qvt_status load_cas(gnutls_certificate_credentials_t credentials, const struct tls_source *source,
+                           qvt_error *error)
 {
     struct buf content = BUF_INIT;
     const char *file = name_of(source);
     QVT_TRY(read_source(&content, "authority file", source, error));
+
     gnutls_datum_t datum = datum_of(&content);
     int count = gnutls_certificate_set_x509_trust_mem(credentials, &datum, GNUTLS_X509_FMT_PEM);
     buf_deinit(&content);
+
     if (count == 0 || count == GNUTLS_E_NO_CERTIFICATE_FOUND) {
         return refuse_empty(error, "authority file", file, "certificate");
     }
-    return count < 0 ? refuse(error, "authority file", file, count) : QVT_OK;
+    if (count < 0) {
+        return refuse(error, "authority file", file, count);
+    }
+    return QVT_OK;
 }
 
 /* ---- credentials ---- */
@@ -278,7 +308,7 @@ static const char priorities[] =
     "+SIGN-RSA-PSS-SHA256:+SIGN-RSA-PSS-SHA384:+SIGN-RSA-PSS-SHA512:+SIGN-RSA-SHA256:+SIGN-RSA-SHA384:+SIGN-RSA-SHA512:"
     "+CTYPE-X509:%SERVER_PRECEDENCE";
 
-static qvt_status failed(qvt_error *error, int code)
+static qvt_status setup_error(qvt_error *error, int code)
 {
     if (code == GNUTLS_E_MEMORY_ERROR) {
         return no_memory(error);
@@ -287,23 +317,26 @@ static qvt_status failed(qvt_error *error, int code)
     return QVT_INTERNAL;
 }
 
-static qvt_status make(qvt_rpc_tls **out, bool is_server, qvt_error *error)
+static qvt_status new_credentials(qvt_rpc_tls **out, bool is_server, qvt_error *error)
 {
     qvt_rpc_tls *tls = calloc(1, sizeof(*tls));
     if (tls == NULL) {
         return no_memory(error);
     }
+
     atomic_init(&tls->references, 1);
     tls->is_server = is_server;
     tls->expires_at = -1;
+
     int code = gnutls_certificate_allocate_credentials(&tls->certificate);
     if (code >= 0) {
         code = gnutls_priority_init(&tls->priority, priorities, NULL);
     }
     if (code < 0) {
         qvt_rpc_tls_unref(tls);
-        return failed(error, code);
+        return setup_error(error, code);
     }
+
     gnutls_certificate_set_verify_function(tls->certificate, tls_verify_peer);
     *out = tls;
     return QVT_OK;
@@ -315,6 +348,7 @@ static qvt_status fill_server(qvt_rpc_tls *tls, const qvt_rpc_tls_server_options
     const struct tls_source key = {options->key_file, options->key_pem};
     const struct tls_source authority = {options->client_authority_file, options->client_authority_pem};
     tls->client_auth = options->client_auth;
+
     if (!tls_source_is_given(&certificate) || !tls_source_is_given(&key)) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "TLS needs a certificate file and a key file");
     }
@@ -322,21 +356,30 @@ static qvt_status fill_server(qvt_rpc_tls *tls, const qvt_rpc_tls_server_options
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
                              "TLS client certificates need the file of the authorities that sign them");
     }
-    QVT_TRY(tls_files_certificate(tls, &certificate, &key, error));
+
+    QVT_TRY(load_certificate(tls, &certificate, &key, error));
     if (options->client_auth != QVT_RPC_TLS_CLIENT_AUTH_OFF) {
-        QVT_TRY(tls_files_authorities(tls->certificate, &authority, error));
+        QVT_TRY(load_cas(tls->certificate, &authority, error));
     }
+
     int code = gnutls_session_ticket_key_generate(&tls->ticket_key);
-    return code < 0 ? failed(error, code) : QVT_OK;
+    if (code < 0) {
+        return setup_error(error, code);
+    }
+    return QVT_OK;
 }
 
-static qvt_status trust(qvt_rpc_tls *tls, const struct tls_source *authority, qvt_error *error)
+static qvt_status load_trusted_cas(qvt_rpc_tls *tls, const struct tls_source *authority, qvt_error *error)
 {
     if (tls_source_is_given(authority)) {
-        return tls_files_authorities(tls->certificate, authority, error);
+        return load_cas(tls->certificate, authority, error);
     }
+
     int count = gnutls_certificate_set_x509_system_trust(tls->certificate);
-    return count < 0 && count != GNUTLS_E_UNIMPLEMENTED_FEATURE ? failed(error, count) : QVT_OK;
+    if (count < 0 && count != GNUTLS_E_UNIMPLEMENTED_FEATURE) {
+        return setup_error(error, count);
+    }
+    return QVT_OK;
 }
 
 static uint64_t stamp_files(const qvt_rpc_tls *tls)
@@ -350,10 +393,15 @@ static qvt_status remember_files(qvt_rpc_tls *tls, const qvt_rpc_tls_client_opti
     bool has_pem =
         options->authority_pem.data != NULL || options->certificate_pem.data != NULL || options->key_pem.data != NULL;
     for (size_t i = 0; i < TLS_FILES && !has_pem; i++) {
-        if (files[i] != NULL && files[i][0] != '\0' && (tls->files[i] = file_stamp_keep_path(files[i])) == NULL) {
+        if (files[i] == NULL || files[i][0] == '\0') {
+            continue;
+        }
+        tls->files[i] = file_stamp_keep_path(files[i]);
+        if (tls->files[i] == NULL) {
             return no_memory(error);
         }
     }
+
     tls->stamp = stamp_files(tls);
     return QVT_OK;
 }
@@ -367,14 +415,18 @@ static qvt_status fill_client(qvt_rpc_tls *tls, const qvt_rpc_tls_client_options
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
                              "TLS needs a certificate file and its key file, or neither");
     }
+
     QVT_TRY(remember_files(tls, options, error));
-    QVT_TRY(trust(tls, &authority, error));
+    QVT_TRY(load_trusted_cas(tls, &authority, error));
     if (tls_source_is_given(&certificate)) {
-        QVT_TRY(tls_files_certificate(tls, &certificate, &key, error));
+        QVT_TRY(load_certificate(tls, &certificate, &key, error));
     }
+
     if (options->server_name != NULL && options->server_name[0] != '\0') {
         tls->server_name = strdup(options->server_name);
-        return tls->server_name == NULL ? no_memory(error) : QVT_OK;
+        if (tls->server_name == NULL) {
+            return no_memory(error);
+        }
     }
     return QVT_OK;
 }
@@ -393,8 +445,8 @@ qvt_status qvt_rpc_tls_new_server(qvt_rpc_tls **out, const qvt_rpc_tls_server_op
 {
     qvt_rpc_tls *tls = NULL;
     qvt_rpc_tls_server_options all = QVT_RPC_TLS_SERVER_OPTIONS_INIT;
-    memcpy(&all, options, options->size < sizeof(all) ? options->size : sizeof(all));
-    QVT_TRY(make(&tls, true, error));
+    memcpy(&all, options, min_size(options->size, sizeof(all)));
+    QVT_TRY(new_credentials(&tls, true, error));
     return finish(out, tls, fill_server(tls, &all, error));
 }
 
@@ -403,9 +455,9 @@ qvt_status qvt_rpc_tls_new_client(qvt_rpc_tls **out, const qvt_rpc_tls_client_op
     qvt_rpc_tls *tls = NULL;
     qvt_rpc_tls_client_options all = QVT_RPC_TLS_CLIENT_OPTIONS_INIT;
     if (options != NULL) {
-        memcpy(&all, options, options->size < sizeof(all) ? options->size : sizeof(all));
+        memcpy(&all, options, min_size(options->size, sizeof(all)));
     }
-    QVT_TRY(make(&tls, false, error));
+    QVT_TRY(new_credentials(&tls, false, error));
     return finish(out, tls, fill_client(tls, &all, error));
 }
 
@@ -415,12 +467,14 @@ void tls_credentials_renew(qvt_rpc_tls **tls, const struct log *log)
     if (old == NULL || stamp_files(old) == old->stamp) {
         return;
     }
+
     qvt_error error;
     qvt_rpc_tls_client_options options = QVT_RPC_TLS_CLIENT_OPTIONS_INIT;
     options.authority_file = old->files[TLS_AUTHORITY_FILE];
     options.certificate_file = old->files[TLS_CERTIFICATE_FILE];
     options.key_file = old->files[TLS_KEY_FILE];
     options.server_name = old->server_name;
+
     if (qvt_rpc_tls_new_client(tls, &options, &error) == QVT_OK) {
         qvt_rpc_tls_unref(old);
     } else {
@@ -439,6 +493,7 @@ void qvt_rpc_tls_unref(qvt_rpc_tls *tls)
     if (tls == NULL || atomic_fetch_sub(&tls->references, 1) > 1) {
         return;
     }
+
     if (tls->ticket_key.data != NULL) {
         gnutls_memset(tls->ticket_key.data, 0, tls->ticket_key.size);
         gnutls_free(tls->ticket_key.data);
@@ -449,6 +504,7 @@ void qvt_rpc_tls_unref(qvt_rpc_tls *tls)
     if (tls->certificate != NULL) {
         gnutls_certificate_free_credentials(tls->certificate);
     }
+
     for (size_t i = 0; i < TLS_FILES; i++) {
         free(tls->files[i]);
     }

@@ -57,7 +57,10 @@ static qvt_status add_common_name(struct buf *text, gnutls_x509_crt_t certificat
     char name[NAME_BYTES_MAX];
     size_t len = sizeof(name);
     int code = gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len);
-    return code >= 0 && is_plain(name, len) ? add(text, name, len) : buf_append_byte(text, '\0');
+    if (code >= 0 && is_plain(name, len)) {
+        return add(text, name, len);
+    }
+    return buf_append_byte(text, '\0');
 }
 
 static qvt_status add_alternatives(struct buf *text, size_t *count, gnutls_x509_crt_t certificate,
@@ -92,6 +95,7 @@ static qvt_status pack(qvt_rpc_peer_names **out, const struct collected *collect
     if (block == NULL) {
         return QVT_NO_MEMORY;
     }
+
     char *text = (char *)&block->pointers[count];
     memcpy(text, collected->text.data, collected->text.len);
     block->names = (qvt_rpc_peer_names){text, block->pointers, collected->dns_count,
@@ -100,6 +104,7 @@ static qvt_status pack(qvt_rpc_peer_names **out, const struct collected *collect
         text += strlen(text) + 1;
         block->pointers[i] = text;
     }
+
     *out = &block->names;
     return QVT_OK;
 }
@@ -112,10 +117,12 @@ qvt_status tls_names_of_peer(qvt_rpc_peer_names **out, gnutls_session_t session)
     if (certificate == NULL) {
         return QVT_OK;
     }
+
     qvt_status status = collect(&collected, certificate);
     if (status == QVT_OK) {
         status = pack(out, &collected);
     }
+
     buf_deinit(&collected.text);
     gnutls_x509_crt_deinit(certificate);
     return status;

@@ -18,6 +18,7 @@
 #include <sys/uio.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/secrets.h"
 #include "rpc/net/tls_verify.h"
 
@@ -27,11 +28,12 @@ enum { CONTENT_ALERT = 21, CONTENT_HANDSHAKE = 22 };
 static ssize_t pull(gnutls_transport_ptr_t pointer, void *bytes, size_t size)
 {
     struct tls_session *session = pointer;
-    size_t len = session->in.len < size ? session->in.len : size;
+    size_t len = min_size(session->in.len, size);
     if (len == 0) {
         gnutls_transport_set_errno(session->gnutls, EAGAIN);
         return -1;
     }
+
     memcpy(bytes, session->in.data, len);
     session->in.data += len;
     session->in.len -= len;
@@ -45,8 +47,8 @@ static int pull_timeout(gnutls_transport_ptr_t pointer, unsigned wait_ms)
     return session->in.len > 0 ? 1 : 0;
 }
 
-/* Takes all bytes, because GnuTLS must not wait for a socket that it cannot see. A lack of memory is noted for
- * later. */
+/* Accepts all bytes, because GnuTLS must not wait for a socket that it cannot see. A lack of memory is recorded, and
+ * `leave` returns it. */
 static ssize_t push(gnutls_transport_ptr_t pointer, const giovec_t *pieces, int count)
 {
     struct tls_session *session = pointer;
@@ -74,6 +76,7 @@ static int set_alpn(struct tls_session *session)
     if (session->protocol == TLS_NAMELESS) {
         return 0;
     }
+
     if (session->protocol == TLS_HTTP1) {
         name = (gnutls_datum_t){http1, sizeof(http1) - 1};
     }
@@ -89,10 +92,12 @@ static int set_side(struct tls_session *session)
         gnutls_certificate_server_set_request(session->gnutls, requests[credentials->client_auth]);
         return gnutls_session_ticket_enable_server(session->gnutls, &credentials->ticket_key);
     }
+
     /* RFC 6066 §3: addresses are not sent. */
-    return is_address(session->host)
-               ? 0
-               : gnutls_server_name_set(session->gnutls, GNUTLS_NAME_DNS, session->host, strlen(session->host));
+    if (is_address(session->host)) {
+        return 0;
+    }
+    return gnutls_server_name_set(session->gnutls, GNUTLS_NAME_DNS, session->host, strlen(session->host));
 }
 
 static int set_up(struct tls_session *session)
@@ -106,11 +111,13 @@ static int set_up(struct tls_session *session)
         session->gnutls = NULL;
         return code;
     }
+
     gnutls_session_set_ptr(session->gnutls, session);
     gnutls_transport_set_ptr(session->gnutls, session);
     gnutls_transport_set_pull_function(session->gnutls, pull);
     gnutls_transport_set_pull_timeout_function(session->gnutls, pull_timeout);
     gnutls_transport_set_vec_push_function(session->gnutls, push);
+
     code = gnutls_priority_set(session->gnutls, credentials->priority);
     if (code >= 0) {
         code = gnutls_credentials_set(session->gnutls, GNUTLS_CRD_CERTIFICATE, credentials->certificate);
@@ -118,7 +125,10 @@ static int set_up(struct tls_session *session)
     if (code >= 0) {
         code = set_alpn(session);
     }
-    return code < 0 ? code : set_side(session);
+    if (code < 0) {
+        return code;
+    }
+    return set_side(session);
 }
 
 qvt_status tls_session_new(struct tls_session **out, qvt_rpc_tls *credentials, enum tls_protocol protocol,
@@ -128,17 +138,20 @@ qvt_status tls_session_new(struct tls_session **out, qvt_rpc_tls *credentials, e
     if (session == NULL) {
         return QVT_NO_MEMORY;
     }
+
     session->credentials = qvt_rpc_tls_ref(credentials);
     session->protocol = protocol;
     if (!credentials->is_server) {
         (void)snprintf(session->host, sizeof(session->host), "%s",
                        credentials->server_name != NULL ? credentials->server_name : host);
     }
+
     int code = set_up(session);
     if (code < 0) {
         tls_session_free(session);
         return code == GNUTLS_E_MEMORY_ERROR ? QVT_NO_MEMORY : QVT_INTERNAL;
     }
+
     *out = session;
     return QVT_OK;
 }
@@ -185,7 +198,7 @@ static qvt_status fail(struct tls_session *session, int code)
 
 /* Whether to call GnuTLS again. It also returns AGAIN after a record without data, such as a ticket, although the
  * next record has arrived. */
-static bool is_passing(const struct tls_session *session, int code)
+static bool should_retry(const struct tls_session *session, int code)
 {
     return code == GNUTLS_E_INTERRUPTED || code == GNUTLS_E_WARNING_ALERT_RECEIVED ||
            (code == GNUTLS_E_AGAIN && session->in.len > 0);
@@ -210,16 +223,18 @@ static qvt_status check_handshake(struct tls_session *session)
             return fail(session, code);
         }
     }
+
     session->open = true;
     return QVT_OK;
 }
 
 /* A peer that speaks something else is told apart from one that speaks TLS badly. */
-static qvt_status check_first(struct tls_session *session)
+static qvt_status check_first_byte(struct tls_session *session)
 {
     if (session->begun || session->in.len == 0) {
         return QVT_OK;
     }
+
     session->begun = true;
     if (session->in.data[0] == CONTENT_HANDSHAKE || session->in.data[0] == CONTENT_ALERT) {
         return QVT_OK;
@@ -230,15 +245,20 @@ static qvt_status check_first(struct tls_session *session)
 
 static qvt_status handshake(struct tls_session *session)
 {
-    QVT_TRY(check_first(session));
+    QVT_TRY(check_first_byte(session));
+
     int code = 0;
     do {
         code = gnutls_handshake(session->gnutls);
-    } while (code < 0 && is_passing(session, code));
+    } while (code < 0 && should_retry(session, code));
+
     if (code == GNUTLS_E_AGAIN) {
         return QVT_OK;
     }
-    return code < 0 ? fail(session, code) : check_handshake(session);
+    if (code < 0) {
+        return fail(session, code);
+    }
+    return check_handshake(session);
 }
 
 qvt_status tls_session_handshake(struct tls_session *session, qvt_slice *bytes, struct buf *out)
@@ -268,7 +288,8 @@ static qvt_status read_record(struct tls_session *session, void *plain, size_t *
     ssize_t got = 0;
     do {
         got = gnutls_record_recv_packet(session->gnutls, &packet);
-    } while (got < 0 && is_passing(session, (int)got));
+    } while (got < 0 && should_retry(session, (int)got));
+
     if (got == GNUTLS_E_AGAIN) {
         return QVT_OK;
     }
@@ -279,6 +300,7 @@ static qvt_status read_record(struct tls_session *session, void *plain, size_t *
     if (got < 0) {
         return fail(session, (int)got);
     }
+
     *len = take_packet(packet, plain);
     return QVT_OK;
 }
@@ -291,12 +313,14 @@ qvt_status tls_session_read(struct tls_session *session, qvt_slice *bytes, void 
     size_t total = 0;
     size_t got = 1;
     qvt_status status = QVT_OK;
+
     enter(session, *bytes, out);
     while (status == QVT_OK && got > 0 && cap - total >= TLS_RECORD_BYTES) {
         got = 0;
         status = read_record(session, (char *)plain + total, &got);
         total += got;
     }
+
     /* Returns the bytes that came before the end or error. The next read meets the end again. */
     *len = total;
     return leave(session, bytes, total > 0 ? QVT_OK : status);
@@ -307,15 +331,17 @@ qvt_status tls_session_write(struct tls_session *session, qvt_slice plain, struc
     QVT_ASSERT(session->open);
     qvt_slice none = qvt_slice_make(NULL, 0);
     enter(session, none, out);
+
     while (plain.len > 0 && !session->no_memory) {
         ssize_t sent = gnutls_record_send(session->gnutls, plain.data, plain.len);
-        if (sent < 0 && !is_passing(session, (int)sent)) {
-            return leave(session, &none,
-                         tls_failure_set(session, (int)sent) == QVT_NO_MEMORY ? QVT_NO_MEMORY : QVT_INTERNAL);
+        if (sent < 0 && !should_retry(session, (int)sent)) {
+            qvt_status status = tls_failure_set(session, (int)sent);
+            return leave(session, &none, status == QVT_NO_MEMORY ? QVT_NO_MEMORY : QVT_INTERNAL);
         }
         size_t len = sent < 0 ? 0 : (size_t)sent;
         plain = qvt_slice_make(plain.data + len, plain.len - len);
     }
+
     return leave(session, &none, QVT_OK);
 }
 

@@ -16,10 +16,10 @@
 enum {
     TLS_FAILURE_MAX = 400,
     TLS_HOST_MAX = 256,
-    TLS_RECORD_BYTES = 16 * 1024 /* of plain text, at most (RFC 8446 §5.1) */
+    TLS_RECORD_BYTES = 16 * 1024 /* the most plain text in a record (RFC 8446 §5.1) */
 };
 
-/* What is spoken inside. */
+/* The protocol inside TLS. */
 enum tls_protocol {
     TLS_HTTP2,   /* must be agreed on by ALPN */
     TLS_HTTP1,   /* refused only when the peer offers others and not this */
@@ -36,14 +36,14 @@ struct tls_session {
     char failure[TLS_FAILURE_MAX];    /* why a function failed, for a person; "" before */
     bool begun;                       /* the peer's first byte has come */
     bool no_memory;                   /* out could not grow */
-    gnutls_alert_description_t alert; /* that tells the peer of a bad certificate; 0: the error's own */
+    gnutls_alert_description_t alert; /* sent to a peer with a bad certificate; 0: GnuTLS chooses by the error */
     qvt_slice in;
     struct buf *out;
     char host[TLS_HOST_MAX]; /* client: whom the server's certificate must name */
 };
 
-/* Takes a reference of the credentials, whose kind is the session's. host: client, "localhost" or "127.0.0.1" or "::1";
- * server: NULL. NO_MEMORY, INTERNAL. */
+/* Takes a reference to the credentials, which decide whether this is a client or a server. A client gives a host
+ * such as "localhost", "127.0.0.1" or "::1", and a server gives NULL. NO_MEMORY, INTERNAL. */
 QVT_MUST_CHECK qvt_status tls_session_new(struct tls_session **out, qvt_rpc_tls *credentials,
                                           enum tls_protocol protocol, const char *host);
 
@@ -51,17 +51,17 @@ QVT_MUST_CHECK qvt_status tls_session_new(struct tls_session **out, qvt_rpc_tls 
 void tls_session_free(struct tls_session *session);
 
 /* Goes on with the handshake when bytes have come; a client begins it with none. *bytes becomes what is left once the
- * session is open. UNAUTHENTICATED: one side does not accept the other's certificate; FAILED_PRECONDITION: other failures;
- * NO_MEMORY. */
+ * session is open. UNAUTHENTICATED: one side does not accept the other's certificate; FAILED_PRECONDITION: other
+ * failures; NO_MEMORY. */
 QVT_MUST_CHECK qvt_status tls_session_handshake(struct tls_session *session, qvt_slice *bytes, struct buf *out);
 
 /* Decrypts into plain, which has room for cap bytes, TLS_RECORD_BYTES at least. Call it once the session is open, and
- * again until *len is 0. UNAVAILABLE: the peer has closed the session; UNAUTHENTICATED, FAILED_PRECONDITION, NO_MEMORY as
- * above. */
+ * again until *len is 0. UNAVAILABLE: the peer has closed the session; UNAUTHENTICATED, FAILED_PRECONDITION, NO_MEMORY
+ * as above. */
 QVT_MUST_CHECK qvt_status tls_session_read(struct tls_session *session, qvt_slice *bytes, void *plain, size_t cap,
                                            size_t *len, struct buf *out);
 
-/* Encrypts. Once it is open. NO_MEMORY, INTERNAL. */
+/* Encrypts. The session must be open. NO_MEMORY, INTERNAL. */
 QVT_MUST_CHECK qvt_status tls_session_write(struct tls_session *session, qvt_slice plain, struct buf *out);
 
 /* Tells the peer that nothing follows, if possible. */

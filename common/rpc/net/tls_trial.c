@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/minmax.h"
 
 /* The bytes that one side has sent to the other. */
 struct pipe {
@@ -25,11 +26,12 @@ static ssize_t pull(gnutls_transport_ptr_t pointer, void *bytes, size_t size)
 {
     struct pipe *pipe = pointer;
     size_t left = pipe->bytes.len - pipe->taken;
-    size_t len = left < size ? left : size;
+    size_t len = min_size(left, size);
     if (len == 0) {
         errno = EAGAIN;
         return -1;
     }
+
     memcpy(bytes, pipe->bytes.data + pipe->taken, len);
     pipe->taken += len;
     return (ssize_t)len;
@@ -49,13 +51,18 @@ static int open_side(gnutls_session_t *out, unsigned side, const qvt_rpc_tls *cr
         *out = NULL;
         return code;
     }
+
     gnutls_transport_set_ptr2(*out, from, to);
     gnutls_transport_set_pull_function(*out, pull);
     gnutls_transport_set_push_function(*out, push);
     gnutls_handshake_set_timeout(*out, 0);
     gnutls_session_set_verify_function(*out, accept_peer);
+
     code = gnutls_priority_set(*out, credentials->priority);
-    return code < 0 ? code : gnutls_credentials_set(*out, GNUTLS_CRD_CERTIFICATE, credentials->certificate);
+    if (code < 0) {
+        return code;
+    }
+    return gnutls_credentials_set(*out, GNUTLS_CRD_CERTIFICATE, credentials->certificate);
 }
 
 /* The client ends only after it has checked the server's signature. A handshake has three round trips at most. */
@@ -75,6 +82,7 @@ int tls_trial_run(const qvt_rpc_tls *credentials)
 {
     struct pipe to_server = {BUF_INIT, 0}, to_client = {BUF_INIT, 0};
     gnutls_session_t client = NULL, server = NULL;
+
     int code = open_side(&client, GNUTLS_CLIENT, credentials, &to_client, &to_server);
     if (code >= 0) {
         code = open_side(&server, GNUTLS_SERVER, credentials, &to_server, &to_client);
@@ -82,6 +90,7 @@ int tls_trial_run(const qvt_rpc_tls *credentials)
     if (code >= 0) {
         code = shake_hands(client, server);
     }
+
     gnutls_deinit(client);
     gnutls_deinit(server);
     buf_deinit(&to_server.bytes);

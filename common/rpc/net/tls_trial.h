@@ -4,8 +4,8 @@
 
 #include "rpc/net/tls_credentials.h"
 
-/* Returns 0 or the error of GnuTLS. It does not check who signed the certificate, nor its dates and names. It works for the
- * credentials of a client too, because both sides sign with the same algorithms. */
+/* Returns 0 or the error of GnuTLS. It does not check who signed the certificate, nor its dates and names. It works for
+ * the credentials of a client too, because both sides sign with the same algorithms. */
 int tls_trial_run(const qvt_rpc_tls *credentials);
 
 #endif

@@ -13,6 +13,7 @@
 #include <gnutls/x509.h>
 
 #include "base/buf.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "rpc/net/tls_names.h"
 #include "rpc/net/tls_session.h"
@@ -33,11 +34,12 @@ static int refuse(struct tls_session *session, gnutls_alert_description_t alert,
     va_start(arguments, format);
     (void)utf8_vformat(session->failure + len, sizeof(session->failure) - (size_t)len, format, arguments);
     va_end(arguments);
+
     session->alert = alert;
     return GNUTLS_E_CERTIFICATE_ERROR;
 }
 
-static int refuse_authority(struct tls_session *session, gnutls_x509_crt_t certificate)
+static int refuse_unknown_ca(struct tls_session *session, gnutls_x509_crt_t certificate)
 {
     char issuer[ISSUER_BYTES_MAX];
     size_t size = sizeof(issuer);
@@ -62,6 +64,7 @@ static void list_names(char *out, size_t size, gnutls_x509_crt_t certificate)
 {
     size_t used = 0;
     out[0] = '\0';
+
     for (unsigned i = 0, shown = 0; shown < NAMES_SHOWN; i++) {
         char name[NAME_BYTES_MAX];
         size_t len = sizeof(name);
@@ -71,10 +74,11 @@ static void list_names(char *out, size_t size, gnutls_x509_crt_t certificate)
         }
         if (kind == GNUTLS_SAN_DNSNAME && used < size) {
             int written = snprintf(out + used, size - used, "%s%.*s", shown == 0 ? "" : ", ", (int)len, name);
-            used += written < 0 ? 0 : (size_t)written;
+            used += (size_t)max_int(written, 0);
             shown++;
         }
     }
+
     size_t len = size;
     if (used == 0 && gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, 0, 0, out, &len) < 0) {
         (void)snprintf(out, size, "nobody");
@@ -103,20 +107,27 @@ static int refuse_other(struct tls_session *session, unsigned verdict)
 static int judge(struct tls_session *session, gnutls_x509_crt_t certificate, unsigned verdict)
 {
     if ((verdict & GNUTLS_CERT_SIGNER_NOT_FOUND) != 0) {
-        return refuse_authority(session, certificate);
+        return refuse_unknown_ca(session, certificate);
     }
+
     if ((verdict & GNUTLS_CERT_NOT_ACTIVATED) != 0) {
         time_t begin = gnutls_x509_crt_get_activation_time(certificate);
-        return begin > time(NULL) ? refuse_time(session, "is not valid before", begin)
-                                  : refuse(session, GNUTLS_A_CERTIFICATE_EXPIRED,
-                                           "was signed by an authority whose own is not valid yet");
+        if (begin > time(NULL)) {
+            return refuse_time(session, "is not valid before", begin);
+        }
+        return refuse(session, GNUTLS_A_CERTIFICATE_EXPIRED,
+                      "was signed by an authority whose own certificate is not valid yet");
     }
+
     if ((verdict & GNUTLS_CERT_EXPIRED) != 0) {
         time_t end = gnutls_x509_crt_get_expiration_time(certificate);
-        return end < time(NULL)
-                   ? refuse_time(session, "expired at", end)
-                   : refuse(session, GNUTLS_A_CERTIFICATE_EXPIRED, "was signed by an authority whose own has expired");
+        if (end < time(NULL)) {
+            return refuse_time(session, "expired at", end);
+        }
+        return refuse(session, GNUTLS_A_CERTIFICATE_EXPIRED,
+                      "was signed by an authority whose own certificate has expired");
     }
+
     if ((verdict & GNUTLS_CERT_UNEXPECTED_OWNER) != 0) {
         return refuse_name(session, certificate);
     }
@@ -139,6 +150,7 @@ static int refuse_absent(struct tls_session *session)
     if (credentials->is_server && credentials->client_auth != QVT_RPC_TLS_CLIENT_AUTH_REQUIRE) {
         return 0;
     }
+
     (void)snprintf(session->failure, sizeof(session->failure), "the %s showed no certificate",
                    credentials->is_server ? "client" : "server");
     session->alert = GNUTLS_A_CERTIFICATE_REQUIRED;
@@ -154,6 +166,7 @@ int tls_verify_peer(gnutls_session_t gnutls)
         text_data(GNUTLS_DT_KEY_PURPOSE_OID, is_server ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER),
         text_data(GNUTLS_DT_DNS_HOSTNAME, session->host),
     };
+
     unsigned shown = 0;
     if (gnutls_certificate_get_peers(gnutls, &shown) == NULL || shown == 0) {
         return refuse_absent(session);
@@ -162,26 +175,29 @@ int tls_verify_peer(gnutls_session_t gnutls)
     if (certificate == NULL) {
         return refuse(session, GNUTLS_A_BAD_CERTIFICATE, "cannot be read");
     }
+
     int code = gnutls_certificate_verify_peers(gnutls, data, is_server ? 1 : 2, &verdict);
     if (code < 0) {
         code = refuse(session, GNUTLS_A_BAD_CERTIFICATE, "%s", gnutls_strerror(code));
     } else if (verdict != 0) {
         code = judge(session, certificate, verdict);
     }
+
     gnutls_x509_crt_deinit(certificate);
-    return code < 0 ? code : 0;
+    return min_int(code, 0);
 }
 
 /* ---- other failures ---- */
 
-static void say(struct tls_session *session, const char *format, ...) QVT_PRINTF(2, 3);
+static void set_failure(struct tls_session *session, const char *format, ...) QVT_PRINTF(2, 3);
 
 /* The text follows "the client ". The first reason counts. */
-static void say(struct tls_session *session, const char *format, ...)
+static void set_failure(struct tls_session *session, const char *format, ...)
 {
     if (session->failure[0] != '\0') {
         return;
     }
+
     int len = snprintf(session->failure, sizeof(session->failure), "the %s ",
                        session->credentials->is_server ? "client" : "server");
     va_list arguments;
@@ -201,53 +217,58 @@ static qvt_status set_alert(struct tls_session *session)
 {
     gnutls_alert_description_t alert = gnutls_alert_get(session->gnutls);
     const char *name = gnutls_alert_get_name(alert);
+
     if (alert == GNUTLS_A_NO_APPLICATION_PROTOCOL) {
         return tls_failure_protocol(session);
     }
     if (alert == GNUTLS_A_CERTIFICATE_REQUIRED) {
-        say(session, "requires a certificate of ours, and none was given");
+        set_failure(session, "requires a certificate of ours, and none was given");
         return QVT_UNAUTHENTICATED;
     }
     if (alert == GNUTLS_A_PROTOCOL_VERSION) {
-        say(session, "speaks no TLS version of ours (1.2 or 1.3)");
+        set_failure(session, "speaks no TLS version of ours (1.2 or 1.3)");
         return QVT_FAILED_PRECONDITION;
     }
+
     bool certificate = is_about_certificate(alert);
-    say(session, "%s (%s)", certificate ? "does not accept our certificate" : "ended the TLS session",
-        name == NULL ? "unknown alert" : name);
+    set_failure(session, "%s (%s)", certificate ? "does not accept our certificate" : "ended the TLS session",
+                name == NULL ? "unknown alert" : name);
     return certificate ? QVT_UNAUTHENTICATED : QVT_FAILED_PRECONDITION;
 }
 
 qvt_status tls_failure_set(struct tls_session *session, int code)
 {
     switch (code) {
-    case GNUTLS_E_MEMORY_ERROR: say(session, "could not be served: out of memory"); return QVT_NO_MEMORY;
+    case GNUTLS_E_MEMORY_ERROR: set_failure(session, "could not be served: out of memory"); return QVT_NO_MEMORY;
     case GNUTLS_E_FATAL_ALERT_RECEIVED: return set_alert(session);
     case GNUTLS_E_CERTIFICATE_ERROR:
     case GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR:
-        say(session, "showed a certificate that is not good");
+        set_failure(session, "showed a certificate that is not good");
         return QVT_UNAUTHENTICATED;
     case GNUTLS_E_NO_CERTIFICATE_FOUND:
-    case GNUTLS_E_CERTIFICATE_REQUIRED: say(session, "showed no certificate"); return QVT_UNAUTHENTICATED;
+    case GNUTLS_E_CERTIFICATE_REQUIRED: set_failure(session, "showed no certificate"); return QVT_UNAUTHENTICATED;
     case GNUTLS_E_NO_APPLICATION_PROTOCOL: return tls_failure_protocol(session);
     case GNUTLS_E_UNSUPPORTED_VERSION_PACKET:
-        say(session, "speaks no TLS version of ours (1.2 or 1.3)");
+        set_failure(session, "speaks no TLS version of ours (1.2 or 1.3)");
         return QVT_FAILED_PRECONDITION;
     case GNUTLS_E_REHANDSHAKE:
-        say(session, "wants to renegotiate"); /* RFC 9113 §9.2.1 */
+        set_failure(session, "wants to renegotiate"); /* RFC 9113 §9.2.1 */
         return QVT_FAILED_PRECONDITION;
-    default: say(session, "and we could not agree on TLS: %s", gnutls_strerror(code)); return QVT_FAILED_PRECONDITION;
+    default:
+        set_failure(session, "and we could not agree on TLS: %s", gnutls_strerror(code));
+        return QVT_FAILED_PRECONDITION;
     }
 }
 
 qvt_status tls_failure_plain(struct tls_session *session)
 {
-    say(session, "speaks plain text, not TLS");
+    set_failure(session, "speaks plain text, not TLS");
     return QVT_FAILED_PRECONDITION;
 }
 
 qvt_status tls_failure_protocol(struct tls_session *session)
 {
-    say(session, "does not offer %s", session->protocol == TLS_HTTP2 ? "HTTP/2 (ALPN h2)" : "HTTP/1.1 (ALPN http/1.1)");
+    set_failure(session, "does not offer %s",
+                session->protocol == TLS_HTTP2 ? "HTTP/2 (ALPN h2)" : "HTTP/1.1 (ALPN http/1.1)");
     return QVT_FAILED_PRECONDITION;
 }

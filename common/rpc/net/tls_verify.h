@@ -6,8 +6,8 @@
 
 #include "rpc/net/tls_session.h"
 
-/* The verify callback of all credentials, for a session whose pointer is its struct tls_session. The library does not call
- * it when a session is resumed. 0, or GNUTLS_E_CERTIFICATE_ERROR with the session's failure and alert set. */
+/* The verify callback of all credentials, for a session whose pointer is its struct tls_session. The library does not
+ * call it when a session is resumed. 0, or GNUTLS_E_CERTIFICATE_ERROR with the session's failure and alert set. */
 int tls_verify_peer(gnutls_session_t gnutls);
 
 /* Describes the error code of GnuTLS in session->failure, unless that has a reason already. Returns the status for

@@ -16,7 +16,7 @@
 enum { NAME_FIELD = DESCRIPTOR_PROTO_FIELD_NAME };
 
 /* The next field with that number; false: no more. */
-static bool next(qvt_slice *rest, uint32_t number, struct wire_field *out)
+static bool next_field(qvt_slice *rest, uint32_t number, struct wire_field *out)
 {
     while (wire_next(rest, out)) {
         if (out->number == number) {
@@ -27,13 +27,14 @@ static bool next(qvt_slice *rest, uint32_t number, struct wire_field *out)
 }
 
 /* The first field with that number as bytes, else "". */
-static qvt_slice first(qvt_slice message, uint32_t number)
+static qvt_slice first_bytes(qvt_slice message, uint32_t number)
 {
     struct wire_field field;
-    return next(&message, number, &field) ? field.bytes : qvt_slice_make(NULL, 0);
+    return next_field(&message, number, &field) ? field.bytes : qvt_slice_make(NULL, 0);
 }
 
-/* "a.b" and "a" give "b"; false when the name is no part in front of the symbol. */
+/* Removes the name and a dot from the front of the symbol: "a.b" and "a" give "b". Returns false if the symbol does
+ * not begin with them. */
 static bool skip_part(qvt_slice *symbol, qvt_slice name)
 {
     if (symbol->len <= name.len || !qvt_slice_starts_with(*symbol, name) || symbol->data[name.len] != '.') {
@@ -47,8 +48,8 @@ static bool skip_part(qvt_slice *symbol, qvt_slice name)
 static bool has_child(qvt_slice parent, uint32_t number, qvt_slice name)
 {
     struct wire_field child;
-    while (next(&parent, number, &child)) {
-        if (qvt_slice_equal(first(child.bytes, NAME_FIELD), name)) {
+    while (next_field(&parent, number, &child)) {
+        if (qvt_slice_equal(first_bytes(child.bytes, NAME_FIELD), name)) {
             return true;
         }
     }
@@ -62,7 +63,8 @@ static bool has_enum(qvt_slice parent, uint32_t number, qvt_slice symbol)
     if (has_child(parent, number, symbol)) {
         return true;
     }
-    while (next(&parent, number, &child)) {
+
+    while (next_field(&parent, number, &child)) {
         if (has_child(child.bytes, ENUM_DESCRIPTOR_PROTO_FIELD_VALUE, symbol)) {
             return true;
         }
@@ -73,9 +75,9 @@ static bool has_enum(qvt_slice parent, uint32_t number, qvt_slice symbol)
 static bool has_method(qvt_slice file, qvt_slice symbol)
 {
     struct wire_field service;
-    while (next(&file, FILE_DESCRIPTOR_PROTO_FIELD_SERVICE, &service)) {
+    while (next_field(&file, FILE_DESCRIPTOR_PROTO_FIELD_SERVICE, &service)) {
         qvt_slice inner = symbol;
-        if (skip_part(&inner, first(service.bytes, NAME_FIELD)) &&
+        if (skip_part(&inner, first_bytes(service.bytes, NAME_FIELD)) &&
             has_child(service.bytes, SERVICE_DESCRIPTOR_PROTO_FIELD_METHOD, inner)) {
             return true;
         }
@@ -83,16 +85,18 @@ static bool has_method(qvt_slice file, qvt_slice symbol)
     return false;
 }
 
-/* Whether a message in the parent has this name or declares it inside. only_messages: fields and others do not count. */
+/* Whether a message in the parent has this name or declares it inside. only_messages: fields and others do not
+ * count. */
 static bool has_in_message(qvt_slice parent, uint32_t number, qvt_slice symbol, bool only_messages)
 {
     struct wire_field child;
-    while (next(&parent, number, &child)) {
-        qvt_slice name = first(child.bytes, NAME_FIELD);
+    while (next_field(&parent, number, &child)) {
+        qvt_slice name = first_bytes(child.bytes, NAME_FIELD);
         qvt_slice inner = symbol;
         if (qvt_slice_equal(name, symbol)) {
             return true;
         }
+
         if (!skip_part(&inner, name)) {
             continue;
         }
@@ -130,7 +134,7 @@ bool symbols_declares_message(qvt_slice file, qvt_slice symbol)
 bool symbols_next_import(qvt_slice *rest, qvt_slice *name)
 {
     struct wire_field field;
-    bool found = next(rest, FILE_DESCRIPTOR_PROTO_FIELD_DEPENDENCY, &field);
+    bool found = next_field(rest, FILE_DESCRIPTOR_PROTO_FIELD_DEPENDENCY, &field);
     *name = found ? field.bytes : qvt_slice_make(NULL, 0);
     return found;
 }
@@ -138,24 +142,29 @@ bool symbols_next_import(qvt_slice *rest, qvt_slice *name)
 bool symbols_next_service(qvt_slice *rest, qvt_slice *name)
 {
     struct wire_field field;
-    bool found = next(rest, FILE_DESCRIPTOR_PROTO_FIELD_SERVICE, &field);
-    *name = found ? first(field.bytes, NAME_FIELD) : qvt_slice_make(NULL, 0);
-    return found;
+    if (!next_field(rest, FILE_DESCRIPTOR_PROTO_FIELD_SERVICE, &field)) {
+        *name = qvt_slice_make(NULL, 0);
+        return false;
+    }
+
+    *name = first_bytes(field.bytes, NAME_FIELD);
+    return true;
 }
 
 qvt_slice symbols_package(qvt_slice file)
 {
-    return first(file, FILE_DESCRIPTOR_PROTO_FIELD_PACKAGE);
+    return first_bytes(file, FILE_DESCRIPTOR_PROTO_FIELD_PACKAGE);
 }
 
-static bool tell_extension(qvt_slice extension, bool (*on_extension)(void *data, qvt_slice extendee, int32_t number),
-                           void *data)
+static bool visit_extension(qvt_slice extension, bool (*on_extension)(void *data, qvt_slice extendee, int32_t number),
+                            void *data)
 {
     struct wire_field number;
-    qvt_slice extendee = first(extension, FIELD_DESCRIPTOR_PROTO_FIELD_EXTENDEE);
-    if (!next(&extension, FIELD_DESCRIPTOR_PROTO_FIELD_NUMBER, &number)) {
+    qvt_slice extendee = first_bytes(extension, FIELD_DESCRIPTOR_PROTO_FIELD_EXTENDEE);
+    if (!next_field(&extension, FIELD_DESCRIPTOR_PROTO_FIELD_NUMBER, &number)) {
         return true;
     }
+
     /* Written with a dot in front: ".package.Type". */
     if (extendee.len > 0 && extendee.data[0] == '.') {
         extendee = qvt_slice_make(extendee.data + 1, extendee.len - 1);
@@ -168,7 +177,7 @@ static bool each_extension(qvt_slice parent, uint32_t extensions, uint32_t messa
 {
     struct wire_field child;
     while (wire_next(&parent, &child)) {
-        if (child.number == extensions && !tell_extension(child.bytes, on_extension, data)) {
+        if (child.number == extensions && !visit_extension(child.bytes, on_extension, data)) {
             return false;
         }
         if (child.number == messages && !each_extension(child.bytes, DESCRIPTOR_PROTO_FIELD_EXTENSION,
@@ -208,6 +217,7 @@ static qvt_status push(const qvt_rpc_descriptor ***list, size_t *count, size_t *
         *list = grown;
         *cap = larger;
     }
+
     (*list)[(*count)++] = file;
     return QVT_OK;
 }
@@ -233,6 +243,7 @@ qvt_status files_add(struct files *files, const qvt_rpc_descriptor_set *set)
     if (status != QVT_OK || set->count == 0) {
         return status;
     }
+
     const qvt_rpc_descriptor *root = files_by_name(files, qvt_slice_text(set->files[0].name));
     if (is_in(files->roots, files->root_count, root)) {
         return QVT_OK;
@@ -320,6 +331,7 @@ size_t files_with_imports(const struct files *files, const qvt_rpc_descriptor *f
 {
     size_t count = 0;
     out[count++] = file;
+
     for (size_t i = 0; i < count; i++) {
         qvt_slice rest = files_bytes(out[i]);
         qvt_slice name;

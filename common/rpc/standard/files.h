@@ -1,4 +1,4 @@
-/* The proto files that reflection tells: looked up by name, by symbol and by extension. */
+/* The proto files that reflection serves. They are looked up by name, by symbol and by extension. */
 #ifndef QVT_RPC_STANDARD_FILES_H
 #define QVT_RPC_STANDARD_FILES_H
 
@@ -13,7 +13,7 @@ struct files {
     const qvt_rpc_descriptor **all;
     size_t count;
     size_t cap;
-    const qvt_rpc_descriptor **roots; /* whose services are listed */
+    const qvt_rpc_descriptor **roots; /* the files whose services are listed */
     size_t root_count;
     size_t root_cap;
 };
@@ -28,13 +28,14 @@ const qvt_rpc_descriptor *files_by_name(const struct files *files, qvt_slice nam
 const qvt_rpc_descriptor *files_by_symbol(const struct files *files, qvt_slice symbol);
 const qvt_rpc_descriptor *files_by_extension(const struct files *files, qvt_slice extendee, int32_t number);
 
-/* Whether one of them declares this message. */
+/* Whether one of the files declares this message. */
 bool files_have_message(const struct files *files, qvt_slice name);
 
-/* The file and everything it imports, the file first, into out, which has room for files->count; returns how many. */
+/* Writes the file, and then everything that it imports, to `out`. `out` has room for files->count entries. Returns
+ * how many it wrote. */
 size_t files_with_imports(const struct files *files, const qvt_rpc_descriptor *file, const qvt_rpc_descriptor **out);
 
-/* The numbers of the message's extensions, into out up to room of them; returns how many there are. */
+/* Writes at most `room` numbers of the message's extensions to `out`. Returns how many extensions there are. */
 size_t files_extension_numbers(const struct files *files, qvt_slice extendee, int32_t *out, size_t room);
 
 static inline qvt_slice files_bytes(const qvt_rpc_descriptor *file)
@@ -60,8 +61,8 @@ bool symbols_next_service(qvt_slice *rest, qvt_slice *name);
 /* "" when the file has none. */
 qvt_slice symbols_package(qvt_slice file);
 
-/* Calls on_extension for each extension that the file declares, also inside messages; extendee is a full name. Stops and
- * returns false when on_extension does. */
+/* Calls on_extension for each extension that the file declares, also inside messages; extendee is a full name. Stops
+ * and returns false when on_extension does. */
 bool symbols_each_extension(qvt_slice file, bool (*on_extension)(void *data, qvt_slice extendee, int32_t number),
                             void *data);
 

@@ -1,5 +1,5 @@
-/* The application sets few statuses, but clients may open many watches. So a watch lives in the memory of its call, also
- * when it asks for a name that nobody has set. */
+/* The application sets few statuses, but clients may open many watches. So a watch lives in the memory of its call,
+ * even if it asks for a name that nobody has set. */
 #include "qvt/rpc/health.h"
 
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 typedef Grpc__Health__V1__HealthCheckRequest request_message;
 typedef Grpc__Health__V1__HealthCheckResponse response_message;
 
-enum { SERVICE_UNKNOWN = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVICE_UNKNOWN, TOLD_NOTHING = -1 };
+enum { SERVICE_UNKNOWN = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVICE_UNKNOWN, NOTHING_SENT = -1 };
 
 #define IS_AS_IN_PROTO(name)                                                                                           \
     ((int)QVT_RPC_HEALTH_##name == GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__##name)
@@ -22,7 +22,7 @@ _Static_assert(IS_AS_IN_PROTO(UNKNOWN) && IS_AS_IN_PROTO(SERVING) && IS_AS_IN_PR
 struct qvt_rpc_health {
     struct list services;
     struct list watches;
-    struct list marker; /* of the round of tell_all */
+    struct list marker; /* marks the end of notify_watches's round through `watches` */
     bool is_shut_down;
     grpc_health_v1_health_service served;
 };
@@ -33,12 +33,12 @@ struct service {
     char name[];
 };
 
-/* Life: from on_request to finish; lives in the call's memory. */
+/* A watch lives in the call's memory, from on_request until the call is finished. */
 struct watch {
     struct list node;
     qvt_rpc_server_call *call;
     const char *name;
-    int told; /* what was sent last */
+    int last_sent; /* a status, or NOTHING_SENT */
 };
 
 static struct service *find_service(const qvt_rpc_health *health, const char *name)
@@ -73,6 +73,7 @@ static void check(void *self, qvt_rpc_unary *unary, const request_message *reque
         qvt_rpc_unary_fail(unary, &error);
         return;
     }
+
     response_message response;
     fill(&response, status);
     qvt_rpc_unary_reply_message(unary, &response.base);
@@ -90,17 +91,18 @@ static qvt_status send_status(struct watch *watch, int status)
 {
     response_message response;
     fill(&response, status);
-    watch->told = status;
+    watch->last_sent = status;
     return qvt_rpc_server_call_send_message(watch->call, &response.base);
 }
 
 /* A slow client gets only the newest status, once it has read the last one: on_drain comes back here. */
-static void tell(const qvt_rpc_health *health, struct watch *watch)
+static void notify_watch(const qvt_rpc_health *health, struct watch *watch)
 {
     int status = status_of(health, watch->name);
-    if (status == watch->told || qvt_rpc_server_call_queued(watch->call) > 0) {
+    if (status == watch->last_sent || qvt_rpc_server_call_queued(watch->call) > 0) {
         return;
     }
+
     qvt_status sent = send_status(watch, status);
     if (sent != QVT_OK && sent != QVT_CANCELLED) {
         end_watch(watch, sent, "no memory to tell the status");
@@ -109,14 +111,14 @@ static void tell(const qvt_rpc_health *health, struct watch *watch)
 
 /* Sending to a watch may end its connection, and so remove other watches from the list. Each step therefore moves
  * the first watch to the back, until the marker is first. */
-static void tell_all(qvt_rpc_health *health)
+static void notify_watches(qvt_rpc_health *health)
 {
     list_push_back(&health->watches, &health->marker);
     while (health->watches.next != &health->marker) {
         struct watch *watch = LIST_ENTRY(health->watches.next, struct watch, node);
         list_remove(&watch->node);
         list_push_back(&health->watches, &watch->node);
-        tell(health, watch);
+        notify_watch(health, watch);
     }
     list_remove(&health->marker);
 }
@@ -131,10 +133,12 @@ static void begin_watch(void *self, qvt_rpc_server_call *call, const request_mes
         qvt_rpc_server_call_finish(call, &error);
         return;
     }
-    *watch = (struct watch){.call = call, .name = request->service, .told = TOLD_NOTHING};
+
+    *watch = (struct watch){.call = call, .name = request->service, .last_sent = NOTHING_SENT};
     list_push_back(&health->watches, &watch->node);
     qvt_rpc_server_call_set_context(call, watch);
-    tell(health, watch);
+
+    notify_watch(health, watch);
     if (health->is_shut_down) {
         qvt_rpc_health_shutdown(health);
     }
@@ -144,7 +148,7 @@ static void drain_watch(void *self, qvt_rpc_server_call *call)
 {
     struct watch *watch = qvt_rpc_server_call_context(call);
     if (watch != NULL) {
-        tell(self, watch);
+        notify_watch(self, watch);
     }
 }
 
@@ -167,14 +171,17 @@ qvt_status qvt_rpc_health_new(qvt_rpc_health **out)
     if (health == NULL) {
         return QVT_NO_MEMORY;
     }
+
     list_init(&health->services);
     list_init(&health->watches);
     health->served = (grpc_health_v1_health_service){&handlers, health};
+
     qvt_status status = qvt_rpc_health_set(health, "", QVT_RPC_HEALTH_SERVING);
     if (status != QVT_OK) {
         free(health);
         return status;
     }
+
     *out = health;
     return QVT_OK;
 }
@@ -213,6 +220,7 @@ qvt_status qvt_rpc_health_set(qvt_rpc_health *health, const char *service, qvt_r
     if (health->is_shut_down) {
         return QVT_OK;
     }
+
     struct service *found = find_service(health, service);
     if (found == NULL) {
         found = add_service(health, service);
@@ -220,8 +228,9 @@ qvt_status qvt_rpc_health_set(qvt_rpc_health *health, const char *service, qvt_r
     if (found == NULL) {
         return QVT_NO_MEMORY;
     }
+
     found->status = (int)status;
-    tell_all(health);
+    notify_watches(health);
     return QVT_OK;
 }
 
@@ -231,7 +240,7 @@ void qvt_rpc_health_clear(qvt_rpc_health *health, const char *service)
     if (found != NULL) {
         list_remove(&found->node);
         free(found);
-        tell_all(health);
+        notify_watches(health);
     }
 }
 
@@ -241,10 +250,11 @@ void qvt_rpc_health_shutdown(qvt_rpc_health *health)
     for (struct list *at = health->services.next; at != &health->services; at = at->next) {
         LIST_ENTRY(at, struct service, node)->status = QVT_RPC_HEALTH_NOT_SERVING;
     }
+
     while (!list_is_empty(&health->watches)) {
         struct watch *watch = LIST_ENTRY(health->watches.next, struct watch, node);
         int status = status_of(health, watch->name);
-        if (status != watch->told) {
+        if (status != watch->last_sent) {
             (void)!send_status(watch, status); /* without memory, the client gets only the end */
         }
         end_watch(watch, QVT_UNAVAILABLE, "the server shuts down");

@@ -36,18 +36,21 @@ static void refuse(struct answer *answer, qvt_status status, const char *rule, c
     answer->response.error_response = &answer->refusal;
 }
 
-static qvt_status tell_file(struct answer *answer, const struct files *files, const qvt_rpc_descriptor *file)
+static qvt_status answer_with_file(struct answer *answer, const struct files *files, const qvt_rpc_descriptor *file)
 {
-    const qvt_rpc_descriptor **told = arena_alloc(&answer->arena, files->count * sizeof(const qvt_rpc_descriptor *));
+    const qvt_rpc_descriptor **with_imports =
+        arena_alloc(&answer->arena, files->count * sizeof(const qvt_rpc_descriptor *));
     ProtobufCBinaryData *bytes = arena_alloc(&answer->arena, files->count * sizeof(*bytes));
-    if (told == NULL || bytes == NULL) {
+    if (with_imports == NULL || bytes == NULL) {
         return QVT_NO_MEMORY;
     }
-    size_t count = files_with_imports(files, file, told);
+
+    size_t count = files_with_imports(files, file, with_imports);
     for (size_t i = 0; i < count; i++) {
         /* protobuf-c's type is not const, but packing only reads. */
-        bytes[i] = (ProtobufCBinaryData){told[i]->len, (uint8_t *)(uintptr_t)told[i]->data};
+        bytes[i] = (ProtobufCBinaryData){with_imports[i]->len, (uint8_t *)(uintptr_t)with_imports[i]->data};
     }
+
     grpc__reflection__v1__file_descriptor_response__init(&answer->found);
     answer->found.n_file_descriptor_proto = count;
     answer->found.file_descriptor_proto = bytes;
@@ -57,27 +60,29 @@ static qvt_status tell_file(struct answer *answer, const struct files *files, co
     return QVT_OK;
 }
 
-static qvt_status tell_file_of(struct answer *answer, const struct files *files, const qvt_rpc_descriptor *file,
-                               const char *rule, const char *asked)
+static qvt_status answer_with_file_or_refuse(struct answer *answer, const struct files *files,
+                                             const qvt_rpc_descriptor *file, const char *rule, const char *asked)
 {
     if (file == NULL) {
         refuse(answer, QVT_NOT_FOUND, rule, asked);
         return QVT_OK;
     }
-    return tell_file(answer, files, file);
+    return answer_with_file(answer, files, file);
 }
 
-static qvt_status tell_extension_numbers(struct answer *answer, const struct files *files, char *type)
+static qvt_status answer_with_extension_numbers(struct answer *answer, const struct files *files, char *type)
 {
     if (!files_have_message(files, qvt_slice_text(type))) {
         refuse(answer, QVT_NOT_FOUND, "no message is called", type);
         return QVT_OK;
     }
+
     size_t count = files_extension_numbers(files, qvt_slice_text(type), NULL, 0);
     int32_t *numbers = arena_alloc(&answer->arena, count * sizeof(*numbers) + 1);
     if (numbers == NULL) {
         return QVT_NO_MEMORY;
     }
+
     grpc__reflection__v1__extension_number_response__init(&answer->numbers);
     answer->numbers.base_type_name = type;
     answer->numbers.n_extension_number = files_extension_numbers(files, qvt_slice_text(type), numbers, count);
@@ -125,6 +130,7 @@ static qvt_status add_services(struct answer *answer, const qvt_rpc_descriptor *
         if (service == NULL || text == NULL) {
             return QVT_NO_MEMORY;
         }
+
         grpc__reflection__v1__service_response__init(service);
         service->name = text;
         answer->services.service[answer->services.n_service++] = service;
@@ -132,7 +138,7 @@ static qvt_status add_services(struct answer *answer, const qvt_rpc_descriptor *
     return QVT_OK;
 }
 
-static qvt_status tell_services(struct answer *answer, const struct files *files)
+static qvt_status answer_with_services(struct answer *answer, const struct files *files)
 {
     grpc__reflection__v1__list_service_response__init(&answer->services);
     answer->services.service =
@@ -140,9 +146,11 @@ static qvt_status tell_services(struct answer *answer, const struct files *files
     if (answer->services.service == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < files->root_count; i++) {
         QVT_TRY(add_services(answer, files->roots[i]));
     }
+
     answer->response.message_response_case =
         GRPC__REFLECTION__V1__SERVER_REFLECTION_RESPONSE__MESSAGE_RESPONSE_LIST_SERVICES_RESPONSE;
     answer->response.list_services_response = &answer->services;
@@ -155,20 +163,22 @@ static qvt_status fill(struct answer *answer, const struct files *files, const a
     qvt_slice type;
     switch (request->message_request_case) {
     case GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_FILE_BY_FILENAME:
-        return tell_file_of(answer, files, files_by_name(files, qvt_slice_text(request->file_by_filename)),
-                            "no file is called", request->file_by_filename);
+        return answer_with_file_or_refuse(answer, files,
+                                          files_by_name(files, qvt_slice_text(request->file_by_filename)),
+                                          "no file is called", request->file_by_filename);
     case GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_FILE_CONTAINING_SYMBOL:
-        return tell_file_of(answer, files, files_by_symbol(files, qvt_slice_text(request->file_containing_symbol)),
-                            "no symbol is called", request->file_containing_symbol);
+        return answer_with_file_or_refuse(answer, files,
+                                          files_by_symbol(files, qvt_slice_text(request->file_containing_symbol)),
+                                          "no symbol is called", request->file_containing_symbol);
     case GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_FILE_CONTAINING_EXTENSION:
         extension = request->file_containing_extension;
         type = qvt_slice_text(extension->containing_type);
-        return tell_file_of(answer, files, files_by_extension(files, type, extension->extension_number),
-                            "no such extension of", extension->containing_type);
+        return answer_with_file_or_refuse(answer, files, files_by_extension(files, type, extension->extension_number),
+                                          "no such extension of", extension->containing_type);
     case GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_ALL_EXTENSION_NUMBERS_OF_TYPE:
-        return tell_extension_numbers(answer, files, request->all_extension_numbers_of_type);
+        return answer_with_extension_numbers(answer, files, request->all_extension_numbers_of_type);
     case GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_LIST_SERVICES:
-        return tell_services(answer, files);
+        return answer_with_services(answer, files);
     default:
         refuse(answer, QVT_INVALID_ARGUMENT, "nothing known is asked for of the host", answer->response.valid_host);
         return QVT_OK;
@@ -196,7 +206,7 @@ struct qvt_rpc_reflection {
 };
 
 /* A decoded message is one block. */
-static void *take_block(void *data, size_t size)
+static void *alloc_block(void *data, size_t size)
 {
     void **block = data;
     *block = malloc(size);
@@ -211,12 +221,13 @@ static void answer_one(const qvt_rpc_reflection *reflection, qvt_rpc_server_call
         status = qvt_rpc_server_call_send_message(call, &answer.response.base);
     }
     answer_deinit(&answer);
+
     if (status != QVT_OK && status != QVT_CANCELLED) {
         qvt_error error;
         (void)qvt_error_set(&error, status, NULL, "no memory for the answer");
         qvt_rpc_server_call_finish(call, &error);
     } else if (qvt_rpc_server_call_queued(call) > 0) {
-        /* An answer is far larger than its request: one at a time. */
+        /* An answer is far larger than its request, so the next request waits until this answer is sent. */
         qvt_rpc_server_call_hold(call);
     }
 }
@@ -224,9 +235,10 @@ static void answer_one(const qvt_rpc_reflection *reflection, qvt_rpc_server_call
 static void on_message(qvt_rpc_server_call *call, qvt_slice wire, void *data)
 {
     void *block = NULL;
-    const qvt_rpc_message_memory memory = {take_block, &block, 0};
+    const qvt_rpc_message_memory memory = {alloc_block, &block, 0};
     ProtobufCMessage *message = NULL;
     qvt_error error;
+
     if (qvt_rpc_message_decode(&message, &grpc__reflection__v1__server_reflection_request__descriptor, wire, &memory,
                                &error) == QVT_OK) {
         answer_one(data, call, message);
@@ -276,17 +288,11 @@ qvt_status qvt_rpc_reflection_serve(qvt_rpc_reflection *reflection, qvt_rpc_serv
 {
     static const qvt_rpc_handler handler = {
         .on_message = on_message, .on_half_close = on_over, .on_cancel = on_over, .on_drain = on_drain};
-    qvt_status status = files_add(&reflection->files, &grpc_reflection_v1_reflection_proto);
-    if (status == QVT_OK) {
-        status = files_add(&reflection->files, &grpc_reflection_v1alpha_reflection_proto);
-    }
-    if (status == QVT_OK) {
-        status =
-            qvt_rpc_server_add_method(server, &grpc_reflection_v1_server_reflection_methods[0], &handler, reflection);
-    }
-    if (status == QVT_OK) {
-        status = qvt_rpc_server_add_method(server, &grpc_reflection_v1alpha_server_reflection_methods[0], &handler,
-                                           reflection);
-    }
-    return status;
+
+    QVT_TRY(files_add(&reflection->files, &grpc_reflection_v1_reflection_proto));
+    QVT_TRY(files_add(&reflection->files, &grpc_reflection_v1alpha_reflection_proto));
+
+    QVT_TRY(qvt_rpc_server_add_method(server, &grpc_reflection_v1_server_reflection_methods[0], &handler, reflection));
+    return qvt_rpc_server_add_method(server, &grpc_reflection_v1alpha_server_reflection_methods[0], &handler,
+                                     reflection);
 }

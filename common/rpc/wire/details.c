@@ -8,6 +8,7 @@
 #include <limits.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "google/protobuf/any.fields.h"
@@ -36,6 +37,7 @@ static qvt_status put_error_info(struct buf *out, const qvt_error *error)
         QVT_TRY(put_text(out, ERROR_INFO_FIELD_REASON, error->reason));
     }
     QVT_TRY(put_text(out, ERROR_INFO_FIELD_DOMAIN, QVT_ERROR_DOMAIN));
+
     for (size_t i = 0; i < error->fact_count; i++) {
         size_t offset = 0;
         QVT_TRY(wire_open(out, ERROR_INFO_FIELD_METADATA, &offset));
@@ -135,6 +137,7 @@ static void read_error_info(struct details *out, qvt_slice info)
 {
     read_text(out->reason, sizeof(out->reason), info, ERROR_INFO_FIELD_REASON);
     out->error.reason = out->reason[0] == '\0' ? NULL : out->reason;
+
     struct wire_field field;
     while (out->error.fact_count < QVT_ERROR_FACT_MAX && wire_next(&info, &field)) {
         if (field.number == ERROR_INFO_FIELD_METADATA) {
@@ -159,7 +162,7 @@ static void read_bad_request(struct details *out, qvt_slice request)
 static void read_retry_info(struct details *out, qvt_slice info)
 {
     int64_t delay_ms = wire_read_time_us(find_field(info, RETRY_INFO_FIELD_RETRY_DELAY, WIRE_BYTES).bytes) / 1000;
-    out->error.retry_delay_ms = delay_ms < 0 ? 0 : delay_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)delay_ms;
+    out->error.retry_delay_ms = (uint32_t)shorter_of(longer_of(delay_ms, 0), UINT32_MAX);
 }
 
 static bool type_is(qvt_slice type_url, const char *type)
@@ -173,6 +176,7 @@ static void read_detail(struct details *out, qvt_slice any)
 {
     qvt_slice type = find_field(any, ANY_FIELD_TYPE_URL, WIRE_BYTES).bytes;
     qvt_slice value = find_field(any, ANY_FIELD_VALUE, WIRE_BYTES).bytes;
+
     if (type_is(type, DETAILS_ERROR_INFO) && out->error.reason == NULL) {
         read_error_info(out, value);
     } else if (type_is(type, DETAILS_BAD_REQUEST)) {
@@ -189,15 +193,18 @@ qvt_status details_read(struct details *out, qvt_slice bytes)
     out->error.status = qvt_status_from_grpc(code > INT_MAX ? -1 : (long)code);
     utf8_show(find_field(bytes, STATUS_FIELD_MESSAGE, WIRE_BYTES).bytes, UTF8_LINES, out->error.message,
               sizeof(out->error.message));
+
     struct wire_field field;
     while (wire_next(&bytes, &field)) {
         if (field.number == STATUS_FIELD_DETAILS) {
             read_detail(out, field.bytes);
         }
     }
+
     if (bytes.len > 0) {
         qvt_error_clear(&out->error);
         out->error.status = QVT_INTERNAL;
+        return QVT_INTERNAL;
     }
-    return bytes.len > 0 ? QVT_INTERNAL : QVT_OK;
+    return QVT_OK;
 }

@@ -25,9 +25,10 @@ struct details {
     char fact_names[QVT_ERROR_FACT_MAX][64];
 };
 
-/* Reads an encoded google.rpc.Status: code, message, and what of the details fits; the first ErrorInfo, the first
- * field violation and the first RetryInfo count, unknown details are skipped, texts are as utf8_show makes them, and only
- * the message may have several lines. INTERNAL for bytes that are not a Status; out is then an empty error with that status. */
+/* Reads an encoded google.rpc.Status: its code, its message, and as much of its details as `out` has room for. Only
+ * the first ErrorInfo, field violation and RetryInfo count. Unknown details are skipped. Texts pass through
+ * utf8_show, and only the message may have several lines. INTERNAL for bytes that are not a Status; `out` is then an
+ * empty error with that status. */
 QVT_MUST_CHECK qvt_status details_read(struct details *out, qvt_slice bytes);
 
 #endif

@@ -41,7 +41,7 @@ static void advance(qvt_slice *input, size_t count)
     input->len -= count;
 }
 
-static void take_prefix(struct frame_decoder *decoder, qvt_slice *input)
+static void copy_prefix(struct frame_decoder *decoder, qvt_slice *input)
 {
     if (decoder->prefix_len == 0 && input->len >= FRAME_PREFIX_LEN) {
         memcpy(decoder->prefix, input->data, FRAME_PREFIX_LEN);
@@ -49,6 +49,7 @@ static void take_prefix(struct frame_decoder *decoder, qvt_slice *input)
         advance(input, FRAME_PREFIX_LEN);
         return;
     }
+
     size_t count = min_size(input->len, FRAME_PREFIX_LEN - (size_t)decoder->prefix_len);
     if (count > 0) {
         memcpy(decoder->prefix + decoder->prefix_len, input->data, count);
@@ -57,7 +58,7 @@ static void take_prefix(struct frame_decoder *decoder, qvt_slice *input)
     }
 }
 
-static qvt_status read_prefix(struct frame_decoder *decoder)
+static qvt_status parse_prefix(struct frame_decoder *decoder)
 {
     const uint8_t *prefix = decoder->prefix;
     if (prefix[0] > 1) {
@@ -76,19 +77,22 @@ qvt_status frame_decoder_take(struct frame_decoder *decoder, qvt_slice *input, b
         decoder->prefix_len = 0;
         buf_clear(&decoder->message);
     }
+
     if (decoder->prefix_len < FRAME_PREFIX_LEN) {
-        take_prefix(decoder, input);
+        copy_prefix(decoder, input);
         if (decoder->prefix_len < FRAME_PREFIX_LEN) {
             return QVT_OK;
         }
-        QVT_TRY(read_prefix(decoder));
+        QVT_TRY(parse_prefix(decoder));
     }
+
     /* Memory grows with what has come, never with what a prefix promises. */
     size_t count = min_size(input->len, decoder->length - decoder->message.len);
     QVT_TRY(buf_append(&decoder->message, input->data, count));
     if (count > 0) {
         advance(input, count);
     }
+
     decoder->ready = decoder->message.len == decoder->length;
     *whole = decoder->ready;
     return QVT_OK;

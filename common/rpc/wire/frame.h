@@ -30,10 +30,11 @@ void frame_decoder_deinit(struct frame_decoder *decoder);
 /* Forgets everything; keeps the memory up to keep_cap bytes. */
 void frame_decoder_reset(struct frame_decoder *decoder, size_t keep_cap);
 
-/* Takes bytes from the front of *input up to the end of one message. OK: when a message is whole, *whole is true and
- * buf_slice(&decoder->message) is it, frame_decoder_is_compressed tells its flag, both until the next call; call again
- * while *input is not empty. RESOURCE_EXHAUSTED as soon as a prefix promises more than max_len, INTERNAL for a flag
- * byte other than 0 and 1, NO_MEMORY: the stream cannot be read any further. */
+/* Consumes bytes from the front of *input, up to the end of one message. Call it again while *input is not empty. If
+ * the message is complete, *whole is true. Until the next call, decoder->message then has its bytes, and
+ * frame_decoder_is_compressed gives its flag.
+ * After an error the stream cannot be read any further: RESOURCE_EXHAUSTED as soon as a prefix promises more than
+ * max_len, INTERNAL for a flag byte other than 0 and 1, NO_MEMORY. */
 QVT_MUST_CHECK qvt_status frame_decoder_take(struct frame_decoder *decoder, qvt_slice *input, bool *whole);
 
 bool frame_decoder_is_compressed(const struct frame_decoder *decoder);

@@ -6,6 +6,7 @@
 #include <zlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rpc/wire/frame.h"
 #include "rpc/wire/metadata.h"
 
@@ -14,15 +15,15 @@ enum { GZIP_WINDOW = MAX_WBITS + 16, MEMORY_LEVEL = 8, STEP = 4096 };
 /* zlib counts in unsigned int. */
 static uInt clamp(size_t len)
 {
-    return len > UINT32_MAX / 2 ? UINT32_MAX / 2 : (uInt)len;
+    return (uInt)min_size(len, UINT32_MAX / 2);
 }
 
-static qvt_status give_room(z_stream *stream, struct buf *out, size_t most)
+static qvt_status reserve_output(z_stream *stream, struct buf *out, size_t most)
 {
     QVT_TRY(buf_reserve(out, STEP));
     size_t room = out->cap - out->len;
     stream->next_out = out->data + out->len;
-    stream->avail_out = clamp(room < most ? room : most);
+    stream->avail_out = clamp(min_size(room, most));
     return QVT_OK;
 }
 
@@ -32,13 +33,14 @@ static qvt_status inflate_all(z_stream *stream, struct buf *out, uint32_t max_le
     int result = Z_OK;
     while (result == Z_OK) {
         /* One byte more than is allowed, to see whether there is one. */
-        QVT_TRY(give_room(stream, out, (size_t)max_len + 1 - (out->len - base)));
+        QVT_TRY(reserve_output(stream, out, (size_t)max_len + 1 - (out->len - base)));
         result = inflate(stream, Z_NO_FLUSH);
         out->len = (size_t)(stream->next_out - out->data);
         if (out->len - base > max_len) {
             return QVT_RESOURCE_EXHAUSTED;
         }
     }
+
     if (result == Z_MEM_ERROR) {
         return QVT_NO_MEMORY;
     }
@@ -52,6 +54,7 @@ qvt_status gzip_inflate(struct buf *out, qvt_slice message, uint32_t max_len)
     if (message.len > UINT32_MAX / 2) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     if (inflateInit2(&stream, GZIP_WINDOW) != Z_OK) {
         return QVT_NO_MEMORY;
     }
@@ -65,7 +68,7 @@ qvt_status gzip_inflate(struct buf *out, qvt_slice message, uint32_t max_len)
 static qvt_status deflate_part(z_stream *stream, struct buf *out, int flush)
 {
     do {
-        QVT_TRY(give_room(stream, out, SIZE_MAX));
+        QVT_TRY(reserve_output(stream, out, SIZE_MAX));
         /* With room for output neither step can fail. */
         (void)deflate(stream, flush);
         out->len = (size_t)(stream->next_out - out->data);
@@ -96,6 +99,7 @@ qvt_status gzip_deflate(struct buf *out, const qvt_slice *parts, size_t part_cou
         Z_OK) {
         return QVT_NO_MEMORY;
     }
+
     qvt_status status = deflate_all(&stream, out, parts, part_count);
     deflateEnd(&stream);
     return status;
@@ -107,6 +111,7 @@ static qvt_status add_framed(struct buf *out, const qvt_slice *parts, size_t par
     size_t start = out->len;
     QVT_TRY(buf_append(out, room_for_prefix, sizeof(room_for_prefix)));
     QVT_TRY(gzip_deflate(out, parts, part_count));
+
     size_t len = out->len - start - FRAME_PREFIX_LEN;
     if (len > UINT32_MAX) {
         return QVT_RESOURCE_EXHAUSTED;
@@ -133,7 +138,10 @@ bool gzip_is_listed(qvt_slice encodings)
         if (qvt_slice_equal(metadata_trim(qvt_slice_make(encodings.data, len)), qvt_slice_text("gzip"))) {
             return true;
         }
-        len += comma == NULL ? 0 : 1;
+
+        if (comma != NULL) {
+            len++;
+        }
         encodings = qvt_slice_make(encodings.data + len, encodings.len - len);
     }
     return false;

@@ -9,7 +9,7 @@
 
 enum { ENTRIES_MIN = 4 };
 
-/* Tokens come as metadata. */
+/* The text is wiped, because metadata may hold tokens. */
 static void wipe_text(struct metadata_list *list)
 {
     secrets_wipe(list->text.data, list->text.len);
@@ -30,23 +30,27 @@ void metadata_list_clear(struct metadata_list *list)
     list->view.count = 0;
 }
 
-/* The entries point into the text, so a larger copy is made first and the entries follow it. */
+/* The entries point into the text. So this makes a larger copy, and moves their pointers before it frees the old
+ * text. */
 static qvt_status reserve_text(struct metadata_list *list, size_t extra)
 {
     if (extra <= list->text.cap - list->text.len) {
         return QVT_OK;
     }
+
     struct buf larger = BUF_INIT;
     QVT_TRY(buf_reserve(&larger, list->text.len * 2 + extra));
     larger.len = list->text.len;
     if (larger.len > 0) {
         memcpy(larger.data, list->text.data, larger.len);
     }
+
     for (size_t i = 0; i < list->view.count; i++) {
         qvt_rpc_metadata_entry *entry = &list->entries[i];
         entry->name.data = larger.data + (entry->name.data - list->text.data);
         entry->value.data = larger.data + (entry->value.data - list->text.data);
     }
+
     wipe_text(list);
     buf_deinit(&list->text);
     list->text = larger;
@@ -58,11 +62,13 @@ static qvt_status reserve_entry(struct metadata_list *list)
     if (list->view.count < list->cap) {
         return QVT_OK;
     }
+
     size_t cap = list->cap == 0 ? ENTRIES_MIN : list->cap * 2;
     qvt_rpc_metadata_entry *entries = realloc(list->entries, cap * sizeof(*entries));
     if (entries == NULL) {
         return QVT_NO_MEMORY;
     }
+
     list->entries = entries;
     list->cap = cap;
     list->view.entries = entries;
@@ -95,6 +101,7 @@ static qvt_status add_decoded(struct metadata_list *list, qvt_slice name, qvt_sl
 {
     QVT_TRY(reserve_text(list, name.len + piece.len + 2));
     QVT_TRY(reserve_entry(list));
+
     size_t start = list->text.len;
     qvt_slice kept_name = put_text(list, name);
     size_t value_start = list->text.len;
@@ -102,6 +109,7 @@ static qvt_status add_decoded(struct metadata_list *list, qvt_slice name, qvt_sl
         list->text.len = start;
         return QVT_OK;
     }
+
     qvt_rpc_metadata_entry *entry = &list->entries[list->view.count++];
     entry->name = kept_name;
     entry->value = qvt_slice_make(list->text.data + value_start, list->text.len - value_start);
@@ -113,6 +121,7 @@ qvt_status metadata_list_add_wire(struct metadata_list *list, qvt_slice name, qv
     if (!metadata_is_binary(name)) {
         return metadata_list_add(list, name, value);
     }
+
     for (;;) {
         const uint8_t *comma = value.len == 0 ? NULL : memchr(value.data, ',', value.len);
         size_t len = comma == NULL ? value.len : (size_t)(comma - value.data);
@@ -139,6 +148,7 @@ bool metadata_is_reserved(qvt_slice name)
     if (name.len == 0 || name.data[0] == ':' || (name.len >= 5 && memcmp(name.data, "grpc-", 5) == 0)) {
         return true;
     }
+
     switch (name.len) {
     case 2: return name_is(name, "te");
     case 4: return name_is(name, "host");
@@ -178,6 +188,7 @@ qvt_status qvt_rpc_metadata_check(const qvt_rpc_metadata_entry *entry)
     if (metadata_is_reserved(entry->name)) {
         return QVT_INVALID_ARGUMENT;
     }
+
     if (metadata_is_binary(entry->name)) {
         return QVT_OK;
     }

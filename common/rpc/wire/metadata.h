@@ -39,6 +39,7 @@ static inline qvt_slice metadata_trim(qvt_slice value)
     if (value.len > 0 && value.data[0] > ' ' && value.data[value.len - 1] > ' ') {
         return value; /* nearly always */
     }
+
     while (value.len > 0 && (value.data[0] == ' ' || value.data[0] == '\t')) {
         value.data++;
         value.len--;

@@ -33,6 +33,7 @@ qvt_status timeout_parse(qvt_slice text, int64_t *out_ns)
     if (text.len < 2 || text.len > DIGITS_MAX + 1) {
         return QVT_INVALID_ARGUMENT;
     }
+
     int64_t value = 0;
     for (size_t i = 0; i + 1 < text.len; i++) {
         if (text.data[i] < '0' || text.data[i] > '9') {
@@ -40,6 +41,7 @@ qvt_status timeout_parse(qvt_slice text, int64_t *out_ns)
         }
         value = value * 10 + (text.data[i] - '0');
     }
+
     int64_t unit = unit_ns(text.data[text.len - 1]);
     if (unit == 0) {
         return QVT_INVALID_ARGUMENT;
@@ -56,7 +58,11 @@ size_t timeout_format(int64_t timeout_ns, char out[TIMEOUT_TEXT_MAX])
     while (i + 1 < UNIT_COUNT && timeout_ns > (limit - 1) * units[i].ns) {
         i++;
     }
-    int64_t value = timeout_ns / units[i].ns + (timeout_ns % units[i].ns == 0 ? 0 : 1);
+
+    int64_t value = timeout_ns / units[i].ns;
+    if (timeout_ns % units[i].ns != 0) {
+        value++;
+    }
     int len = snprintf(out, TIMEOUT_TEXT_MAX, "%u%c", (unsigned)value, units[i].letter);
     return len < 0 ? 0 : (size_t)len;
 }

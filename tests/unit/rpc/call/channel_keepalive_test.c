@@ -69,8 +69,8 @@ static unsigned count_pings(struct harness *harness, unsigned count, uint64_t mo
     uint64_t last_ms = 0;
     unsigned seen = 0;
     while (seen < count && net_timer_now_ms() < until_ms && current(harness) != NULL) {
-        if (current(harness)->net.asked_ms != 0 && current(harness)->net.asked_ms != last_ms) {
-            last_ms = current(harness)->net.asked_ms;
+        if (current(harness)->net.ping_sent_ms != 0 && current(harness)->net.ping_sent_ms != last_ms) {
+            last_ms = current(harness)->net.ping_sent_ms;
             seen++;
         }
         harness_turn(harness, 1);
@@ -105,7 +105,7 @@ static void without_calls_there_are_pings_only_on_request(void)
         options.keepalive_without_calls = i == 1;
         start_quick(&harness, answer_whole_requests, &options);
         record_whole_call(&harness, &record);
-        while (current(&harness)->net.asked_ms != 0) { /* the call took longer than keepalive_ms */
+        while (current(&harness)->net.ping_sent_ms != 0) { /* the call took longer than keepalive_ms */
             harness_turn(&harness, 1);
         }
         unsigned seen = count_pings(&harness, 1, i == 1 ? 20000 : 50);

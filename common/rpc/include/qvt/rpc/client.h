@@ -43,7 +43,7 @@ typedef struct qvt_rpc_channel_options {
                                     * Each such GOAWAY doubles this value */
     uint32_t keepalive_timeout_ms; /* time for an answer to this PING before the client gives up the connection;
                                     * default 20000 */
-    bool keepalive_without_calls;  /* send PINGs also without open calls */
+    bool keepalive_without_calls;  /* send PINGs even without open calls */
     qvt_rpc_tls *tls;              /* TLS settings of a client; the channel takes a reference; NULL: no TLS */
     qvt_rpc_metadata metadata;     /* sent with every call, before the call's own; copied; never logged */
 } qvt_rpc_channel_options;
@@ -56,10 +56,10 @@ typedef struct qvt_rpc_channel_options {
         }                                                                                                              \
     }
 
-/* Makes a channel to at least one endpoint, "HOST:PORT", also with http:// or dns:/// in front. The channel tries them in
- * order, and connects at the first call. With dns:///, it begins with any address of the name, so that many clients spread
- * over its servers. The endpoints are copied. options and error may be NULL. INVALID_ARGUMENT for a bad endpoint (error says which
- * and why), NO_MEMORY. */
+/* Makes a channel to at least one endpoint, "HOST:PORT", also with http:// or dns:/// in front. The channel tries them
+ * in order, and connects at the first call. With dns:///, it begins with any address of the name, so that many clients
+ * spread over its servers. The endpoints are copied. options and error may be NULL. INVALID_ARGUMENT for a bad endpoint
+ * (error says which and why), NO_MEMORY. */
 QVT_API QVT_MUST_CHECK qvt_status qvt_rpc_channel_new(qvt_rpc_channel **out, qvt_rpc_runtime *runtime,
                                                       const char *const *endpoints, size_t endpoint_count,
                                                       const qvt_rpc_channel_options *options, qvt_error *error);
@@ -94,7 +94,7 @@ typedef struct qvt_rpc_result {
                         * text, which may be cut */
 } qvt_rpc_result;
 
-/* on_end is the last callback and comes exactly once, also if the call was never sent. The call is then invalid. The
+/* on_end is the last callback and comes exactly once, even if the call was never sent. The call is then invalid. The
  * other callbacks may be NULL. */
 typedef struct qvt_rpc_client_callbacks {
     void (*on_initial)(qvt_rpc_client_call *call, const qvt_rpc_metadata *initial, void *data);

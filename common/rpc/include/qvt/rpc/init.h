@@ -13,8 +13,8 @@
 extern "C" {
 #endif
 
-/* For languages that cannot use macros: each function fills a struct as the _INIT of its type does. Pass the size that the
- * struct has in your program. A newer library then writes nothing behind it. */
+/* For languages that cannot use macros: each function fills a struct as the _INIT of its type does. Pass the size that
+ * the struct has in your program. A newer library then writes nothing behind it. */
 QVT_API void qvt_rpc_channel_options_init(qvt_rpc_channel_options *out, size_t size);
 QVT_API void qvt_rpc_call_options_init(qvt_rpc_call_options *out, size_t size);
 QVT_API void qvt_rpc_runtime_options_init(qvt_rpc_runtime_options *out, size_t size);

@@ -147,10 +147,10 @@ QVT_API const char *qvt_rpc_server_address(const qvt_rpc_server *server);
 QVT_API void qvt_rpc_server_shutdown(qvt_rpc_server *server, uint32_t grace_ms, void (*on_closed)(void *data),
                                      void *data);
 
-/* Ends every call whose client may still send messages (client and bidi streaming), as soon as its handler waits for the
- * next one: with the error, after the messages that are queued. The handler gets on_cancel. While a handler holds a call,
- * it is not waiting, so it can still answer. New calls of these kinds are refused with the error. Copied. Call this with
- * qvt_rpc_server_shutdown if such calls may stay open for long, but not from a handler. */
+/* Ends every call whose client may still send messages (client and bidi streaming), as soon as its handler waits for
+ * the next one: with the error, after the messages that are queued. The handler gets on_cancel. While a handler holds a
+ * call, it is not waiting, so it can still answer. New calls of these kinds are refused with the error. Copied. Call
+ * this with qvt_rpc_server_shutdown if such calls may stay open for long, but not from a handler. */
 QVT_API void qvt_rpc_server_end_streams(qvt_rpc_server *server, const qvt_error *error);
 
 /* Frees the server. Call this after on_closed, or if the server never listened. NULL is fine. */
@@ -193,7 +193,7 @@ typedef enum qvt_rpc_limit {
     QVT_RPC_LIMIT_RESETS,
     QVT_RPC_LIMIT_PRIORITIES,
     QVT_RPC_LIMIT_PING_INTERVAL,
-    QVT_RPC_LIMIT_DESCRIPTORS,      /* of the process: the connection was refused */
+    QVT_RPC_LIMIT_DESCRIPTORS,      /* the process had no free file descriptor: the connection was refused */
     QVT_RPC_LIMIT_UNFINISHED_BYTES, /* the call is refused */
     QVT_RPC_LIMIT_COUNT
 } qvt_rpc_limit;
@@ -295,8 +295,9 @@ QVT_API void qvt_rpc_server_call_finish_with(qvt_rpc_server_call *call, const qv
  * clock. */
 QVT_API void qvt_rpc_server_call_measure(qvt_rpc_server_call *call);
 
-/* Unary: the answer may be large, and comes later. A connection begins no other call while it waits for 16 such answers, so
- * that a client which reads nothing cannot make the server queue any number of them. Harmless the second time. */
+/* Unary: the answer may be large, and comes later. A connection begins no other call while it waits for 16 such
+ * answers, so that a client which reads nothing cannot make the server queue any number of them. Harmless the second
+ * time. */
 QVT_API void qvt_rpc_server_call_expect_large(qvt_rpc_server_call *call);
 
 /* Converts between a call and its qvt_rpc_unary. The second function returns NULL if the unary call did not come over

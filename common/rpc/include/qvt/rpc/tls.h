@@ -1,5 +1,5 @@
-/* TLS credentials: the certificate that this side shows, and the authorities that it trusts. Only TLS 1.2 and 1.3, with
- * forward secrecy and authenticated encryption. */
+/* TLS credentials: the certificate that this side shows, and the certificate authorities (CAs) that it trusts. Only
+ * TLS 1.2 and 1.3, with forward secrecy and authenticated encryption. */
 #ifndef QVT_RPC_TLS_H
 #define QVT_RPC_TLS_H
 
@@ -29,10 +29,9 @@ typedef enum qvt_rpc_tls_client_auth {
  * file. */
 typedef struct qvt_rpc_tls_server_options {
     uint32_t size;                       /* sizeof this struct */
-    const char *certificate_file;        /* the server's certificate, then those that lead to its authority; required */
+    const char *certificate_file;        /* the server's certificate, then those that lead to its CA; required */
     const char *key_file;                /* the private key, without a password; required */
-    const char *client_authority_file;   /* the authorities that may sign the certificates of clients; required
-                                          * unless client_auth is off */
+    const char *client_authority_file;   /* the CAs that may sign client certificates; required with client_auth */
     qvt_rpc_tls_client_auth client_auth; /* default off */
     qvt_slice certificate_pem;
     qvt_slice key_pem;
@@ -49,8 +48,7 @@ typedef struct qvt_rpc_tls_server_options {
 
 typedef struct qvt_rpc_tls_client_options {
     uint32_t size;                /* sizeof this struct */
-    const char *authority_file;   /* the authorities that may sign the server's certificate; none: those that the
-                                   * system trusts */
+    const char *authority_file;   /* the CAs that may sign the server's certificate; none: the system's CAs */
     const char *certificate_file; /* shown to servers that ask for one */
     const char *key_file;         /* the key of that certificate; give both or none */
     const char *server_name;      /* the name in the server's certificate; none: the endpoint's host */
@@ -86,7 +84,7 @@ QVT_API int64_t qvt_rpc_tls_expires_at(const qvt_rpc_tls *tls);
 
 /* The names in a verified certificate. Names that are not printable ASCII or UTF-8 are left out. */
 typedef struct qvt_rpc_peer_names {
-    const char *common_name; /* of the subject; "": none */
+    const char *common_name; /* the subject's common name; "": none */
     const char *const *dns;  /* subject alternative names, in the order of the certificate; uris too */
     size_t dns_count;
     const char *const *uris;

@@ -18,7 +18,7 @@ typedef struct qvt_rpc_unary_carrier {
     void (*reply)(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_count);
     void (*fail)(qvt_rpc_unary *unary, const qvt_error *error);
     void *(*alloc)(qvt_rpc_unary *unary, size_t size);
-    const char *name; /* of the protocol, for logs: "grpc" */
+    const char *name; /* the protocol's name, for logs: "grpc" */
 } qvt_rpc_unary_carrier;
 
 /* A unary call. The carrier's own struct begins with it.
