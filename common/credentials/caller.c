@@ -27,8 +27,12 @@ size_t caller_size(const struct credential *credential, const char *cluster)
 /* Copies the text to the bytes before *end, and moves *end to its start. */
 static const char *copy_before(char **end, const char *text)
 {
+    if (text == NULL) {
+        return NULL;
+    }
+
     *end -= text_size(text);
-    return text == NULL ? NULL : memcpy(*end, text, text_size(text));
+    return memcpy(*end, text, text_size(text));
 }
 
 const struct caller *caller_make(void *room, const struct credential *credential, const char *cluster)
@@ -38,6 +42,7 @@ const struct caller *caller_make(void *room, const struct credential *credential
     memcpy(caller->name, credential->name, text_size(credential->name));
     caller->role = ROLE_NONE;
     caller->grant_count = 0;
+
     for (size_t i = 0; i < credential->grant_count; i++) {
         const struct grant *grant = &credential->grants[i];
         if (grant->role > caller->role && grant_covers(grant, cluster)) {
@@ -54,27 +59,27 @@ const struct caller *caller_make(void *room, const struct credential *credential
     return caller;
 }
 
-static bool any_grant_fits(const struct caller *caller, enum role role, bool (*fits)(const struct grant *, qvt_slice),
-                           qvt_slice name)
+static bool any_grant_matches(const struct caller *caller, enum role role,
+                              bool (*matches)(const struct grant *, qvt_slice), qvt_slice name)
 {
     bool found = !caller_is_limited(caller);
     for (size_t i = 0; !found && i < caller->grant_count; i++) {
-        found = caller->grants[i].role == role && fits(&caller->grants[i], name);
+        found = caller->grants[i].role == role && matches(&caller->grants[i], name);
     }
     return found;
 }
 
 bool caller_fits_silo(const struct caller *caller, enum role role, qvt_slice silo_id)
 {
-    return any_grant_fits(caller, role, grant_fits, silo_id);
+    return any_grant_matches(caller, role, grant_fits, silo_id);
 }
 
 bool caller_fits_type(const struct caller *caller, enum role role, qvt_slice actor_type)
 {
-    return any_grant_fits(caller, role, grant_fits_type, actor_type);
+    return any_grant_matches(caller, role, grant_fits_type, actor_type);
 }
 
 bool caller_deploys_service(const struct caller *caller, qvt_slice service)
 {
-    return any_grant_fits(caller, ROLE_DEPLOYER, grant_fits_service, service);
+    return any_grant_matches(caller, ROLE_DEPLOYER, grant_fits_service, service);
 }

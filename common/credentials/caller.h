@@ -1,8 +1,8 @@
-/* Who asks for a write, and what this caller may touch in the cluster. The authorizer has checked the silo that the request
- * names, and what this silo offers. A command asks here before it touches others. Pure.
+/* Who asks for a write, and what this caller may touch in the cluster. The authorizer has checked the silo that the
+ * request names, and what this silo offers. A command asks here before it touches others. Pure.
  *
- * Each function takes NULL for a caller without a credential: the tracker itself, or anybody if the tracker has no
- * file of credentials. Such a caller may touch everything. */
+ * Each function takes NULL for a caller without a credential: the tracker itself, or anybody if the tracker has no file
+ * of credentials. Such a caller may touch everything. */
 #ifndef QVT_CREDENTIALS_CALLER_H
 #define QVT_CREDENTIALS_CALLER_H
 

@@ -12,6 +12,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "credentials/pattern.h"
 #include "rules/validate.h"
@@ -29,14 +30,17 @@ void credentials_free(struct credentials *credentials)
     }
 }
 
-/* Only URIs have a colon. Their paths tell upper from lower case, host names do not. */
+/* Only URIs have a colon. Their paths are case-sensitive, and host names are not. */
 static int compare_certificates(const char *a, const char *b)
 {
     bool is_uri = strchr(a, ':') != NULL;
     if (is_uri != (strchr(b, ':') != NULL)) {
         return is_uri ? 1 : -1;
     }
-    return is_uri ? strcmp(a, b) : strcasecmp(a, b);
+    if (is_uri) {
+        return strcmp(a, b);
+    }
+    return strcasecmp(a, b);
 }
 
 /* The order of two struct proof: tokens by id, then certificates by name. 0: they are the same; URIs are compared
@@ -51,7 +55,11 @@ static int credentials_compare(const void *a, const void *b)
     if (left->certificate != NULL) {
         return compare_certificates(left->certificate, right->certificate);
     }
-    return left->token.id == right->token.id ? 0 : left->token.id < right->token.id ? -1 : 1;
+
+    if (left->token.id == right->token.id) {
+        return 0;
+    }
+    return left->token.id < right->token.id ? -1 : 1;
 }
 
 static struct proof *find(const struct credentials *credentials, const struct proof *wanted)
@@ -91,7 +99,7 @@ bool grant_covers(const struct grant *grant, const char *cluster)
     return covers;
 }
 
-static bool any_fits(const char *patterns, qvt_slice text)
+static bool any_pattern_matches(const char *patterns, qvt_slice text)
 {
     qvt_slice word;
     while (credentials_next_word(&patterns, &word)) {
@@ -104,18 +112,19 @@ static bool any_fits(const char *patterns, qvt_slice text)
 
 bool grant_fits(const struct grant *grant, qvt_slice silo_id)
 {
-    return any_fits(grant->silos, silo_id);
+    return any_pattern_matches(grant->silos, silo_id);
 }
 
 /* The actor type of a web service has the name of the service. */
 bool grant_fits_type(const struct grant *grant, qvt_slice actor_type)
 {
-    return any_fits(grant->types, actor_type) || (grant->role == ROLE_PROXY && grant_fits_service(grant, actor_type));
+    return any_pattern_matches(grant->types, actor_type) ||
+           (grant->role == ROLE_PROXY && grant_fits_service(grant, actor_type));
 }
 
 bool grant_fits_service(const struct grant *grant, qvt_slice service)
 {
-    return any_fits(grant->services, service);
+    return any_pattern_matches(grant->services, service);
 }
 
 qvt_status credential_refuse_rollout(const char *name, qvt_slice actor_type, qvt_error *error)
@@ -153,7 +162,7 @@ struct parsing {
     struct buf list;    /* struct credential; its grants are not set yet */
     struct buf grants;  /* struct grant */
     struct buf proofs;  /* struct proof; its number is the index of its credential, which is not set yet */
-    struct grant grant; /* of the line at hand; a list that has not come is NULL */
+    struct grant grant; /* the grant of the current line; a list that has not come is NULL */
     qvt_error *error;
 };
 
@@ -165,7 +174,7 @@ struct parsing {
 /* ---- one line ---- */
 
 /* The credential of the current line. */
-static struct credential *last(const struct parsing *parsing)
+static struct credential *current_credential(const struct parsing *parsing)
 {
     QVT_ASSERT(parsing->list.len > 0);
     return (struct credential *)(void *)(parsing->list.data + parsing->list.len) - 1;
@@ -184,8 +193,9 @@ static qvt_status begin_line(struct parsing *parsing, const char *name)
         return FAIL(parsing, "\"%.*s\": a name is 1 to %d of A-Z a-z 0-9 . _ @ -", SHOWN_MAX, name,
                     CREDENTIAL_NAME_MAX);
     }
+
     parsing->grant = (struct grant){.role = ROLE_NONE};
-    if (parsing->list.len > 0 && strcmp(last(parsing)->name, name) == 0) {
+    if (parsing->list.len > 0 && strcmp(current_credential(parsing)->name, name) == 0) {
         return QVT_OK;
     }
     const struct credential credential = {.name = name, .line = parsing->line};
@@ -203,7 +213,7 @@ static qvt_status read_role(struct parsing *parsing, const char *word)
 
 static int shown_len(qvt_slice word)
 {
-    return word.len < SHOWN_MAX ? (int)word.len : SHOWN_MAX;
+    return (int)min_size(word.len, SHOWN_MAX);
 }
 
 static qvt_status read_clusters(struct parsing *parsing, const char *list)
@@ -212,6 +222,7 @@ static qvt_status read_clusters(struct parsing *parsing, const char *list)
     if (parsing->grant.clusters != NULL) {
         return FAIL(parsing, "%s", "clusters= stands twice");
     }
+
     parsing->grant.clusters = list;
     while (credentials_next_word(&list, &word)) {
         if (qvt_slice_equal(word, qvt_slice_text("*"))) {
@@ -233,6 +244,7 @@ static qvt_status read_patterns(struct parsing *parsing, const char **out, const
     if (*out != NULL) {
         return FAIL(parsing, "%s= stands twice", key);
     }
+
     *out = list;
     while (credentials_next_word(&list, &word)) {
         if (word.len < 1 || word.len > max) {
@@ -262,7 +274,7 @@ static qvt_status add_proof(struct parsing *parsing, struct proof *proof)
 {
     proof->line = parsing->line;
     proof->number = parsing->list.len / sizeof(struct credential) - 1;
-    last(parsing)->is_proven = true;
+    current_credential(parsing)->is_proven = true;
     return buf_append(&parsing->proofs, proof, sizeof(*proof));
 }
 
@@ -292,16 +304,18 @@ static qvt_status read_word(struct parsing *parsing, const char *word)
         qvt_status (*read)(struct parsing *parsing, const char *value);
     } KEYS[] = {{"clusters=", read_clusters}, {"silos=", read_silos}, {"types=", read_types},
                 {"services=", read_services}, {"token=", read_token}, {"certificate=", read_certificate}};
+
     for (size_t i = 0; i < sizeof(KEYS) / sizeof(KEYS[0]); i++) {
         size_t len = strlen(KEYS[i].key);
         if (strncmp(word, KEYS[i].key, len) == 0) {
             return KEYS[i].read(parsing, word + len);
         }
     }
+
     int key = (int)strcspn(word, "=");
     return FAIL(parsing,
                 "unknown word \"%.*s\": clusters=, silos=, types=, services=, token= and certificate= are known",
-                key < SHOWN_MAX ? key : SHOWN_MAX, word);
+                min_int(key, SHOWN_MAX), word);
 }
 
 static qvt_status end_line(struct parsing *parsing)
@@ -323,6 +337,7 @@ static qvt_status end_line(struct parsing *parsing)
         return FAIL(parsing, "%s= is for the roles proxy, silo and deployer only, not %s",
                     grant->types != NULL ? "types" : "services", role_name(grant->role));
     }
+
     /* A deployer or proxy that may act on all types may act on all services, so services= would not limit it. */
     if (grant->types == NULL) {
         grant->types = grant->role != ROLE_SILO && grant->services != NULL ? "" : "*";
@@ -330,7 +345,8 @@ static qvt_status end_line(struct parsing *parsing)
     if (grant->services == NULL && grant->role == ROLE_SILO) {
         grant->services = "*";
     }
-    last(parsing)->grant_count++;
+
+    current_credential(parsing)->grant_count++;
     return buf_append(&parsing->grants, grant, sizeof(*grant));
 }
 
@@ -352,6 +368,7 @@ static qvt_status read_line(struct parsing *parsing, char *line)
     if (word == NULL) {
         return QVT_OK;
     }
+
     QVT_TRY(begin_line(parsing, word));
     word = strtok_r(NULL, " \t\r", &rest);
     if (word != NULL) {
@@ -384,7 +401,10 @@ static int compare_proofs(const void *a, const void *b)
     const struct proof *left = a;
     const struct proof *right = b;
     int order = credentials_compare(left, right);
-    return order != 0 ? order : left->line < right->line ? -1 : 1;
+    if (order != 0) {
+        return order;
+    }
+    return left->line < right->line ? -1 : 1;
 }
 
 static qvt_status sort_proofs(struct parsing *parsing, struct proof *proofs, size_t count)
@@ -405,19 +425,24 @@ static int compare_names(const void *a, const void *b)
     const struct credential *const *left = a;
     const struct credential *const *right = b;
     int order = strcmp((*left)->name, (*right)->name);
-    return order != 0 ? order : (*left)->line < (*right)->line ? -1 : 1;
+    if (order != 0) {
+        return order;
+    }
+    return (*left)->line < (*right)->line ? -1 : 1;
 }
 
 static qvt_status check_names(struct parsing *parsing, const struct credential *list, size_t count)
 {
     const struct credential **sorted = malloc(count * sizeof(const struct credential *));
-    qvt_status status = sorted == NULL ? QVT_NO_MEMORY : QVT_OK;
-    for (size_t i = 0; status == QVT_OK && i < count; i++) {
+    if (sorted == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < count; i++) {
         sorted[i] = &list[i];
     }
-    if (status == QVT_OK) {
-        qsort(sorted, count, sizeof(const struct credential *), compare_names);
-    }
+    qsort(sorted, count, sizeof(const struct credential *), compare_names);
+
+    qvt_status status = QVT_OK;
     for (size_t i = 1; status == QVT_OK && i < count; i++) {
         if (strcmp(sorted[i - 1]->name, sorted[i]->name) == 0) {
             parsing->line = sorted[i]->line;
@@ -425,11 +450,12 @@ static qvt_status check_names(struct parsing *parsing, const struct credential *
                           sorted[i]->name, sorted[i - 1]->line);
         }
     }
+
     free(sorted);
     return status;
 }
 
-static void *take(struct buf *buf)
+static void *take_data(struct buf *buf)
 {
     void *data = buf->data;
     *buf = (struct buf)BUF_INIT;
@@ -441,14 +467,16 @@ static qvt_status finish(struct credentials *out, struct parsing *parsing)
     out->count = parsing->list.len / sizeof(*out->list);
     out->grant_count = parsing->grants.len / sizeof(*out->grants);
     out->proof_count = parsing->proofs.len / sizeof(*out->proofs);
-    out->list = take(&parsing->list);
-    out->grants = take(&parsing->grants);
-    out->proofs = take(&parsing->proofs);
+    out->list = take_data(&parsing->list);
+    out->grants = take_data(&parsing->grants);
+    out->proofs = take_data(&parsing->proofs);
+
     if (out->count == 0) {
         parsing->line = 1;
         return FAIL(parsing, "%s", "there is no credential in it");
     }
     QVT_TRY(check_names(parsing, out->list, out->count));
+
     const struct grant *next = out->grants;
     for (size_t i = 0; i < out->count; i++) {
         if (!out->list[i].is_proven) {
@@ -458,10 +486,12 @@ static qvt_status finish(struct credentials *out, struct parsing *parsing)
         out->list[i].grants = next;
         next += out->list[i].grant_count;
     }
+
     for (size_t i = 0; i < out->proof_count; i++) {
         out->proofs[i].credential = &out->list[out->proofs[i].number];
         out->proofs[i].number = 0;
     }
+
     return sort_proofs(parsing, out->proofs, out->proof_count);
 }
 
@@ -473,6 +503,7 @@ qvt_status credentials_parse(struct credentials **out, const char *name, char *t
         free(text);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for %s", name);
     }
+
     credentials->text = text;
     qvt_status status = read_lines(&parsing, text);
     if (status == QVT_OK) {
@@ -481,10 +512,15 @@ qvt_status credentials_parse(struct credentials **out, const char *name, char *t
     buf_deinit(&parsing.list);
     buf_deinit(&parsing.grants);
     buf_deinit(&parsing.proofs);
+
     if (status == QVT_OK) {
         *out = credentials;
         return QVT_OK;
     }
+
     credentials_free(credentials);
-    return status == QVT_NO_MEMORY ? qvt_error_set(error, status, NULL, "out of memory for %s", name) : status;
+    if (status == QVT_NO_MEMORY) {
+        return qvt_error_set(error, status, NULL, "out of memory for %s", name);
+    }
+    return status;
 }

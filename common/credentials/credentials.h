@@ -35,7 +35,7 @@ struct credential {
     const char *name; /* [A-Za-z0-9._@-]{1,64} */
     const struct grant *grants;
     size_t grant_count;
-    unsigned line;  /* the first */
+    unsigned line;  /* the first line that names the credential */
     bool is_proven; /* true once the file is read: a credential without a proof is refused */
 };
 
@@ -45,7 +45,7 @@ struct proof {
     const char *certificate; /* NULL: it is a token */
     struct token_record token;
     unsigned line;
-    uint64_t number; /* what the authorizer calls callers with this proof; 0 at first */
+    uint64_t number; /* the authorizer's number for callers with this proof; 0 at first */
 };
 
 /* Invariants: proofs are sorted by credentials_compare, without duplicates; every credential has one. */
@@ -71,7 +71,7 @@ struct proof *credentials_token(const struct credentials *credentials, uint64_t 
 /* The proof with this certificate name, or NULL. */
 struct proof *credentials_certificate(const struct credentials *credentials, const char *name);
 
-/* Whether a grant covers the cluster, which has a name; whether one of its patterns fits the silo id, the actor
+/* Whether a grant covers the cluster, which has a name; whether one of its patterns matches the silo id, the actor
  * type, or the service. */
 bool grant_covers(const struct grant *grant, const char *cluster);
 bool grant_fits(const struct grant *grant, qvt_slice silo_id);

@@ -8,6 +8,7 @@ bool pattern_fits(qvt_slice pattern, qvt_slice text)
     size_t after_star = 0;
     size_t star_end = 0;
     bool has_star = false;
+
     while (t < text.len) {
         if (p < pattern.len && pattern.data[p] == '*') {
             has_star = true;
@@ -23,6 +24,7 @@ bool pattern_fits(qvt_slice pattern, qvt_slice text)
             return false;
         }
     }
+
     while (p < pattern.len && pattern.data[p] == '*') {
         p++;
     }

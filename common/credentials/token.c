@@ -29,7 +29,7 @@ static void skip(qvt_slice *text, size_t len)
 }
 
 /* Cuts `len` bytes in hex off the front of the text. */
-static bool take_hex(qvt_slice *text, uint8_t *out, size_t len)
+static bool read_hex(qvt_slice *text, uint8_t *out, size_t len)
 {
     if (!hex_read(out, len, *text)) {
         return false;
@@ -38,7 +38,7 @@ static bool take_hex(qvt_slice *text, uint8_t *out, size_t len)
     return true;
 }
 
-static bool take_text(qvt_slice *text, const char *literal)
+static bool skip_literal(qvt_slice *text, const char *literal)
 {
     qvt_slice wanted = qvt_slice_text(literal);
     if (!qvt_slice_starts_with(*text, wanted)) {
@@ -48,10 +48,10 @@ static bool take_text(qvt_slice *text, const char *literal)
     return true;
 }
 
-static bool take_id(qvt_slice *text, uint64_t *out)
+static bool read_id(qvt_slice *text, uint64_t *out)
 {
     uint8_t bytes[sizeof(*out)] = {0};
-    bool is_read = take_hex(text, bytes, sizeof(bytes));
+    bool is_read = read_hex(text, bytes, sizeof(bytes));
     *out = 0;
     for (size_t i = 0; i < sizeof(bytes); i++) {
         *out = *out << 8 | bytes[i];
@@ -67,8 +67,8 @@ void token_format(char out[TOKEN_TEXT_LEN + 1], const struct token *token)
 
 qvt_status token_parse(struct token *out, qvt_slice text)
 {
-    bool parsed = take_text(&text, TOKEN_PREFIX) && take_id(&text, &out->id) && take_text(&text, "_") &&
-                  take_hex(&text, out->secret, sizeof(out->secret)) && text.len == 0;
+    bool parsed = skip_literal(&text, TOKEN_PREFIX) && read_id(&text, &out->id) && skip_literal(&text, "_") &&
+                  read_hex(&text, out->secret, sizeof(out->secret)) && text.len == 0;
     return parsed ? QVT_OK : QVT_INVALID_ARGUMENT;
 }
 
@@ -99,9 +99,9 @@ void token_record_format(char out[TOKEN_RECORD_LEN + 1], const struct token_reco
 
 qvt_status token_record_parse(struct token_record *out, qvt_slice text)
 {
-    bool parsed = take_text(&text, RECORD_PREFIX) && take_id(&text, &out->id) && take_text(&text, ":") &&
-                  take_hex(&text, out->salt, sizeof(out->salt)) && take_text(&text, ":") &&
-                  take_hex(&text, out->digest, sizeof(out->digest)) && text.len == 0;
+    bool parsed = skip_literal(&text, RECORD_PREFIX) && read_id(&text, &out->id) && skip_literal(&text, ":") &&
+                  read_hex(&text, out->salt, sizeof(out->salt)) && skip_literal(&text, ":") &&
+                  read_hex(&text, out->digest, sizeof(out->digest)) && text.len == 0;
     return parsed ? QVT_OK : QVT_INVALID_ARGUMENT;
 }
 

@@ -32,10 +32,13 @@ static bool is_written(const struct json_writer *writer, const ProtobufCFieldDes
     if (field->label == PROTOBUF_C_LABEL_NONE || field->type == PROTOBUF_C_TYPE_MESSAGE) {
         return !json_value_is_default(field->type, value);
     }
+
     /* An absent string of proto2 points to its default. */
     const char *const *text = value;
-    return field->type == PROTOBUF_C_TYPE_STRING ? *text != NULL && *text != field->default_value
-                                                 : *(const protobuf_c_boolean *)quantifier != 0;
+    if (field->type == PROTOBUF_C_TYPE_STRING) {
+        return *text != NULL && *text != field->default_value;
+    }
+    return *(const protobuf_c_boolean *)quantifier != 0;
 }
 
 /* An absent message among a map's values is an empty one. */
@@ -46,6 +49,7 @@ static void write_empty(struct json_writer *writer, const struct json_message_ty
         json_writer_fail(writer, QVT_NO_MEMORY);
         return;
     }
+
     protobuf_c_message_init(type->descriptor, empty);
     json_message_write(writer, type, empty);
     free(empty);
@@ -114,6 +118,7 @@ void json_message_write_field(struct json_writer *writer, const struct json_mess
     if (!is_written(writer, field, value, quantifier)) {
         return;
     }
+
     json_writer_member(writer, type->fields[index].member);
     if (field->label != PROTOBUF_C_LABEL_REPEATED) {
         write_element(writer, field, value_type, value);
@@ -139,6 +144,7 @@ void json_message_write(struct json_writer *writer, const struct json_message_ty
         type->write_own(writer, message);
         return;
     }
+
     json_writer_begin_object(writer);
     json_message_write_fields(writer, type, message);
     json_writer_end_object(writer);
@@ -154,13 +160,14 @@ qvt_status json_members_begin(struct json_members *members, struct json_reader *
     if (reader->depth == JSON_DEPTH_MAX) {
         return json_reader_refuse(reader, "more than %d messages in each other", JSON_DEPTH_MAX);
     }
+
     reader->depth++;
     members->next = value->first;
     return QVT_OK;
 }
 
-/* Enters the field of the key; false to skip it, with members->status set when it is refused. */
-static bool take(struct json_members *members, struct json_reader *reader, const char *key)
+/* Enters the field with this key. Returns false if the member is skipped or refused. A refusal sets members->status. */
+static bool enter_member(struct json_members *members, struct json_reader *reader, const char *key)
 {
     const ProtobufCMessageDescriptor *descriptor = members->type->descriptor;
     /* Members mostly come in the order of the fields. */
@@ -173,6 +180,7 @@ static bool take(struct json_members *members, struct json_reader *reader, const
         }
         return false;
     }
+
     const char *proto = descriptor->fields[index].name, *json = members->type->fields[index].name;
     const char *other = strcmp(key, json) == 0 ? proto : json;
     members->index = index;
@@ -192,10 +200,11 @@ bool json_members_next(struct json_members *members, struct json_reader *reader)
         json_reader_leave(reader);
         members->entered = false;
     }
+
     while (members->status == QVT_OK && members->next != NULL) {
         members->value = members->next;
         members->next = members->value->next;
-        if (take(members, reader, members->value->name)) {
+        if (enter_member(members, reader, members->value->name)) {
             members->entered = true;
             return true;
         }
@@ -227,12 +236,13 @@ static size_t room_for(size_t count)
     return room;
 }
 
-/* Notes that a singular field is set. */
-static qvt_status note_set(struct json_reader *reader, const struct json_message_type *type, size_t index,
-                           ProtobufCMessage *message)
+/* Marks a singular field as present. Refuses a second field of the same oneof. */
+static qvt_status mark_present(struct json_reader *reader, const struct json_message_type *type, size_t index,
+                               ProtobufCMessage *message)
 {
     const ProtobufCFieldDescriptor *field = &type->descriptor->fields[index];
     uint32_t *quantifier = (void *)((char *)message + field->quantifier_offset);
+
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
         if (*quantifier != 0 && *quantifier != field->id) {
             return json_reader_refuse(reader, "another field of the oneof \"%s\" is set already",
@@ -245,14 +255,15 @@ static qvt_status note_set(struct json_reader *reader, const struct json_message
     return QVT_OK;
 }
 
-/* type: of a message */
+/* `type` is used only if the field is a message. */
 static qvt_status read_element(struct json_reader *reader, const ProtobufCFieldDescriptor *field,
                                const struct json_message_type *type, const struct json_value *value, void *out)
 {
     if (field->type != PROTOBUF_C_TYPE_MESSAGE) {
         return json_value_read(reader, value, field, out);
     }
-    ProtobufCMessage *made = json_reader_take(reader, type->descriptor->sizeof_message);
+
+    ProtobufCMessage *made = json_reader_alloc_raw(reader, type->descriptor->sizeof_message);
     if (made == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
@@ -269,11 +280,13 @@ static qvt_status read_list(struct json_reader *reader, const ProtobufCFieldDesc
     if (count == 0) {
         return QVT_OK;
     }
+
     char *element = json_reader_alloc(reader, room_for(count), size);
     if (element == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
     *items = element;
+
     for (const struct json_value *at = value->first; at != NULL; at = at->next, element += size) {
         json_reader_enter_index(reader, *filled);
         QVT_TRY(read_element(reader, field, type, at, element));
@@ -290,6 +303,7 @@ static qvt_status read_entry(struct json_reader *reader, const struct json_messa
     const struct json_value name = {.text = value->name, .kind = JSON_PLAIN, .is_kept = true};
     QVT_TRY(json_value_read(reader, &name, &fields[0], (char *)entry + fields[0].offset));
     QVT_TRY(read_element(reader, &fields[1], type, value, (char *)entry + fields[1].offset));
+
     for (size_t i = 0; i < 2; i++) {
         if (fields[i].label == PROTOBUF_C_LABEL_OPTIONAL && fields[i].quantifier_offset != 0) {
             *(protobuf_c_boolean *)((char *)entry + fields[i].quantifier_offset) = 1;
@@ -306,17 +320,20 @@ static qvt_status read_map(struct json_reader *reader, const ProtobufCMessageDes
     if (value->count == 0) {
         return QVT_OK;
     }
+
     *entries = json_reader_alloc(reader, value->count, sizeof(ProtobufCMessage *));
     if (*entries == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     for (const struct json_value *at = value->first; at != NULL; at = at->next) {
-        ProtobufCMessage *entry = json_reader_take(reader, entry_type->sizeof_message);
+        ProtobufCMessage *entry = json_reader_alloc_raw(reader, entry_type->sizeof_message);
         if (entry == NULL) {
             return QVT_RESOURCE_EXHAUSTED;
         }
         protobuf_c_message_init(entry_type, entry);
         (*entries)[(*filled)++] = entry;
+
         json_reader_enter_key(reader, at->name);
         QVT_TRY(read_entry(reader, type, at, entry));
         json_reader_leave(reader);
@@ -331,12 +348,15 @@ static qvt_status read_field(struct json_reader *reader, const struct json_messa
     const struct json_message_type *value_type = type->fields[index].type;
     void *member = (char *)message + field->offset;
     void *count = (char *)message + field->quantifier_offset;
+
     if (field->label != PROTOBUF_C_LABEL_REPEATED) {
-        QVT_TRY(note_set(reader, type, index, message));
+        QVT_TRY(mark_present(reader, type, index, message));
         return read_element(reader, field, value_type, value, member);
     }
-    return json_type_is_map(type, index) ? read_map(reader, field->descriptor, value_type, value, member, count)
-                                         : read_list(reader, field, value_type, value, member, count);
+    if (json_type_is_map(type, index)) {
+        return read_map(reader, field->descriptor, value_type, value, member, count);
+    }
+    return read_list(reader, field, value_type, value, member, count);
 }
 
 static qvt_status expect_required(struct json_reader *reader, const struct json_message_type *type,
@@ -346,7 +366,9 @@ static qvt_status expect_required(struct json_reader *reader, const struct json_
         const ProtobufCFieldDescriptor *field = &type->descriptor->fields[i];
         if (field->label == PROTOBUF_C_LABEL_REQUIRED) {
             const struct json_value *given = json_value_member(value, type->fields[i].name);
-            given = given != NULL ? given : json_value_member(value, field->name);
+            if (given == NULL) {
+                given = json_value_member(value, field->name);
+            }
             if (given == NULL || given->kind == JSON_NULL) {
                 json_reader_enter_field(reader, field->name);
                 return json_reader_refuse(reader, "is required");
@@ -362,7 +384,10 @@ static const ProtobufCFieldDescriptor *zero_keys_for(const ProtobufCMessage *mes
     const ProtobufCFieldDescriptor *field = &message->descriptor->fields[index];
     const bool is_zero = (field->type == PROTOBUF_C_TYPE_BOOL || field->type == PROTOBUF_C_TYPE_DOUBLE) &&
                          json_value_is_default(field->type, (const char *)message + field->offset);
-    return is_zero ? protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "zero_keys") : NULL;
+    if (!is_zero) {
+        return NULL;
+    }
+    return protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "zero_keys");
 }
 
 qvt_status json_message_note_zero(struct json_reader *reader, ProtobufCMessage *message, size_t index)
@@ -371,17 +396,20 @@ qvt_status json_message_note_zero(struct json_reader *reader, ProtobufCMessage *
     if (field == NULL) {
         return QVT_OK;
     }
+
     Google__Protobuf__FieldMask **member = (void *)((char *)message + field->offset);
     const size_t count = *member != NULL ? (*member)->n_paths : 0;
-    Google__Protobuf__FieldMask *mask = json_reader_take(reader, sizeof *mask);
+    Google__Protobuf__FieldMask *mask = json_reader_alloc_raw(reader, sizeof *mask);
     const char **paths = json_reader_alloc(reader, count + 1, sizeof *paths);
     if (mask == NULL || paths == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     for (size_t i = 0; i < count; i++) {
         paths[i] = (*member)->paths[i];
     }
     paths[count] = message->descriptor->fields[index].name;
+
     protobuf_c_message_init(field->descriptor, mask);
     mask->paths = (void *)paths;
     mask->n_paths = count + 1;
@@ -398,19 +426,25 @@ qvt_status json_message_read(struct json_reader *reader, const struct json_messa
     if (type->read_own != NULL) {
         return type->read_own(reader, value, message);
     }
+
     QVT_TRY(json_members_begin(&members, reader, value, type));
     while (json_members_next(&members, reader)) {
         members.status = read_field(reader, type, members.index, members.value, message);
         has_zero |= reader->lists_zeros && zero_keys_for(message, members.index) != NULL;
     }
     QVT_TRY(json_members_end(&members, reader));
+
     for (const struct json_value *at = value->first; has_zero && at != NULL; at = at->next) {
         const size_t index = json_type_find_field(type, at->name, strlen(at->name), 0);
         if (at->kind != JSON_NULL && index < type->descriptor->n_fields) {
             QVT_TRY(json_message_note_zero(reader, message, index));
         }
     }
-    return type->has_required ? expect_required(reader, type, value) : QVT_OK;
+
+    if (type->has_required) {
+        return expect_required(reader, type, value);
+    }
+    return QVT_OK;
 }
 
 qvt_status json_message_read_body(struct json_reader *reader, const struct json_message_type *type, const char *field,
@@ -419,8 +453,10 @@ qvt_status json_message_read_body(struct json_reader *reader, const struct json_
     if (field == NULL || strcmp(field, "*") == 0) {
         return json_message_read(reader, type, body, request);
     }
+
     size_t index = json_type_find_field(type, field, strlen(field), 0);
     QVT_ASSERT(index < type->descriptor->n_fields);
+
     protobuf_c_message_init(type->descriptor, request);
     json_reader_enter_field(reader, field);
     QVT_TRY(read_field(reader, type, index, body, request));
@@ -429,8 +465,8 @@ qvt_status json_message_read_body(struct json_reader *reader, const struct json_
 }
 
 /* Appends an element. If the array is full, it moves to larger memory. */
-static qvt_status grow(struct json_reader *reader, const ProtobufCFieldDescriptor *field, const struct json_value *from,
-                       char **items, size_t *count)
+static qvt_status append_element(struct json_reader *reader, const ProtobufCFieldDescriptor *field,
+                                 const struct json_value *from, char **items, size_t *count)
 {
     size_t size = message_value_size(field->type);
     if (*count == 0 || *count == room_for(*count)) {
@@ -438,8 +474,12 @@ static qvt_status grow(struct json_reader *reader, const ProtobufCFieldDescripto
         if (larger == NULL) {
             return QVT_RESOURCE_EXHAUSTED;
         }
-        *items = *count > 0 ? memcpy(larger, *items, *count * size) : larger;
+        if (*count > 0) {
+            memcpy(larger, *items, *count * size);
+        }
+        *items = larger;
     }
+
     QVT_TRY(json_value_read(reader, from, field, *items + *count * size));
     ++*count;
     return QVT_OK;
@@ -464,6 +504,7 @@ static qvt_status refuse_second(struct json_reader *reader, const void *member)
             return json_reader_refuse(reader, "given twice");
         }
     }
+
     struct json_given *now = json_reader_alloc(reader, 1, sizeof(*now));
     if (now == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
@@ -495,10 +536,17 @@ static qvt_status expect_same(struct json_reader *reader, const struct json_valu
     bool is_same = false;
     if (field->type != PROTOBUF_C_TYPE_MESSAGE && field->type != PROTOBUF_C_TYPE_BYTES) {
         QVT_TRY(json_value_read(reader, from, field, &value));
-        is_same = field->type == PROTOBUF_C_TYPE_STRING ? strcmp(value.text, *(const char *const *)member) == 0
-                                                        : memcmp(&value, member, message_value_size(field->type)) == 0;
+        if (field->type == PROTOBUF_C_TYPE_STRING) {
+            is_same = strcmp(value.text, *(const char *const *)member) == 0;
+        } else {
+            is_same = memcmp(&value, member, message_value_size(field->type)) == 0;
+        }
     }
-    return is_same ? QVT_OK : json_reader_refuse(reader, "given twice: in the URL and in the body");
+
+    if (!is_same) {
+        return json_reader_refuse(reader, "given twice: in the URL and in the body");
+    }
+    return QVT_OK;
 }
 
 static qvt_status set_field(struct json_reader *reader, const struct json_message_type *type, ProtobufCMessage *message,
@@ -510,10 +558,12 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
     if (index == type->descriptor->n_fields) {
         return refuse_unknown(reader, path);
     }
+
     const ProtobufCFieldDescriptor *field = &type->descriptor->fields[index];
     const struct json_message_type *inner = field->type == PROTOBUF_C_TYPE_MESSAGE ? type->fields[index].type : NULL;
     const struct json_value from = json_value_of_text(text);
     void *member = (char *)message + field->offset;
+
     json_reader_enter_field(reader, field->name);
     if (field->type == PROTOBUF_C_TYPE_MESSAGE &&
         (field->label == PROTOBUF_C_LABEL_REPEATED || (inner->read_own == NULL && *rest == '\0'))) {
@@ -522,8 +572,9 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
     if (*rest != '\0' && (inner == NULL || inner->read_own != NULL)) {
         return refuse_unknown(reader, rest);
     }
+
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        return grow(reader, field, &from, member, (void *)((char *)message + field->quantifier_offset));
+        return append_element(reader, field, &from, member, (void *)((char *)message + field->quantifier_offset));
     }
     if (inner == NULL || inner->read_own != NULL) {
         QVT_TRY(refuse_second(reader, member));
@@ -531,10 +582,12 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
             return expect_same(reader, &from, field, member);
         }
     }
-    QVT_TRY(note_set(reader, type, index, message));
+
+    QVT_TRY(mark_present(reader, type, index, message));
     if (inner == NULL) {
         return json_value_read(reader, &from, field, member);
     }
+
     ProtobufCMessage **child = member;
     if (*child == NULL) {
         *child = json_reader_alloc(reader, 1, inner->descriptor->sizeof_message);
@@ -543,8 +596,11 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
         }
         protobuf_c_message_init(inner->descriptor, *child);
     }
-    return inner->read_own != NULL ? inner->read_own(reader, &from, *child)
-                                   : set_field(reader, inner, *child, rest, text);
+
+    if (inner->read_own != NULL) {
+        return inner->read_own(reader, &from, *child);
+    }
+    return set_field(reader, inner, *child, rest, text);
 }
 
 qvt_status json_message_set(struct json_reader *reader, const struct json_message_type *type, ProtobufCMessage *message,

@@ -18,7 +18,8 @@ void json_message_write(struct json_writer *writer, const struct json_message_ty
 void json_message_write_fields(struct json_writer *writer, const struct json_message_type *type,
                                const ProtobufCMessage *message);
 
-/* One member of the object, if the field has a value that is written. index: in the order of the descriptor's fields. */
+/* One member of the object, if the field has a value that is written. index: in the order of the descriptor's
+ * fields. */
 void json_message_write_field(struct json_writer *writer, const struct json_message_type *type,
                               const ProtobufCMessage *message, unsigned index);
 
@@ -26,8 +27,8 @@ void json_message_write_field(struct json_writer *writer, const struct json_mess
 QVT_MUST_CHECK qvt_status json_message_read(struct json_reader *reader, const struct json_message_type *type,
                                             const struct json_value *value, ProtobufCMessage *message);
 
-/* If the field with this index is false or 0, and the message has the FieldMask `zero_keys`, this adds the field to it. Call it when
- * all fields are read. RESOURCE_EXHAUSTED. */
+/* If the field with this index is false or 0, and the message has the FieldMask `zero_keys`, this adds the field to it.
+ * Call it when all fields are read. RESOURCE_EXHAUSTED. */
 QVT_MUST_CHECK qvt_status json_message_note_zero(struct json_reader *reader, ProtobufCMessage *message, size_t index);
 
 /* Reads the body of an HTTP request. field: as `body` in json/route.h; NULL is as "*". */
@@ -35,8 +36,8 @@ QVT_MUST_CHECK qvt_status json_message_read_body(struct json_reader *reader, con
                                                  const char *field, const struct json_value *body,
                                                  ProtobufCMessage *request);
 
-/* Sets one field from plain text, as a path or a query has it: path is "silo.port", in either spelling. A repeated field
- * grows. Another field is refused if it is set a second time, unless reader->given was set to NULL in between. */
+/* Sets one field from plain text, as a path or a query has it: path is "silo.port", in either spelling. A repeated
+ * field grows. Another field is refused if it is set a second time, unless reader->given was set to NULL in between. */
 QVT_MUST_CHECK qvt_status json_message_set(struct json_reader *reader, const struct json_message_type *type,
                                            ProtobufCMessage *message, const char *path, const char *text);
 
@@ -47,7 +48,7 @@ struct json_members {
     const struct json_value *object;
     const struct json_value *next;
     const struct json_value *value; /* the member at hand, never null */
-    size_t index;                   /* of its field */
+    size_t index;                   /* the index of that member's field */
     bool entered;
     qvt_status status; /* the caller's result for the member; what is not OK ends the walk */
 };

@@ -102,6 +102,7 @@ qvt_status json_reader_refuse(struct json_reader *reader, const char *format, ..
     va_start(list, format);
     (void)utf8_vformat(message, sizeof(message), format, list);
     va_end(list);
+
     format_path(reader, path, sizeof(path));
     if (path[0] == '\0') {
         return qvt_error_set(reader->error, QVT_INVALID_ARGUMENT, NULL, "%s", message);
@@ -109,7 +110,7 @@ qvt_status json_reader_refuse(struct json_reader *reader, const char *format, ..
     return qvt_error_field(reader->error, path, "%s", message);
 }
 
-void *json_reader_take(struct json_reader *reader, size_t size)
+void *json_reader_alloc_raw(struct json_reader *reader, size_t size)
 {
     void *memory = reader->alloc(reader->data, size);
     if (memory == NULL) {
@@ -120,25 +121,34 @@ void *json_reader_take(struct json_reader *reader, size_t size)
 
 void *json_reader_alloc(struct json_reader *reader, size_t count, size_t size)
 {
-    void *memory = json_reader_take(reader, count > SIZE_MAX / size ? SIZE_MAX : count * size);
-    return memory == NULL ? NULL : memset(memory, 0, count * size);
+    void *memory = json_reader_alloc_raw(reader, count > SIZE_MAX / size ? SIZE_MAX : count * size);
+    if (memory == NULL) {
+        return NULL;
+    }
+    return memset(memory, 0, count * size);
 }
 
 qvt_status json_reader_expect_array(struct json_reader *reader, const struct json_value *value)
 {
-    return value->kind == JSON_ARRAY ? QVT_OK : json_value_refuse(reader, value, "an array");
+    if (value->kind != JSON_ARRAY) {
+        return json_value_refuse(reader, value, "an array");
+    }
+    return QVT_OK;
 }
 
 qvt_status json_reader_expect_object(struct json_reader *reader, const struct json_value *value)
 {
-    return value->kind == JSON_OBJECT ? QVT_OK : json_value_refuse(reader, value, "an object");
+    if (value->kind != JSON_OBJECT) {
+        return json_value_refuse(reader, value, "an object");
+    }
+    return QVT_OK;
 }
 
 /* ---- strings (RFC 8259 §7) ---- */
 
 static bool json_parser_fail(struct json_parser *parser, const char *format, ...) QVT_PRINTF(2, 3);
 
-/* Notes what is wrong at `at`; returns false. */
+/* Records what is wrong at parser->at. Returns false. */
 static bool json_parser_fail(struct json_parser *parser, const char *format, ...)
 {
     va_list list;
@@ -168,7 +178,14 @@ static char *put_character(char *to, uint32_t character)
         *to++ = (char)character;
         return to;
     }
-    unsigned more = character < 0x800 ? 1 : character < 0x10000 ? 2 : 3;
+
+    unsigned more = 3; /* continuation bytes */
+    if (character < 0x800) {
+        more = 1;
+    } else if (character < 0x10000) {
+        more = 2;
+    }
+
     static const uint8_t LEADS[] = {0, 0xc0, 0xe0, 0xf0};
     *to++ = (char)(LEADS[more] | character >> 6 * more);
     while (more-- > 0) {
@@ -183,12 +200,14 @@ static bool read_unicode(struct json_parser *parser, char **to)
     uint32_t character = 0;
     uint32_t low = 0;
     size_t len = 6;
+
     if (!read_unit(parser->at + 2, &character)) {
         return json_parser_fail(parser, "\\u needs four hex digits");
     }
     if (character == 0) {
         return json_parser_fail(parser, "\\u0000 is not allowed");
     }
+
     if (character >= 0xd800 && character < 0xe000) {
         bool is_pair = character < 0xdc00 && parser->at[6] == '\\' && parser->at[7] == 'u' &&
                        read_unit(parser->at + 8, &low) && low >= 0xdc00 && low < 0xe000;
@@ -198,6 +217,7 @@ static bool read_unicode(struct json_parser *parser, char **to)
         character = 0x10000 + ((character - 0xd800) << 10) + (low - 0xdc00);
         len = 12;
     }
+
     *to = put_character(*to, character);
     parser->at += len;
     return true;
@@ -214,6 +234,7 @@ static bool read_escape(struct json_parser *parser, char **to)
     if (found == NULL) {
         return json_parser_fail(parser, "no such escape");
     }
+
     *(*to)++ = MEANT[found - ESCAPES];
     parser->at += 2;
     return true;
@@ -233,17 +254,20 @@ static bool json_parser_string(struct json_parser *parser, char **out)
     char *to = ++parser->at;
     uint8_t bits = 0;
     *out = to;
+
     for (;;) {
         char *from = parser->at;
         char *at = from;
         while ((uint8_t)*at >= 0x20 && *at != '"' && *at != '\\') {
             bits |= (uint8_t)*at++;
         }
+
         if (to != from) {
             memmove(to, from, (size_t)(at - from));
         }
         to += at - from;
         parser->at = at;
+
         if (*at == '"') {
             break;
         }
@@ -254,10 +278,14 @@ static bool json_parser_string(struct json_parser *parser, char **out)
             return false;
         }
     }
+
     parser->at++;
     *to = '\0';
     qvt_slice content = qvt_slice_make(*out, (size_t)(to - *out));
-    return (bits & 0x80u) == 0 || utf8_is_valid(content) || refuse_bytes(parser, content);
+    if ((bits & 0x80u) != 0 && !utf8_is_valid(content)) {
+        return refuse_bytes(parser, content);
+    }
+    return true;
 }
 
 /* How deeply objects and arrays may be nested. No message needs as much. */
@@ -281,7 +309,10 @@ static int compare_names(const void *a, const void *b)
 {
     const struct name *x = a;
     const struct name *y = b;
-    return x->hash != y->hash ? (x->hash < y->hash ? -1 : 1) : strcmp(x->text, y->text);
+    if (x->hash != y->hash) {
+        return x->hash < y->hash ? -1 : 1;
+    }
+    return strcmp(x->text, y->text);
 }
 
 /* Fails if two members have the same name. It sorts, because a client could choose names that make a hash table
@@ -299,10 +330,12 @@ static bool expect_different_names(struct json_parser *parser, const struct json
     if (names == NULL) {
         return false;
     }
+
     for (const struct json_value *member = object->first; member != NULL; member = member->next) {
         names[count++] = (struct name){XXH3_64bits(member->name, strlen(member->name)), member->name};
     }
     qsort(names, count, sizeof(*names), compare_names);
+
     for (size_t i = 1; i < count; i++) {
         if (compare_names(&names[i - 1], &names[i]) == 0) {
             const struct json_value name = json_value_of_text(names[i].text);
@@ -320,6 +353,7 @@ static bool read_name(struct json_parser *parser, char **out)
     if (!json_parser_string(parser, out)) {
         return false;
     }
+
     skip_blanks(parser);
     if (*parser->at != ':') {
         return json_parser_fail(parser, "expected a colon");
@@ -339,11 +373,13 @@ static bool read_number(struct json_parser *parser, struct json_value *out)
     if (out->text == NULL) {
         return false;
     }
+
     memcpy(out->text, parser->at, len);
     out->text[len] = '\0';
     if (!number_is_json(out->text)) {
         return json_parser_fail(parser, "%s", len == 0 ? "expected a value" : "not a number");
     }
+
     parser->at += len;
     return true;
 }
@@ -380,12 +416,18 @@ static bool read_value(struct json_parser *parser, unsigned depth, struct json_v
 static struct json_value *add_value(struct json_parser *parser, struct json_value *container, struct json_value **last)
 {
     struct json_value *value = arena_alloc(&parser->reader->tree, sizeof(*value));
-    if (value != NULL) {
-        *value = (struct json_value){.next = NULL};
-        *(*last == NULL ? &container->first : &(*last)->next) = value;
-        container->count++;
-        *last = value;
+    if (value == NULL) {
+        return NULL;
     }
+
+    *value = (struct json_value){.next = NULL};
+    if (*last == NULL) {
+        container->first = value;
+    } else {
+        (*last)->next = value;
+    }
+    container->count++;
+    *last = value;
     return value;
 }
 
@@ -398,6 +440,7 @@ static bool read_container(struct json_parser *parser, unsigned depth, struct js
     if (depth > DEPTH_MAX) {
         return json_parser_fail(parser, "the depth is more than %d objects and arrays", DEPTH_MAX);
     }
+
     parser->at++;
     skip_blanks(parser);
     while (*parser->at != end || last != NULL) {
@@ -405,6 +448,7 @@ static bool read_container(struct json_parser *parser, unsigned depth, struct js
         if (value == NULL || (is_object && !read_name(parser, &value->name)) || !read_value(parser, depth, value)) {
             return false;
         }
+
         skip_blanks(parser);
         if (*parser->at == end) {
             break;
@@ -415,6 +459,7 @@ static bool read_container(struct json_parser *parser, unsigned depth, struct js
         parser->at++;
         skip_blanks(parser);
     }
+
     if (is_object && !expect_different_names(parser, out)) {
         return false;
     }
@@ -432,11 +477,16 @@ static qvt_status refuse(const struct json_parser *parser, qvt_slice text, size_
     if (parser->fault[0] == '\0') {
         return qvt_error_set(parser->reader->error, QVT_RESOURCE_EXHAUSTED, NULL, "the JSON text has too many values");
     }
+
     for (size_t i = 0; i < offset; i++) {
-        bool is_end = text.data[i] == '\n';
-        line += is_end ? 1 : 0;
-        column = is_end ? 1 : column + ((text.data[i] & 0xc0u) != 0x80u ? 1 : 0);
+        if (text.data[i] == '\n') {
+            line++;
+            column = 1;
+        } else if ((text.data[i] & 0xc0u) != 0x80u) {
+            column++;
+        }
     }
+
     return qvt_error_set(parser->reader->error, QVT_INVALID_ARGUMENT, NULL, "not valid JSON: line %zu, column %zu: %s",
                          line, column, parser->fault);
 }
@@ -454,10 +504,13 @@ qvt_status json_reader_parse(struct json_reader *reader, qvt_slice text, struct 
         return qvt_error_set(reader->error, QVT_INVALID_ARGUMENT, NULL,
                              "not valid JSON: the text is UTF-16, not UTF-8");
     }
+
     /* RFC 8259 §8.1: a parser may ignore the byte-order mark. */
-    text = qvt_slice_starts_with(text, qvt_slice_text("\xef\xbb\xbf")) ? qvt_slice_make(text.data + 3, text.len - 3)
-                                                                       : text;
-    char *copy = json_reader_take(reader, text.len + 1);
+    if (qvt_slice_starts_with(text, qvt_slice_text("\xef\xbb\xbf"))) {
+        text = qvt_slice_make(text.data + 3, text.len - 3);
+    }
+
+    char *copy = json_reader_alloc_raw(reader, text.len + 1);
     if (copy == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
@@ -465,6 +518,7 @@ qvt_status json_reader_parse(struct json_reader *reader, qvt_slice text, struct 
         memcpy(copy, text.data, text.len);
     }
     copy[text.len] = '\0';
+
     struct json_parser parser = {.reader = reader, .at = copy};
     struct json_value *root = arena_alloc(&reader->tree, sizeof(*root));
     bool is_read = root != NULL;
@@ -475,8 +529,11 @@ qvt_status json_reader_parse(struct json_reader *reader, qvt_slice text, struct 
     }
     if (is_read) {
         skip_blanks(&parser);
-        is_read = parser.at == copy + text.len || json_parser_fail(&parser, "expected the end of the text");
+        if (parser.at != copy + text.len) {
+            is_read = json_parser_fail(&parser, "expected the end of the text");
+        }
     }
+
     if (!is_read) {
         json_reader_deinit(reader);
         return refuse(&parser, text, (size_t)(parser.at - copy));

@@ -1,7 +1,8 @@
 /* Reads JSON into protobuf-c structs.
  *
  * 1. Memory comes from `alloc` and is never freed by the reader.
- * 2. The first failure ends reading; `error` then names the field by its path ("silo.labels[\"a\"]"), the value and the rule.
+ * 2. The first failure ends reading; `error` then names the field by its path ("silo.labels[\"a\"]"), the value and the
+ *    rule.
  * 3. What is read may point into a copy of the text, which `alloc` gave, but not into the tree. */
 #ifndef QVT_JSON_READER_H
 #define QVT_JSON_READER_H
@@ -22,15 +23,15 @@ extern "C" {
 #endif
 
 enum {
-    JSON_DEPTH_MAX = 64,                      /* messages in each other */
+    JSON_DEPTH_MAX = 64,                      /* how deeply messages may be nested */
     JSON_STEP_MAX = 2 * (JSON_DEPTH_MAX + 2), /* a field and an index or key for each */
 };
 
 /* A step of the path to the value being read. */
 struct json_step {
-    const char *name; /* a field; or NULL */
-    const char *key;  /* of a map; or NULL: */
-    size_t index;     /* of a repeated field */
+    const char *name; /* the name of a field, or NULL */
+    const char *key;  /* a key of a map, or NULL */
+    size_t index;     /* an index in a repeated field, if name and key are NULL */
 };
 
 struct json_reader {
@@ -41,7 +42,7 @@ struct json_reader {
     bool ignore_unknown;         /* skip fields that the message does not have; default: refuse them */
     bool lists_zeros;         /* a message with `zero_keys` gets the name of each field that is given as false or 0 */
     struct json_given *given; /* the fields that json_message_set has set; NULL forgets them */
-    struct arena tree;        /* of json_reader_parse */
+    struct arena tree;        /* holds the tree that json_reader_parse builds */
     unsigned depth;
     size_t step_count;
     struct json_step steps[JSON_STEP_MAX];
@@ -58,16 +59,16 @@ QVT_MUST_CHECK qvt_status json_reader_parse(struct json_reader *reader, qvt_slic
 /* Frees the tree. What was read from it stays. */
 void json_reader_deinit(struct json_reader *reader);
 
-/* --- for what reads values --- */
+/* --- for the functions that read values --- */
 
-/* Enters an element; pops with json_reader_leave. A reader that failed needs not leave. */
+/* Each adds a step to the path, and json_reader_leave removes it. A reader that has failed need not leave. */
 void json_reader_enter_index(struct json_reader *reader, size_t index);
 void json_reader_enter_key(struct json_reader *reader, const char *key);
 void json_reader_enter_field(struct json_reader *reader, const char *name);
 void json_reader_leave(struct json_reader *reader);
 
 /* Memory that is not zeroed. NULL when alloc refused; the error is set, RESOURCE_EXHAUSTED. */
-void *json_reader_take(struct json_reader *reader, size_t size);
+void *json_reader_alloc_raw(struct json_reader *reader, size_t size);
 
 /* Zeroed memory for count elements, at least one. NULL when alloc refused; the error is set, RESOURCE_EXHAUSTED. */
 void *json_reader_alloc(struct json_reader *reader, size_t count, size_t size);

@@ -6,7 +6,7 @@
 #include "base/utf8.h"
 #include "base/percent.h"
 
-enum { SEGMENT_MAX = 32 }; /* as tools/generator/http_rule.c knows */
+enum { SEGMENT_MAX = 32 }; /* tools/generator/http_rule.c has the same limit */
 
 static const char *const verb_names[JSON_VERB_COUNT] = {"GET", "PUT", "POST", "DELETE", "PATCH"};
 
@@ -40,6 +40,7 @@ static qvt_status split(const char *path, struct buf *text, struct segments *out
         if (len == 0 || out->count == SEGMENT_MAX) {
             return QVT_NOT_FOUND;
         }
+
         out->offsets[out->count++] = text->len;
         QVT_TRY(percent_decode_text(text, qvt_slice_make(path, len), false));
         path += len;
@@ -79,13 +80,17 @@ qvt_status json_routes_match(const struct json_routes *routes, enum json_verb ve
     struct segments segments;
     *out = (struct json_match){.text = BUF_INIT};
     qvt_status status = split(path, &out->text, &segments);
+
     for (size_t i = 0; status == QVT_OK && i < routes->count; i++) {
         const struct json_route *route = &routes->routes[i];
         if (matches(route, &segments, &out->text)) {
             out->allowed |= 1u << route->verb;
-            out->route = out->route == NULL && route->verb == verb ? route : out->route;
+            if (out->route == NULL && route->verb == verb) {
+                out->route = route;
+            }
         }
     }
+
     if (status == QVT_OK && out->route == NULL) {
         status = out->allowed == 0 ? QVT_NOT_FOUND : QVT_UNIMPLEMENTED;
     }
@@ -110,13 +115,13 @@ static qvt_status walk_pair(struct buf *text, const char *pair, size_t len,
     const char *equals = memchr(pair, '=', len);
     size_t name_len = equals == NULL ? len : (size_t)(equals - pair);
     size_t value_len = equals == NULL ? 0 : len - name_len - 1;
+
     buf_clear(text);
-    qvt_status status = percent_decode_text(text, qvt_slice_make(pair, name_len), true);
+    QVT_TRY(percent_decode_text(text, qvt_slice_make(pair, name_len), true));
     size_t value_at = text->len;
-    if (status == QVT_OK) {
-        status = percent_decode_text(text, qvt_slice_make(pair + len - value_len, value_len), true);
-    }
-    return status == QVT_OK ? each((const char *)text->data, (const char *)text->data + value_at, data) : status;
+    QVT_TRY(percent_decode_text(text, qvt_slice_make(pair + len - value_len, value_len), true));
+
+    return each((const char *)text->data, (const char *)text->data + value_at, data);
 }
 
 qvt_status json_query_walk(const char *query, qvt_status (*each)(const char *name, const char *value, void *data),
@@ -124,14 +129,21 @@ qvt_status json_query_walk(const char *query, qvt_status (*each)(const char *nam
 {
     struct buf text = BUF_INIT;
     qvt_status status = QVT_OK;
-    query += *query == '?' ? 1 : 0;
+    if (*query == '?') {
+        query++;
+    }
+
     while (*query != '\0' && status == QVT_OK) {
         size_t len = strcspn(query, "&");
         if (len > 0) {
             status = walk_pair(&text, query, len, each, data);
         }
-        query += len + (query[len] == '&' ? 1 : 0);
+        query += len;
+        if (*query == '&') {
+            query++;
+        }
     }
+
     buf_deinit(&text);
     return status;
 }

@@ -26,9 +26,8 @@ struct json_route {
     const char *path; /* as written in the proto file */
     const struct json_segment *segments;
     size_t segment_count;
-    uint32_t method; /* index in the service's methods and bindings */
-    const char
-        *body; /* what a body is in the request: "*", all of it, or the name of a field; NULL: there is no body */
+    uint32_t method;  /* index in the service's methods and bindings */
+    const char *body; /* the request's field that the body sets; "*": the whole request; NULL: there is no body */
 };
 
 struct json_routes {
@@ -36,7 +35,7 @@ struct json_routes {
     size_t count;
 };
 
-enum { JSON_CAPTURE_MAX = 16 }; /* as tools/generator/http_rule.c knows */
+enum { JSON_CAPTURE_MAX = 16 }; /* tools/generator/http_rule.c has the same limit */
 
 /* One capture: the text is NUL-terminated, percent-decoded UTF-8 without NUL. */
 struct json_capture {
@@ -46,7 +45,7 @@ struct json_capture {
 
 struct json_match {
     const struct json_route *route;
-    unsigned allowed; /* bit 1 << verb for each verb that some route has at this path, also when the result is not OK */
+    unsigned allowed; /* bit 1 << verb for each verb that some route has at this path, even if the result is not OK */
     struct json_capture captures[JSON_CAPTURE_MAX];
     size_t capture_count;
     struct buf text; /* owns the captures' text */
@@ -58,7 +57,7 @@ const char *json_verb_name(enum json_verb verb);
 
 /* Finds the route of a path as it came in the request line: still percent-encoded, a query is cut off. A segment is
  * decoded after the path was split, so that %2F never splits; an empty segment matches nothing.
- *   OK                 json_match_deinit it
+ *   OK                 free the match with json_match_deinit
  *   NOT_FOUND          no route has this path
  *   UNIMPLEMENTED      routes have it, but for other verbs: `allowed` (HTTP 405)
  *   INVALID_ARGUMENT   a capture does not decode to UTF-8 without NUL
@@ -67,8 +66,8 @@ QVT_MUST_CHECK qvt_status json_routes_match(const struct json_routes *routes, en
                                             struct json_match *out);
 void json_match_deinit(struct json_match *match);
 
-/* Walks the parameters of a query ("a=1&b=x%20y", with or without the `?`): decoded, `+` is a blank. Each ends with NUL and
- * is valid until each returns; stops at the first result that is not OK and returns it.
+/* Walks the parameters of a query ("a=1&b=x%20y", with or without the `?`): decoded, `+` is a blank. Each ends with NUL
+ * and is valid until each returns; stops at the first result that is not OK and returns it.
  *   INVALID_ARGUMENT   not UTF-8, or NUL, or a broken %XX
  *   NO_MEMORY */
 QVT_MUST_CHECK qvt_status json_query_walk(const char *query,

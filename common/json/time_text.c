@@ -14,7 +14,10 @@ enum { SECONDS_PER_DAY = 86400, NANOS_PER_SECOND = 1000000000 };
 /* Days since 1970 in the proleptic Gregorian calendar, by years from March in eras of 400 years. */
 static int64_t day_of_date(int64_t year, int month, int day)
 {
-    year -= month <= 2 ? 1 : 0;
+    if (month <= 2) {
+        year--;
+    }
+
     int64_t era = (year >= 0 ? year : year - 399) / 400;
     int64_t year_of_era = year - era * 400;
     int64_t of_year = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1;
@@ -41,17 +44,21 @@ bool time_text_write_timestamp(int64_t seconds, int32_t nanos, char *out)
     if (seconds < TIMESTAMP_MIN || seconds > TIMESTAMP_MAX || nanos < 0 || nanos >= NANOS_PER_SECOND) {
         return false;
     }
+
     const time_t time = (time_t)seconds;
     struct tm utc;
+    if (gmtime_r(&time, &utc) == NULL) {
+        return false;
+    }
+
     write_fraction(nanos, fraction, sizeof(fraction));
-    int len = gmtime_r(&time, &utc) == NULL
-                  ? 0
-                  : snprintf(out, TIME_TEXT_MAX, "%04d-%02d-%02dT%02d:%02d:%02d%sZ", utc.tm_year + 1900, utc.tm_mon + 1,
-                             utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec, fraction);
+    int len = snprintf(out, TIME_TEXT_MAX, "%04d-%02d-%02dT%02d:%02d:%02d%sZ", utc.tm_year + 1900, utc.tm_mon + 1,
+                       utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec, fraction);
     return len > 0 && len < TIME_TEXT_MAX;
 }
 
-/* Exactly `width` digits in front of *at, from low to high, then the character `behind` unless it is NUL. */
+/* Reads a number of exactly `width` digits at *at, which must be between low and high. The character `behind` must
+ * follow it, unless `behind` is NUL. */
 static bool read_digits(const char **at, size_t width, int low, int high, char behind, int *out)
 {
     *out = 0;
@@ -62,6 +69,7 @@ static bool read_digits(const char **at, size_t width, int low, int high, char b
         *out = *out * 10 + (**at - '0');
         (*at)++;
     }
+
     if (behind != '\0' && *(*at)++ != behind) {
         return false;
     }
@@ -75,11 +83,13 @@ static bool read_fraction(const char **at, int32_t *nanos)
     if (**at != '.') {
         return true;
     }
+
     (*at)++;
     size_t digits = strspn(*at, "0123456789");
     if (digits == 0 || digits > 9) {
         return false;
     }
+
     for (size_t i = 0; i < 9; i++) {
         *nanos = *nanos * 10 + (i < digits ? (*at)[i] - '0' : 0);
     }
@@ -97,9 +107,11 @@ static bool read_offset(const char *at, int64_t *seconds)
     if (strcmp(at, "Z") == 0) {
         return true;
     }
+
     if (*at != '+' && *at != '-') {
         return false;
     }
+
     at++;
     if (!read_digits(&at, 2, 0, 23, ':', &hours) || !read_digits(&at, 2, 0, 59, '\0', &minutes)) {
         return false;
@@ -118,6 +130,7 @@ bool time_text_read_timestamp(const char *text, int64_t *seconds, int32_t *nanos
         !read_fraction(&text, nanos) || !read_offset(text, &offset)) {
         return false;
     }
+
     int64_t first = day_of_date(year, month, 1), after = day_of_date(year, month + 1, 1);
     *seconds = (first + day - 1) * SECONDS_PER_DAY + hour * 3600 + minute * 60 + second - offset;
     return first + day - 1 < after && *seconds >= TIMESTAMP_MIN && *seconds <= TIMESTAMP_MAX;
@@ -131,6 +144,7 @@ bool time_text_write_duration(int64_t seconds, int32_t nanos, char *out)
     if (!range || (seconds > 0 && nanos < 0) || (seconds < 0 && nanos > 0)) {
         return false;
     }
+
     bool negative = seconds < 0 || nanos < 0;
     write_fraction(negative ? -nanos : nanos, fraction, sizeof(fraction));
     (void)snprintf(out, TIME_TEXT_MAX, "%s%" PRId64 "%ss", negative ? "-" : "", negative ? -seconds : seconds,
@@ -141,11 +155,15 @@ bool time_text_write_duration(int64_t seconds, int32_t nanos, char *out)
 bool time_text_read_duration(const char *text, int64_t *seconds, int32_t *nanos)
 {
     bool negative = *text == '-';
-    text += negative ? 1 : 0;
+    if (negative) {
+        text++;
+    }
+
     size_t digits = strspn(text, "0123456789");
     if (digits == 0 || digits > 12) {
         return false;
     }
+
     *seconds = 0;
     for (size_t i = 0; i < digits; i++) {
         *seconds = *seconds * 10 + (text[i] - '0');
@@ -154,7 +172,10 @@ bool time_text_read_duration(const char *text, int64_t *seconds, int32_t *nanos)
     if (!read_fraction(&text, nanos) || strcmp(text, "s") != 0 || *seconds > DURATION_MAX) {
         return false;
     }
-    *seconds = negative ? -*seconds : *seconds;
-    *nanos = negative ? -*nanos : *nanos;
+
+    if (negative) {
+        *seconds = -*seconds;
+        *nanos = -*nanos;
+    }
     return true;
 }

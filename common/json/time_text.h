@@ -8,8 +8,8 @@
 
 enum { TIME_TEXT_MAX = 48 };
 
-/* "2020-01-02T03:04:05.678Z" with 0, 3, 6 or 9 digits of a second. false outside the years 1 to 9999 or when nanos is not
- * 0 to 999999999. out holds TIME_TEXT_MAX bytes. */
+/* "2020-01-02T03:04:05.678Z" with 0, 3, 6 or 9 digits of a second. false outside the years 1 to 9999 or when nanos is
+ * not 0 to 999999999. out holds TIME_TEXT_MAX bytes. */
 bool time_text_write_timestamp(int64_t seconds, int32_t nanos, char *out);
 
 /* RFC 3339 with `Z` or an offset, up to nine digits of a second, no leap second. false for anything else. */

@@ -22,17 +22,17 @@ struct json_writer;
 struct json_field {
     const char *name;                     /* "siloId" */
     const char *member;                   /* `,"siloId":`, for json_writer_member */
-    const struct json_message_type *type; /* of a message, or of the values of a map; NULL: these are no messages */
-    const char *oneof;                    /* NULL: in none */
+    const struct json_message_type *type; /* the type of the message, or of a map's values; NULL: they are scalars */
+    const char *oneof;                    /* the name of the field's oneof, or NULL */
 };
 
 /* Static storage. */
 struct json_message_type {
     const ProtobufCMessageDescriptor *descriptor;
-    const struct json_field *fields; /* in the order of the descriptor's */
+    const struct json_field *fields; /* in the order of the descriptor's fields */
     bool has_required;               /* whether a field is `required`, as proto2 has it */
-    /* Of a google.protobuf type with a JSON form of its own; NULL: it is an object of its fields. read gets an initialised
-     * message. */
+    /* Only a google.protobuf type with a JSON form of its own has these functions. If they are NULL, the message is
+     * an object of its fields. read_own gets an initialised message. */
     void (*write_own)(struct json_writer *writer, const ProtobufCMessage *message);
     qvt_status (*read_own)(struct json_reader *reader, const struct json_value *from, ProtobufCMessage *message);
 };
@@ -43,7 +43,8 @@ typedef const struct json_message_type *const *json_type_list;
 /* The type with that full name; NULL when no list has it. types may be NULL. */
 const struct json_message_type *json_type_find(const json_type_list *types, const char *name, size_t len);
 
-/* The index of the field with that name in either spelling; descriptor->n_fields if no field has it. Looks first at `guess`. */
+/* The index of the field with that name in either spelling; descriptor->n_fields if no field has it. Looks first at
+ * `guess`. */
 size_t json_type_find_field(const struct json_message_type *type, const char *name, size_t len, size_t guess);
 
 /* Whether the field is a map: protobuf-c has a list of entries, whose type is not that of the values. */

@@ -34,13 +34,15 @@ static size_t whole_len(const char *text)
     return digits == 0 ? 0 : len + digits;
 }
 
-/* Reads a whole number as JSON writes it: without a plus, a leading zero or a blank. False if the type cannot hold it. */
+/* Reads a whole number as JSON writes it: without a plus, a leading zero or a blank. False if the type cannot hold
+ * it. */
 static bool number_int64_from_text(const char *text, int64_t *out)
 {
     size_t len = whole_len(text);
     if (len == 0 || text[len] != '\0') {
         return false;
     }
+
     errno = 0;
     long long value = strtoll(text, NULL, 10);
     *out = (int64_t)value;
@@ -57,6 +59,7 @@ static bool number_uint64_from_text(const char *text, uint64_t *out)
         *out = 0;
         return strcmp(text, "-0") == 0;
     }
+
     errno = 0;
     unsigned long long value = strtoull(text, NULL, 10);
     *out = (uint64_t)value;
@@ -70,6 +73,7 @@ bool number_is_json(const char *text)
     if (at == 0) {
         return false;
     }
+
     if (text[at] == '.') {
         size_t digits = strspn(text + at + 1, "0123456789");
         if (digits == 0) {
@@ -77,13 +81,18 @@ bool number_is_json(const char *text)
         }
         at += 1 + digits;
     }
+
     if (text[at] == 'e' || text[at] == 'E') {
-        at += text[at + 1] == '+' || text[at + 1] == '-' ? 2 : 1;
+        at++;
+        if (text[at] == '+' || text[at] == '-') {
+            at++;
+        }
         if (!is_digit(text[at])) {
             return false;
         }
         at += strspn(text + at, "0123456789");
     }
+
     return text[at] == '\0';
 }
 
@@ -96,12 +105,14 @@ static double parse_real(const char *text)
     if (dot == NULL || point == '.' || strlen(text) >= sizeof(local)) {
         return strtod(text, NULL);
     }
+
     strcpy(local, text);
     local[dot - text] = point;
     return strtod(local, NULL);
 }
 
-/* Reads a JSON number, "NaN", "Infinity" or "-Infinity". Returns false for other text, or if the number is too large. */
+/* Reads a JSON number, "NaN", "Infinity" or "-Infinity". Returns false for other text, or if the number is too
+ * large. */
 static bool number_double_from_text(const char *text, double *out)
 {
     bool negative = text[0] == '-';
@@ -113,6 +124,7 @@ static bool number_double_from_text(const char *text, double *out)
         *out = negative ? -(double)INFINITY : (double)INFINITY;
         return true;
     }
+
     if (!number_is_json(text)) {
         return false;
     }
@@ -155,6 +167,7 @@ const char *json_value_show(const struct json_value *from, char out[JSON_SHOWN_M
     case JSON_NULL: return "null";
     default: break;
     }
+
     const char *quote = json_value_is_text(from) ? "\"" : "";
     qvt_slice text = qvt_slice_text(from->text);
     size_t kept = utf8_cut(text, SHOWN_BYTES);
@@ -222,9 +235,14 @@ static qvt_status read_string(struct json_reader *reader, const struct json_valu
         *out = from->text;
         return QVT_OK;
     }
+
     size_t size = strlen(from->text) + 1;
-    *out = json_reader_take(reader, size);
-    return *out != NULL ? (memcpy(*out, from->text, size), QVT_OK) : QVT_RESOURCE_EXHAUSTED;
+    *out = json_reader_alloc_raw(reader, size);
+    if (*out == NULL) {
+        return QVT_RESOURCE_EXHAUSTED;
+    }
+    memcpy(*out, from->text, size);
+    return QVT_OK;
 }
 
 static qvt_status read_bytes(struct json_reader *reader, const struct json_value *from, ProtobufCBinaryData *out)
@@ -232,12 +250,17 @@ static qvt_status read_bytes(struct json_reader *reader, const struct json_value
     if (!json_value_is_text(from)) {
         return json_value_refuse(reader, from, "a string of base64");
     }
+
     qvt_slice encoded = qvt_slice_text(from->text);
     out->data = json_reader_alloc(reader, base64_bytes_max(encoded.len), 1);
     if (out->data == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
-    return base64_read(out->data, &out->len, encoded, true) ? QVT_OK : json_value_refuse(reader, from, "base64");
+
+    if (!base64_read(out->data, &out->len, encoded, true)) {
+        return json_value_refuse(reader, from, "base64");
+    }
+    return QVT_OK;
 }
 
 static const char int32_rule[] = "a whole number from -2147483648 to 2147483647";
@@ -247,7 +270,11 @@ static const char int32_rule[] = "a whole number from -2147483648 to 2147483647"
 static size_t prefix_len(const ProtobufCEnumDescriptor *type)
 {
     const ProtobufCEnumValue *zero = protobuf_c_enum_descriptor_get_value(type, 0);
-    const char *end = zero == NULL ? NULL : strstr(zero->name, "UNSPECIFIED");
+    if (zero == NULL) {
+        return 0;
+    }
+
+    const char *end = strstr(zero->name, "UNSPECIFIED");
     return end == NULL ? 0 : (size_t)(end - zero->name);
 }
 
@@ -280,19 +307,27 @@ static qvt_status read_enum(struct json_reader *reader, const struct json_value 
     int64_t number = 0;
     char shown[JSON_SHOWN_MAX];
     char names[ENUM_NAMES_MAX];
-    const ProtobufCEnumValue *known = json_value_is_text(from) ? find_enum_value(type, from->text) : NULL;
-    if (known != NULL) {
-        *out = known->value;
-        return QVT_OK;
+
+    if (json_value_is_text(from)) {
+        const ProtobufCEnumValue *known = find_enum_value(type, from->text);
+        if (known != NULL) {
+            *out = known->value;
+            return QVT_OK;
+        }
     }
+
     if (!has_digits(from)) {
         return json_value_refuse(reader, from, "the name or the number of an enum value");
     }
     bool is_number = read_int64(from, &number) && number >= INT32_MIN && number <= INT32_MAX;
     *out = (int32_t)number;
-    if (is_number || !json_value_is_text(from)) {
-        return is_number ? QVT_OK : json_value_refuse(reader, from, int32_rule);
+    if (is_number) {
+        return QVT_OK;
     }
+    if (!json_value_is_text(from)) {
+        return json_value_refuse(reader, from, int32_rule);
+    }
+
     list_enum_names(type, names, sizeof(names));
     return json_reader_refuse(reader, "must be a value of %s, not %s: %s", type->name, json_value_show(from, shown),
                               names);
@@ -304,23 +339,29 @@ qvt_status json_value_read(struct json_reader *reader, const struct json_value *
     int64_t number = 0;
     uint64_t natural = 0;
     double real = 0;
+
     switch (field->type) {
     case PROTOBUF_C_TYPE_STRING: return read_string(reader, from, out);
     case PROTOBUF_C_TYPE_BYTES: return read_bytes(reader, from, out);
     case PROTOBUF_C_TYPE_ENUM: return read_enum(reader, from, field->descriptor, out);
-    case PROTOBUF_C_TYPE_BOOL: return read_bool(from, out) ? QVT_OK : json_value_refuse(reader, from, "true or false");
+    case PROTOBUF_C_TYPE_BOOL:
+        if (!read_bool(from, out)) {
+            return json_value_refuse(reader, from, "true or false");
+        }
+        return QVT_OK;
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_SINT64:
     case PROTOBUF_C_TYPE_SFIXED64:
-        return read_int64(from, out) ? QVT_OK
-                                     : json_value_refuse(reader, from,
-                                                         "a whole number from -9223372036854775808 to "
-                                                         "9223372036854775807");
+        if (!read_int64(from, out)) {
+            return json_value_refuse(reader, from, "a whole number from -9223372036854775808 to 9223372036854775807");
+        }
+        return QVT_OK;
     case PROTOBUF_C_TYPE_UINT64:
     case PROTOBUF_C_TYPE_FIXED64:
-        return read_uint64(from, out)
-                   ? QVT_OK
-                   : json_value_refuse(reader, from, "a whole number from 0 to 18446744073709551615");
+        if (!read_uint64(from, out)) {
+            return json_value_refuse(reader, from, "a whole number from 0 to 18446744073709551615");
+        }
+        return QVT_OK;
     case PROTOBUF_C_TYPE_INT32:
     case PROTOBUF_C_TYPE_SINT32:
     case PROTOBUF_C_TYPE_SFIXED32:
@@ -337,9 +378,10 @@ qvt_status json_value_read(struct json_reader *reader, const struct json_value *
         *(uint32_t *)out = (uint32_t)natural;
         return QVT_OK;
     case PROTOBUF_C_TYPE_DOUBLE:
-        return read_double(from, out)
-                   ? QVT_OK
-                   : json_value_refuse(reader, from, "a number, \"NaN\", \"Infinity\" or \"-Infinity\"");
+        if (!read_double(from, out)) {
+            return json_value_refuse(reader, from, "a number, \"NaN\", \"Infinity\" or \"-Infinity\"");
+        }
+        return QVT_OK;
     default:
         if (!read_double(from, &real) || !number_fits_float(real)) {
             return json_value_refuse(reader, from, "a number of 32 bits, \"NaN\", \"Infinity\" or \"-Infinity\"");

@@ -23,12 +23,12 @@ enum json_kind {
 /* Keep it small: for a text with many small values, these 32 bytes are most of the memory. */
 struct json_value {
     struct json_value *next; /* the next element or member; NULL: this is the last one */
-    char *name;              /* of a member; else NULL */
+    char *name;              /* the name, if the value is a member of an object; else NULL */
     union {
         char *text;               /* plain text, the content of a string, or a number as it was written */
         struct json_value *first; /* element or member; NULL: there is none */
     };
-    uint32_t count; /* of elements or members */
+    uint32_t count; /* the number of elements or members */
     uint8_t kind;   /* enum json_kind */
     bool is_kept;   /* the text lives as long as the message, so it is not copied */
 };
@@ -58,8 +58,8 @@ const char *json_value_show(const struct json_value *from, char out[JSON_SHOWN_M
 QVT_MUST_CHECK qvt_status json_value_refuse(struct json_reader *reader, const struct json_value *from,
                                             const char *rule);
 
-/* Whether the member of a message has the default value of proto3. Numbers are compared by their bits, because minus zero is not
- * zero. */
+/* Whether the member of a message has the default value of proto3. Numbers are compared by their bits, because minus
+ * zero is not zero. */
 static inline bool json_value_is_default(ProtobufCType type, const void *value)
 {
     const char *const *text = value;
@@ -68,8 +68,10 @@ static inline bool json_value_is_default(ProtobufCType type, const void *value)
     case PROTOBUF_C_TYPE_STRING: return *text == NULL || **text == '\0';
     case PROTOBUF_C_TYPE_BYTES: return ((const ProtobufCBinaryData *)value)->len == 0;
     default:
-        return message_value_size(type) == sizeof(uint64_t) ? *(const uint64_t *)value == 0
-                                                            : *(const uint32_t *)value == 0;
+        if (message_value_size(type) == sizeof(uint64_t)) {
+            return *(const uint64_t *)value == 0;
+        }
+        return *(const uint32_t *)value == 0;
     }
 }
 

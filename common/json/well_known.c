@@ -44,12 +44,15 @@ static void write_any(struct json_writer *writer, const ProtobufCMessage *messag
     json_writer_begin_object(writer);
     if (any->type_url != NULL && *any->type_url != '\0') {
         const struct json_message_type *type = type_of(writer->types, any->type_url);
-        ProtobufCMessage *held =
-            type == NULL ? NULL : protobuf_c_message_unpack(type->descriptor, NULL, any->value.len, any->value.data);
+        ProtobufCMessage *held = NULL;
+        if (type != NULL) {
+            held = protobuf_c_message_unpack(type->descriptor, NULL, any->value.len, any->value.data);
+        }
         if (held == NULL) {
             json_writer_fail(writer, QVT_INVALID_ARGUMENT);
             return;
         }
+
         write_held(writer, type, any->type_url, held);
         protobuf_c_message_free_unpacked(held, NULL);
     }
@@ -68,6 +71,7 @@ static qvt_status read_held(struct json_reader *reader, const struct json_messag
     if (type->write_own == NULL && type != &google_protobuf_empty_json_type) {
         return json_message_read(reader, type, fields, held);
     }
+
     protobuf_c_message_init(type->descriptor, held);
     QVT_TRY(json_members_begin(&members, reader, fields, &object));
     while (json_members_next(&members, reader)) {
@@ -83,6 +87,8 @@ static qvt_status read_typed(struct json_reader *reader, const struct json_messa
     if (held == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
+    /* The caller has checked that there is a @type. It is removed, because it is no field of the held message. */
     struct json_value fields = *value;
     struct json_value **link = &fields.first;
     while (strcmp((*link)->name, "@type") != 0) {
@@ -91,6 +97,7 @@ static qvt_status read_typed(struct json_reader *reader, const struct json_messa
     *link = (*link)->next;
     fields.count--;
     QVT_TRY(read_held(reader, type, &fields, held));
+
     out->len = protobuf_c_message_get_packed_size(held);
     out->data = json_reader_alloc(reader, out->len + 1, 1);
     if (out->data == NULL) {
@@ -114,6 +121,7 @@ static qvt_status read_any(struct json_reader *reader, const struct json_value *
     if (reader->depth == JSON_DEPTH_MAX) {
         return json_reader_refuse(reader, "more than %d messages in each other", JSON_DEPTH_MAX);
     }
+
     const struct json_value *url = json_value_member(from, "@type");
     if (url == NULL || url->kind != JSON_STRING) {
         return json_reader_refuse(reader, "needs a string \"@type\"");
@@ -122,6 +130,7 @@ static qvt_status read_any(struct json_reader *reader, const struct json_value *
     if (type == NULL) {
         return json_reader_refuse(reader, "@type names no known type: %s", json_value_show(url, shown));
     }
+
     QVT_TRY(json_value_read(reader, url, &google__protobuf__any__descriptor.fields[0], &any->type_url));
     reader->depth++;
     qvt_status status = read_typed(reader, type, from, &any->value);
@@ -158,7 +167,10 @@ static qvt_status write_path(struct buf *out, const char *path)
         if (!is_path_character(*at) || is_upper(*at) || (folds && !is_lower(at[1]))) {
             return QVT_INVALID_ARGUMENT;
         }
-        at += folds ? 1 : 0;
+
+        if (folds) {
+            at++;
+        }
         QVT_TRY(buf_append_byte(out, (uint8_t)(folds ? *at - 'a' + 'A' : *at)));
     }
     return QVT_OK;
@@ -194,6 +206,7 @@ static qvt_status read_path(struct json_reader *reader, const char *text, size_t
     if (path == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     *out = path;
     for (size_t i = 0; i < len; i++) {
         if (!is_path_character(text[i])) {
@@ -205,7 +218,11 @@ static qvt_status read_path(struct json_reader *reader, const char *text, size_t
         }
         *path++ = (char)(is_upper(text[i]) ? text[i] - 'A' + 'a' : text[i]);
     }
-    return len == 0 ? json_reader_refuse(reader, "must be field names joined by commas: one is empty") : QVT_OK;
+
+    if (len == 0) {
+        return json_reader_refuse(reader, "must be field names joined by commas: one is empty");
+    }
+    return QVT_OK;
 }
 
 /* Paths may be in either spelling. */
@@ -215,17 +232,22 @@ static qvt_status read_mask(struct json_reader *reader, const struct json_value 
     if (!json_value_is_text(from)) {
         return json_reader_refuse(reader, "must be a string of %s", mask_rule);
     }
+
     size_t count = *from->text == '\0' ? 0 : 1;
     for (const char *at = from->text; *at != '\0'; at++) {
-        count += *at == ',' ? 1 : 0;
+        if (*at == ',') {
+            count++;
+        }
     }
     if (count == 0) {
         return QVT_OK;
     }
+
     mask->paths = json_reader_alloc(reader, count, sizeof(*mask->paths));
     if (mask->paths == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     for (const char *text = from->text; mask->n_paths < count; mask->n_paths++) {
         size_t len = strcspn(text, ",");
         QVT_TRY(read_path(reader, text, len, &mask->paths[mask->n_paths]));
@@ -255,7 +277,10 @@ static qvt_status read_time(struct json_reader *reader, const struct json_value 
     if (!json_value_is_text(from)) {
         return json_reader_refuse(reader, "must be %s", rule);
     }
-    return read(from->text, seconds, nanos) ? QVT_OK : json_value_refuse(reader, from, rule);
+    if (!read(from->text, seconds, nanos)) {
+        return json_value_refuse(reader, from, rule);
+    }
+    return QVT_OK;
 }
 
 static void write_timestamp(struct json_writer *writer, const ProtobufCMessage *message)

@@ -14,8 +14,8 @@
 extern "C" {
 #endif
 
-/* Any needs the reader's and the writer's `types`. What it holds must have passed the same checks as the message around it
- * before it is written. */
+/* Any needs the reader's and the writer's `types`. What it holds must have passed the same checks as the message around
+ * it before it is written. */
 extern const struct json_message_type google_protobuf_any_json_type;
 extern const struct json_message_type google_protobuf_bool_value_json_type;
 extern const struct json_message_type google_protobuf_bytes_value_json_type;

@@ -87,7 +87,9 @@ void json_writer_name(struct json_writer *writer, const char *quoted)
 
 void json_writer_member(struct json_writer *writer, const char *text)
 {
-    text += writer->comma ? 0 : 1;
+    if (!writer->comma) {
+        text++;
+    }
     put(writer, text, strlen(text));
     writer->comma = false;
 }
@@ -115,6 +117,7 @@ static void put_string(struct json_writer *writer, const char *text, size_t len)
         json_writer_fail(writer, QVT_INVALID_ARGUMENT);
         return;
     }
+
     put(writer, "\"", 1);
     for (size_t i = 0; i < len; i++) {
         unsigned char c = (unsigned char)text[i];
@@ -201,16 +204,21 @@ void json_writer_enum(struct json_writer *writer, const ProtobufCEnumDescriptor 
     }
 }
 
-/* JSON has no such numbers; proto3 writes them as strings. Minus zero needs a fraction, or it is read as an integer. */
+/* Writes NaN, an infinity or minus zero, and returns false for any other number. JSON has no NaN or infinity, so
+ * proto3 writes them as strings. Minus zero needs a fraction, or it is read as an integer. */
 static bool write_special(struct json_writer *writer, double value)
 {
     if (value == 0 && signbit(value) != 0) {
         json_writer_raw(writer, "-0.0", 4);
         return true;
     }
-    const char *text = isnan(value) ? "\"NaN\"" : value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
     if (isfinite(value)) {
         return false;
+    }
+
+    const char *text = "\"NaN\"";
+    if (!isnan(value)) {
+        text = value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
     }
     json_writer_raw(writer, text, strlen(text));
     return true;
@@ -232,6 +240,7 @@ void json_writer_double(struct json_writer *writer, double value)
     if (write_special(writer, value)) {
         return;
     }
+
     for (int digits = 15; digits <= 17; digits++) {
         (void)snprintf(text, sizeof(text), "%.*g", digits, value);
         if (strtod(text, NULL) == value) {
@@ -247,6 +256,7 @@ void json_writer_float(struct json_writer *writer, float value)
     if (write_special(writer, (double)value)) {
         return;
     }
+
     for (int digits = 6; digits <= 9; digits++) {
         (void)snprintf(text, sizeof(text), "%.*g", digits, (double)value);
         if (strtof(text, NULL) == value) {

@@ -26,7 +26,7 @@ struct json_writer {
     qvt_status status; /* NO_MEMORY; INVALID_ARGUMENT for a value that JSON cannot express */
 };
 
-/* emit_empty off, no types. */
+/* The writer begins with emit_empty off and without types. */
 void json_writer_init(struct json_writer *writer, struct buf *out);
 
 void json_writer_begin_object(struct json_writer *writer);
@@ -56,7 +56,7 @@ void json_writer_uint64(struct json_writer *writer, uint64_t value);
 void json_writer_float(struct json_writer *writer, float value);
 void json_writer_double(struct json_writer *writer, double value);
 
-/* By name; a number that has none as the number. */
+/* Writes the value's name, or its number if it has no name. */
 void json_writer_enum(struct json_writer *writer, const ProtobufCEnumDescriptor *type, int value);
 
 /* Text that is one JSON value already. */
