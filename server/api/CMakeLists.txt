@@ -16,6 +16,7 @@ qvt_library(qvt_api
         find/answer_cache.c
         find/demand.c
         find/find.c
+        find/home.c
         find/many_silos.c
         find/response.c
         find/routes.c
@@ -34,6 +35,7 @@ qvt_library(qvt_api
         methods/rollout_warnings.c
         methods/service.c
         methods/silo.c
+        methods/silo_ready.c
         methods/snapshot.c
         methods/stop_check.c
         methods/traffic.c

@@ -27,6 +27,7 @@ void advice_append(struct encoder *encoder, const struct advice *advice, const c
     for (; count < ADVICE_ARGUMENTS_MAX && advice->arguments[count].len > 0; count++) {
         has_dash = has_dash || advice->arguments[count].data[0] == '-';
     }
+
     encode_note(encoder, buf_printf(encoder->out, "qvtctl %s", advice->words));
     if (has_dash) {
         append_flags(encoder, advice, cluster);

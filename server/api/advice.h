@@ -11,10 +11,11 @@ struct advice {
     const char *words;                         /* such as "rollout rollback"; NULL: there is no advice */
     qvt_slice arguments[ADVICE_ARGUMENTS_MAX]; /* the first empty one ends them */
     const char *flag;                          /* NULL: none */
-    qvt_slice value;                           /* of the flag; empty: it takes none */
+    qvt_slice value;                           /* the flag's value; empty: it takes none */
 };
 
-/* Appends the command as plain text. It always names the cluster, because the reader's shell may have another default. */
+/* Appends the command as plain text. It always names the cluster, because the reader's shell may have another
+ * default. */
 void advice_append(struct encoder *encoder, const struct advice *advice, const char *cluster);
 
 /* Appends the command in backticks, between two texts. */

@@ -12,18 +12,30 @@ static void put_position(struct encoder *encoder, uint32_t field, const struct p
     if (status != QVT_OK) {
         return;
     }
+
     uint8_t *begin = wire_begin_message(out->data + out->len, field);
     uint8_t *at = wire_write_text(begin, POSITION_FIELD_STORE_ID, qvt_slice_text(position->store_id));
     at = wire_write_uint(at, POSITION_FIELD_REVISION, position->revision);
-    at = position->token == 0 ? at : wire_write_fixed64(at, POSITION_FIELD_TOKEN, position->token);
+    if (position->token != 0) {
+        at = wire_write_fixed64(at, POSITION_FIELD_TOKEN, position->token);
+    }
     at = wire_write_text(at, POSITION_FIELD_TEXT, text);
     out->len = (size_t)(wire_end_message(begin, at) - out->data);
+}
+
+/* Returns the length of the text. A cluster that nobody created has revision 0, and no text. */
+static unsigned format_position(char text[POSITION_TEXT_MAX], const struct position *position)
+{
+    if (position->revision == 0) {
+        return 0;
+    }
+    return position_format(text, position->revision, position->token);
 }
 
 void answer_position(struct encoder *encoder, uint32_t field, const struct position *position)
 {
     char text[POSITION_TEXT_MAX];
-    unsigned len = position->revision == 0 ? 0 : position_format(text, position->revision, position->token);
+    unsigned len = format_position(text, position);
     put_position(encoder, field, position, qvt_slice_make(text, len));
 }
 
@@ -33,7 +45,7 @@ static qvt_slice find_text(struct position_text *last, const struct position *po
     if (last->revision != position->revision || last->token != position->token) {
         last->revision = position->revision;
         last->token = position->token;
-        last->len = position->revision == 0 ? 0 : position_format(last->text, position->revision, position->token);
+        last->len = format_position(last->text, position);
     }
     return qvt_slice_make(last->text, last->len);
 }
@@ -59,6 +71,7 @@ qvt_status answer_settle_position(Quark__Version__V1__Position *position, const 
     if (position == NULL || *position->text == '\0') {
         return QVT_OK;
     }
+
     if (position_parse(&named, qvt_slice_text(position->text)) != QVT_OK) {
         return qvt_error_field(error, field, "\"%s\" is no position such as 12.0123456789abcdef", position->text);
     }

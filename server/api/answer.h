@@ -34,7 +34,7 @@ void answer_position(struct encoder *encoder, uint32_t field, const struct posit
 QVT_MUST_CHECK qvt_status answer_settle_position(Quark__Version__V1__Position *position, const char *field,
                                                  qvt_error *error);
 
-/* The position that a request names, once it is settled. */
+/* The position that a request names. Call answer_settle_position first. */
 struct position answer_read_position(const Quark__Version__V1__Position *position);
 
 #endif

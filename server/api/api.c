@@ -1,10 +1,17 @@
-/* The life of the API, and its turns.
+/* The start and end of the API, and its turns.
  *
- * At the start, the API asks the store for its clusters and opens each of them. It is ready when all are loaded.
- * A shared store is asked again every second, because other trackers create clusters too. A turn runs the replicas
- * and upgrades of the clusters that have work, then the watches, then one slow read.
+ * A handler (handlers.c) answers a read from the mirror, which is this tracker's copy of a cluster's records (read.c).
+ * For a write, it only queues a command (write.c). Queued work runs in a turn: api_wake asks for one, and
+ * server/app/driver.c calls api_turn when the event loop has read its input. For each cluster that has work, api_turn
+ * calls:
+ * - replica_turn (server/replica/replica.c), which expires silos and commits the queued commands with replica_flush;
+ * - controller_turn (server/control/controller.c), which runs the control loops of the features.
+ * The turn then serves the watches, the calls that wait for routes, and one slow read.
  *
- * If a shared store does not answer, the API logs that and asks again. If a store of its own cannot list its
+ * At the start, the API asks the store for its clusters and opens each of them (cluster.c). It is ready when all are
+ * loaded. It asks a shared store again every second, because other trackers create clusters too.
+ *
+ * If a shared store does not answer, the API logs that and asks again. If a store that is not shared cannot list its
  * clusters, or a cluster cannot be loaded at the start, the observer gets the error. Closing refuses all calls that
  * wait, and frees the API after its last replica has closed. */
 #include "server/api/api.h"
@@ -46,36 +53,47 @@ static bool is_time_to_log(struct outage *outage, bool fails, int64_t now_us)
         *outage = (struct outage){.since_us = 0};
         return false;
     }
-    outage->since_us = outage->since_us == 0 ? now_us : outage->since_us;
-    if (outage->told || now_us - outage->since_us < REPLICA_SILENCE_US) {
+
+    if (outage->since_us == 0) {
+        outage->since_us = now_us;
+    }
+    if (outage->is_logged || now_us - outage->since_us < REPLICA_SILENCE_US) {
         return false;
     }
-    outage->told = true;
+
+    outage->is_logged = true;
     return true;
 }
 
-static void note_load(struct cluster *cluster, int64_t now_us)
+static void check_load_failure(struct cluster *cluster, int64_t now_us)
 {
     qvt_error error;
     bool failed = replica_load_failed(cluster->replica) && replica_ready(cluster->replica, &error) != QVT_OK;
+
     /* The store has the cluster, and loading it may take long. Until then, nobody may read it as empty. */
-    cluster->known_empty = cluster->known_empty && !(failed && cluster->listed);
+    if (failed && cluster->listed) {
+        cluster->known_empty = false;
+    }
+
     if (is_time_to_log(&cluster->load_outage, failed, now_us)) {
         log_write(cluster->api->options.log, LOG_WARN, "records not loaded", log_text("cluster", cluster->name),
                   log_text("why", error.message));
     }
 }
 
-static void note_degraded(struct cluster *cluster)
+/* Answers carry an age while the store is unreachable. When that begins or ends, cached answers become stale. */
+static void update_degraded(struct cluster *cluster)
 {
     const struct log *log = cluster->api->options.log;
     uint32_t age_ms = replica_mirror_age_ms(cluster->replica);
     if (cluster->degraded == (age_ms > 0)) {
         return;
     }
+
     cluster->degraded = age_ms > 0;
     cluster->generation++;
     cluster->has_changed = true;
+
     if (cluster->degraded) {
         log_write(log, LOG_WARN, "store out of reach", log_text("cluster", cluster->name), log_uint("age_ms", age_ms));
     } else {
@@ -83,13 +101,14 @@ static void note_degraded(struct cluster *cluster)
     }
 }
 
-void api_note_store(struct api *api)
+void api_log_store_state(struct api *api)
 {
     const qvt_error *failure = &store_metrics(api->options.store)->failure;
     bool fails = failure->status != QVT_OK;
     if (api->store_fails == fails) {
         return;
     }
+
     api->store_fails = fails;
     if (fails) {
         log_write(api->options.log, LOG_ERROR, "store refuses writes",
@@ -99,13 +118,14 @@ void api_note_store(struct api *api)
     }
 }
 
-/* Logs that all leases began anew. A pause of expiry because of silent silos is a change, and is logged as one. */
-static void note_new_leases(struct cluster *cluster)
+/* Logs that all leases were restarted. A pause of expiry because of silent silos is a change, and is logged as one. */
+static void log_new_leases(struct cluster *cluster)
 {
     int64_t renewed_us = replica_renewed_us(cluster->replica);
     if (cluster->renewed_us == renewed_us || replica_ready(cluster->replica, NULL) != QVT_OK) {
         return;
     }
+
     struct replica_expiry_delay expiry_delay = replica_expiry_delay(cluster->replica);
     if (expiry_delay.reason == EXPIRY_DELAY_NEW_LEASES) {
         log_write(cluster->api->options.log, LOG_INFO, "leases began anew", log_text("cluster", cluster->name),
@@ -113,14 +133,6 @@ static void note_new_leases(struct cluster *cluster)
                   log_int("ends_in_ms", expiry_delay.left_us / 1000));
     }
     cluster->renewed_us = renewed_us;
-}
-
-/* Logs if the cluster's records cannot be loaded, if the store is out of reach, and if all leases began anew. */
-static void note_state(struct cluster *cluster, int64_t now_us)
-{
-    note_load(cluster, now_us);
-    note_degraded(cluster);
-    note_new_leases(cluster);
 }
 
 /* ---- the store's clusters ---- */
@@ -136,20 +148,22 @@ static qvt_status open_listed(struct api *api, const char *const *names, size_t 
             QVT_TRY(cluster_open(api, names[i], CLUSTER_LOAD, &cluster, error));
             continue;
         }
-        if (!api->foreign_noted) {
+
+        if (!api->foreign_logged) {
             log_write(api->options.log, LOG_WARN, "foreign cluster skipped", log_text("cluster", names[i]),
                       log_text("why", error->message));
         }
-        api->foreign_noted = foreign = true;
+        api->foreign_logged = foreign = true;
     }
-    api->foreign_noted = foreign;
+
+    api->foreign_logged = foreign;
     return QVT_OK;
 }
 
-static void take_list(struct api *api, const char *const *names, size_t count, int64_t now_us)
+static void apply_listing(struct api *api, const char *const *names, size_t count, int64_t now_us)
 {
     qvt_error error;
-    api->heard_us = now_us;
+    api->listed_us = now_us;
     if (open_listed(api, names, count, &error) == QVT_OK) {
         api->listed = true;
     } else if (!api->listed) {
@@ -157,30 +171,38 @@ static void take_list(struct api *api, const char *const *names, size_t count, i
     }
 }
 
-/* A shared store may be out of reach for a while, so it is asked again. A failure of any other store is a fault, and so
- * is a store that does not fit the flags. */
+/* A shared store may be unreachable for a while, so the API asks it again. A failure of any other store is a fault, and
+ * so is a store that does not match the flags. */
 static void on_list(void *data, qvt_status status, const char *const *names, size_t count, const qvt_error *error)
 {
     struct api *api = data;
     bool shared = store_is_shared(api->options.store);
     int64_t now_us = store_monotonic_us(api->options.store);
     const char *why = error != NULL ? error->message : qvt_status_text(status);
+
     api->listing = false;
     if (api->on_closed != NULL) {
         api_closed_one(api);
         return;
     }
-    api->list_us = !shared ? INT64_MAX : now_us + (status == QVT_OK ? LIST_EVERY_US : LIST_AGAIN_US);
+
+    if (shared) {
+        api->list_us = now_us + (status == QVT_OK ? LIST_EVERY_US : LIST_AGAIN_US);
+    } else {
+        api->list_us = INT64_MAX;
+    }
     if (is_time_to_log(&api->list_outage, status != QVT_OK, now_us)) {
         log_write(api->options.log, LOG_WARN, "clusters not listed", log_text("why", why));
     }
+
     if (status == QVT_OK) {
-        take_list(api, names, count, now_us);
+        apply_listing(api, names, count, now_us);
     } else if (!shared) {
         (void)qvt_error_set(&api->fault, status, NULL, "the store's clusters cannot be listed: %s", why);
     } else if (status == QVT_FAILED_PRECONDITION) {
         (void)qvt_error_set(&api->fault, status, NULL, "%s", why);
     }
+
     api_wake(api);
 }
 
@@ -194,9 +216,15 @@ static void list_clusters(struct api *api)
 uint32_t api_list_age_ms(const struct api *api)
 {
     const struct store *store = api->options.store;
-    int64_t silence_us = store_is_shared(store) ? store_monotonic_us(store) - api->heard_us : 0;
-    int64_t age_ms = silence_us > REPLICA_SILENCE_US ? silence_us / 1000 : 0;
-    return age_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)age_ms;
+    if (!store_is_shared(store)) {
+        return 0;
+    }
+
+    int64_t silence_us = store_monotonic_us(store) - api->listed_us;
+    if (silence_us <= REPLICA_SILENCE_US) {
+        return 0;
+    }
+    return (uint32_t)min_i64(silence_us / 1000, UINT32_MAX);
 }
 
 /* ---- readiness ---- */
@@ -209,6 +237,7 @@ qvt_status api_ready(const struct api *api, qvt_error *error)
     if (api->ready) {
         return QVT_OK;
     }
+
     (void)qvt_error_set(error, QVT_UNAVAILABLE, "WARMING_UP", "records are being loaded");
     if (error != NULL) {
         error->retry_delay_ms = 100;
@@ -229,7 +258,7 @@ static int64_t refuses_until_us(const struct api *api)
 
 /* Whether the store answers for at least one cluster. A Redis that takes no writes also fails the check of the head,
  * because that check writes the time. */
-static bool is_store_there(const struct api *api)
+static bool is_store_reachable(const struct api *api)
 {
     bool is_any_loaded = false;
     for (size_t i = 0; i < api->cluster_count; i++) {
@@ -240,12 +269,13 @@ static bool is_store_there(const struct api *api)
         }
         is_any_loaded = is_any_loaded || is_loaded;
     }
+
     return !is_any_loaded && api_list_age_ms(api) == 0;
 }
 
 bool api_is_writable(const struct api *api)
 {
-    return api_ready(api, NULL) == QVT_OK && refuses_until_us(api) == 0 && is_store_there(api);
+    return api_ready(api, NULL) == QVT_OK && refuses_until_us(api) == 0 && is_store_reachable(api);
 }
 
 static bool is_warming_up(const qvt_error *error)
@@ -253,7 +283,7 @@ static bool is_warming_up(const qvt_error *error)
     return error->reason != NULL && strcmp(error->reason, "WARMING_UP") == 0;
 }
 
-/* Tells the observer when the store's clusters are all loaded, or one cannot be. */
+/* Notifies the observer when all of the store's clusters are loaded, or when one cannot be loaded. */
 static void check_loading(struct api *api)
 {
     qvt_error error;
@@ -267,6 +297,7 @@ static void check_loading(struct api *api)
         api->fault = error;
         break;
     }
+
     if (api->listed || api->fault.status != QVT_OK) {
         api->ready = api->fault.status == QVT_OK;
         api->options.observer.on_ready(api->options.observer.data, &api->fault);
@@ -282,6 +313,7 @@ static void check_waiting(struct cluster *cluster, int64_t now_us)
         replica_ready(cluster->replica, &error) == QVT_OK) {
         return;
     }
+
     if (!is_warming_up(&error) || cluster->waiting_till_us <= now_us) {
         cluster->asked_us = now_us;
         write_fail_waiting(cluster, &error);
@@ -307,30 +339,38 @@ static void turn_cluster(struct cluster *cluster, int64_t now_us)
         replica_turn(cluster->replica);
     }
     controller_turn(cluster->controller, now_us);
+
     change_log_flush(&cluster->changes, cluster->api->options.log, cluster->name);
     check_waiting(cluster, now_us);
-    note_state(cluster, now_us);
+    check_load_failure(cluster, now_us);
+    update_degraded(cluster);
+    log_new_leases(cluster);
 }
 
 void api_turn(struct api *api)
 {
     int64_t now_us = store_monotonic_us(api->options.store);
     api->turn_wanted = false;
+
     finds_turn(api, now_us);
     (void)api_found_us(api);
+
     clusters_begin_turn(api, now_us);
     for (struct list *node = api->turning.next; node != &api->turning; node = node->next) {
         turn_cluster(LIST_ENTRY(node, struct cluster, in_turn), now_us);
     }
-    api_note_store(api);
+    api_log_store_state(api);
+
     if (!api->listing && (api->list_us <= now_us || cluster_lists_want_listing(api))) {
         list_clusters(api);
     }
     cluster_lists_settle(api, NULL);
+
     watch_turn(api, now_us);
     route_waits_turn(api, now_us);
     clusters_end_turn(api, now_us);
     slow_reads_turn(api);
+
     if (!api->ready) {
         check_loading(api);
     }
@@ -339,10 +379,14 @@ void api_turn(struct api *api)
 int64_t api_deadline_us(const struct api *api)
 {
     int64_t deadline_us = earlier_of(watch_deadline_us(api), api->listing ? INT64_MAX : api->list_us);
-    int64_t refuses_us = refuses_until_us(api);
     deadline_us = earlier_of(deadline_us, finds_deadline_us(api));
     deadline_us = earlier_of(deadline_us, route_waits_deadline_us(&api->route_waits));
-    deadline_us = refuses_us > 0 ? earlier_of(deadline_us, refuses_us) : deadline_us;
+
+    int64_t refuses_us = refuses_until_us(api);
+    if (refuses_us > 0) {
+        deadline_us = earlier_of(deadline_us, refuses_us);
+    }
+
     return earlier_of(deadline_us, clusters_deadline_us(api));
 }
 
@@ -364,24 +408,27 @@ qvt_status api_new(struct api **out, const struct api_options *options)
     if (api == NULL) {
         return QVT_NO_MEMORY;
     }
+
     api->options = *options;
     api->cache =
         (struct answer_cache){.bytes_max = options->find_cache_bytes, .on_served = finds_on_served, .data = api};
     api->found_us = INT64_MIN;
+    api->silos_a_turn = SILOS_A_TURN;
     list_init(&api->ticking);
     list_init(&api->slow_reads);
     list_init(&api->late_reads);
     route_waits_init(&api->route_waits);
-    api->silos_a_turn = SILOS_A_TURN;
     list_init(&api->touched);
     list_init(&api->turning);
     list_init(&api->filters);
     list_init(&api->cluster_lists);
+
     qvt_status status = registry_new(&api->empty, &options->limits);
     if (status != QVT_OK) {
         free(api);
         return status;
     }
+
     name_tracker(api);
     *out = api;
     list_clusters(api);
@@ -392,6 +439,7 @@ static void free_api(struct api *api)
 {
     void (*on_closed)(void *data) = api->on_closed;
     void *data = api->on_closed_data;
+
     registry_free(api->empty);
     answer_cache_deinit(&api->cache);
     buf_deinit(&api->candidates);
@@ -401,6 +449,7 @@ static void free_api(struct api *api)
     free(api->clusters);
     deadlines_deinit(&api->due);
     free(api);
+
     on_closed(data);
 }
 
@@ -415,9 +464,14 @@ void api_close(struct api *api, void (*on_closed)(void *data), void *data)
 {
     qvt_error error;
     (void)api_refuse_stopping(&error);
+
     api->on_closed = on_closed;
     api->on_closed_data = data;
-    api->closing += api->listing ? 2 : 1;
+    api->closing++; /* keeps the API alive until the end of this function */
+    if (api->listing) {
+        api->closing++;
+    }
+
     api_drain(api);
     cluster_lists_settle(api, &error);
     slow_reads_refuse(api, &error);
@@ -426,5 +480,6 @@ void api_close(struct api *api, void (*on_closed)(void *data), void *data)
         write_fail_waiting(cluster, &error);
         cluster_close(cluster);
     }
+
     api_closed_one(api);
 }

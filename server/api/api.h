@@ -24,16 +24,16 @@
 struct api;
 struct authorizer;
 
-/* The API calls these. They must not free it. */
+/* Callbacks from the API to its driver. They must not free the API. */
 struct api_observer {
-    /* Asks for a api_turn after the loop has read its current input. Called at most once between two turns. */
+    /* Asks for an api_turn after the loop has read its current input. Called at most once between two turns. */
     void (*on_wake)(void *data);
-    /* Every stored cluster is loaded, or error says why one is not. Once. */
+    /* Called once: when every stored cluster is loaded, or with the error why one cannot be loaded. */
     void (*on_ready)(void *data, const qvt_error *error);
     void *data;
 };
 
-/* What the connection tells of a caller, for the log. */
+/* What the connection shows about a caller, for the log. */
 struct api_caller {
     char peer[64];         /* "ADDR:PORT"; "": not known */
     char certificate[128]; /* the common name in its verified certificate; "": none */
@@ -52,7 +52,7 @@ struct api_options {
     uint32_t cache_ttl_ms;
     uint32_t progress_interval_ms; /* between messages on a quiet watch */
     size_t find_cache_bytes;       /* answers kept until the next change */
-    uint32_t watch_stall_ms;       /* a watcher that takes nothing for so long is ended */
+    uint32_t watch_stall_ms;       /* the API ends a watcher that accepts no message for so long */
     struct api_observer observer;
     /* Describes the caller of a call that did not come over gRPC. NULL: nothing is known of such callers. */
     void (*describe_caller)(const qvt_rpc_unary *unary, struct api_caller *out);
@@ -70,14 +70,14 @@ void api_close(struct api *api, void (*on_closed)(void *data), void *data);
 /* Ends every watch and every wait for routes with UNAVAILABLE, so that a server can drain; new ones are refused. */
 void api_drain(struct api *api);
 
-/* What callers get once the tracker stops: UNAVAILABLE, reason SHUTTING_DOWN. It advises no delay, because other trackers
- * serve at once. Returns the status. error may be NULL. */
+/* What callers get once the tracker stops: UNAVAILABLE, reason SHUTTING_DOWN. It advises no delay, because other
+ * trackers serve at once. Returns the status. error may be NULL. */
 qvt_status api_refuse_stopping(qvt_error *error);
 
 /* OK, or UNAVAILABLE reason WARMING_UP until everything is loaded, or why loading failed. error may be NULL. */
 QVT_MUST_CHECK qvt_status api_ready(const struct api *api, qvt_error *error);
 
-/* Whether writes can succeed: the API is ready, and the store takes them for at least one cluster. */
+/* Whether writes can succeed: the API is ready, and the store accepts them for at least one cluster. */
 bool api_is_writable(const struct api *api);
 
 /* Does the work that is due: appends, expiry, messages to watchers. */
@@ -89,11 +89,12 @@ int64_t api_deadline_us(const struct api *api);
 /* The handlers of the unary methods, for gRPC and HTTP. Their data is the API. Static. */
 const quark_version_v1_version_tracker_handlers *api_handlers(void);
 
-/* Serves every method on the gRPC server, also the streams. A find whose bytes came before is answered from the
+/* Serves every method on the gRPC server, including the streams. A find whose bytes came before is answered from the
  * cache. NO_MEMORY, ALREADY_EXISTS. */
 QVT_MUST_CHECK qvt_status api_serve(struct api *api, qvt_rpc_server *server);
 
-/* The on_headers of a gRPC server: lets the authorizer find out who calls. data is the API, which must have an authorizer. */
+/* The on_headers of a gRPC server: lets the authorizer find out who calls. data is the API, which must have an
+ * authorizer. */
 qvt_status api_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error);
 
 /* Ends the watches of callers who may no longer watch. Call this when the authorizer has got other credentials. */
@@ -104,7 +105,7 @@ void api_recheck(struct api *api);
 struct api_metrics {
     struct call_metrics calls;
     uint64_t finds_from_cache;
-    uint64_t heartbeats;    /* answered, of streams too */
+    uint64_t heartbeats;    /* answered heartbeats, including those of streams */
     uint64_t watchers;      /* open */
     uint64_t watches_total; /* begun */
     uint64_t watches_stalled;
@@ -120,20 +121,20 @@ const struct store_metrics *api_store_metrics(const struct api *api);
 /* A call that has ended, over gRPC or HTTP. */
 struct api_call {
     enum call_protocol protocol;
-    uint64_t id;                  /* among those of the protocol */
-    const qvt_rpc_method *method; /* NULL: none that is served */
+    uint64_t id;                  /* unique among the calls of the protocol */
+    const qvt_rpc_method *method; /* NULL: the tracker does not serve the method */
     qvt_status status;
-    qvt_slice message; /* of the error */
+    qvt_slice message; /* the error message */
     const char *peer;
-    const qvt_rpc_metadata *headers; /* of the request, at least its traceparent; may be NULL */
+    const qvt_rpc_metadata *headers; /* the request's headers, at least its traceparent; may be NULL */
     uint64_t took_us;                /* UINT64_MAX: not timed */
     bool served;                     /* it reached its method */
 };
 
-/* Counts it, and logs it at debug. */
+/* Counts the call, and logs it at DEBUG. */
 void api_call_ended(struct api *api, const struct api_call *call);
 
-/* The on_call_end of a gRPC server, which does the same. data is the API. */
+/* The on_call_end of a gRPC server. Calls api_call_ended. data is the API. */
 void api_on_call_end(void *data, const qvt_rpc_call_end *end);
 
 /* What operators see of a cluster; borrowed until the next turn. */
@@ -150,7 +151,7 @@ struct api_cluster {
     struct replica_expiry_delay expiry_delay;
     struct registry_home_counts slots;
     uint32_t rollouts[ROLLOUT_STATE_ARRAY_SIZE]; /* by enum proto_rollout_state */
-    uint32_t contested_ids;                      /* that two processes have used in the last 10 minutes */
+    uint32_t contested_ids;                      /* silo ids that two processes have used in the last 10 minutes */
     uint32_t drains[DRAIN_PHASE_ARRAY_SIZE];     /* by phase; an ended one counts while its silo is DRAINING */
     bool ready;
     qvt_error fault; /* unless ready: why not */

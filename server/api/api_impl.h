@@ -18,12 +18,12 @@
 /* A failure that lasts. It is logged once, after a while. */
 struct outage {
     int64_t since_us; /* 0: it works */
-    bool told;
+    bool is_logged;
 };
 
 /* A silo id that two processes use. */
 struct contested_id {
-    int64_t until_us; /* monotonic: it counts until then */
+    int64_t until_us; /* monotonic; the id counts as contested until then */
     char silo_id[SILO_ID_MAX + 1];
 };
 
@@ -33,26 +33,26 @@ struct cluster {
     struct replica *replica;
     struct controller *controller;
     char name[CLUSTER_NAME_MAX + 1];
-    char store_id[STORE_ID_LEN + 1]; /* of the mirror that was loaded last */
+    char store_id[STORE_ID_LEN + 1]; /* the store id of the mirror that was loaded last */
     uint64_t generation;             /* grows whenever a read may get another answer, or one with an age */
     bool listed;                     /* opened because the store has it */
-    bool known_empty;    /* the store did not have it at the last listing: until it is loaded, it reads as empty */
+    bool known_empty;    /* The last listing of the store lacked the cluster. Until it is loaded, it reads as empty. */
     bool woken;          /* it needs a turn */
     struct list touched; /* in api->touched, if its next deadline may have changed */
     struct list in_turn; /* in api->turning */
     struct deadline due; /* in api->due, as it was after its last turn */
-    bool degraded;       /* the log says that the store is out of reach */
-    int64_t renewed_us;  /* the log says that the leases began anew then */
+    bool degraded;       /* the log says that the store is unreachable */
+    int64_t renewed_us;  /* the last restart of all leases that the log has covered */
     struct outage load_outage;
     int64_t asked_us; /* when somebody last asked for the cluster, which may not exist; 0: never */
     size_t reading;   /* reads that wait until the mirror is current */
     size_t submitted; /* writes whose outcome is not known */
 
     struct list waiting;     /* struct write.in_cluster: writes that wait until the new cluster is loaded */
-    int64_t waiting_till_us; /* then they fail */
+    int64_t waiting_till_us; /* when the waiting writes fail */
 
     struct change_log changes;
-    struct table logged;    /* struct image: the records that rollout_log_note compares changes with */
+    struct table logged;    /* struct image: the records that rollout_log_on_change compares changes with */
     uint64_t silos_expired; /* since this tracker started */
 
     struct contested_id *contested; /* silo_conflicts.c */
@@ -82,21 +82,21 @@ struct api {
     size_t cluster_count;
     struct list touched;  /* struct cluster.touched: they take part in the API's next turn */
     struct list turning;  /* struct cluster.in_turn: they take part in the current turn */
-    struct deadlines due; /* of all clusters */
+    struct deadlines due; /* the next deadline of each cluster */
     uint64_t visits;      /* how many turns clusters had */
     struct api_metrics metrics;
 
     bool listing;  /* the store is being asked for its clusters */
-    bool listed;   /* it has told them */
-    bool ready;    /* they are loaded */
+    bool listed;   /* the store has listed its clusters */
+    bool ready;    /* the listed clusters are loaded */
     bool draining; /* no new watches */
     bool turn_wanted;
-    qvt_error fault;  /* why a cluster could not be loaded; OK: there is no fault */
-    int64_t list_us;  /* when to ask again, because other replicas create clusters too; INT64_MAX: never */
-    int64_t heard_us; /* when the store last told its clusters */
+    qvt_error fault;   /* why a cluster could not be loaded; OK: there is no fault */
+    int64_t list_us;   /* when to ask again, because other replicas create clusters too; INT64_MAX: never */
+    int64_t listed_us; /* when the store last listed its clusters */
     struct outage list_outage;
-    bool store_fails;   /* the log says that the store refuses writes */
-    bool foreign_noted; /* the log says that the store has invalid names of clusters */
+    bool store_fails;    /* the log says that the store refuses writes */
+    bool foreign_logged; /* the log says that the store has invalid names of clusters */
 
     uint64_t finds_placed; /* finds that were answered, but not from the cache */
     uint64_t finds_seen;   /* all finds until the last call of api_found_us */
@@ -104,11 +104,11 @@ struct api {
 
     struct answer_cache cache;
     int64_t finds_counted_us;           /* when the finds that the cache answered were last counted */
-    struct position_text position_text; /* of the last answer */
+    struct position_text position_text; /* the position of the last answer */
     struct buf scratch;                 /* the answer or message that is being made */
-    struct encode_shares shares;        /* its shared parts */
-    struct buf page_token;              /* of the list that is being made, decoded */
-    struct buf candidates;              /* of the find that is being answered */
+    struct encode_shares shares;        /* the parts of that answer that are sent without a copy */
+    struct buf page_token;              /* the decoded token of the list that is being made */
+    struct buf candidates;              /* the silos that the current find chooses from */
     uint32_t silos_a_turn;              /* a read looks at so many silos before others are served */
     struct list slow_reads;             /* struct slow_read: reads that need more turns */
     struct list late_reads;             /* struct slow_read: they wait until one of slow_reads has ended */
@@ -131,7 +131,8 @@ struct api {
 
 /* ---- cluster.c ---- */
 
-/* The cluster with this name, or NULL: nobody created it. Touches it, because whoever looks for a cluster may change it. */
+/* The cluster with this name, or NULL: nobody created it. Touches it, because whoever looks for a cluster may change
+ * it. */
 struct cluster *cluster_find(const struct api *api, const char *name);
 
 /* The cluster that a request names ("": "default"), or NULL as cluster_find. *name is borrowed from the request.
@@ -172,7 +173,7 @@ void cluster_wake(struct cluster *cluster);
 /* Lists in api->turning the clusters that were touched or are due. */
 void clusters_begin_turn(struct api *api, int64_t now_us);
 
-/* Notes the next deadline of each of these clusters. Closes those that nobody created and nobody waits for. Do not
+/* Records the next deadline of each of these clusters. Closes those that nobody created and nobody waits for. Do not
  * call this from a callback of a replica. */
 void clusters_end_turn(struct api *api, int64_t now_us);
 
@@ -182,7 +183,7 @@ int64_t clusters_deadline_us(const struct api *api);
 /* ---- silo_conflicts.c ---- */
 
 /* Warns of silos that share an id or an address, and counts them. The change has just been applied to the mirror. */
-void conflicts_note(struct cluster *cluster, const struct change *change);
+void conflicts_on_change(struct cluster *cluster, const struct change *change);
 
 /* A heartbeat of this incarnation was refused. That may show that two processes at one address use the id. */
 void conflicts_note_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation);
@@ -193,19 +194,19 @@ const struct registry_silo *conflicts_next_contested(const struct cluster *clust
 /* ---- change_log.c ---- */
 
 /* Logs that drains begin and end with the change. */
-void drain_log_note(const struct cluster *cluster, const struct change *change);
+void drain_log_on_change(const struct cluster *cluster, const struct change *change);
 
-/* Logs the suspicions, crashes and overflows that are new with the change. NULL: the mirror was loaded anew. */
-void rollout_log_note(struct cluster *cluster, const struct change *change);
+/* Logs the suspicions, crashes and overflows that are new with the change. NULL: the mirror was reloaded. */
+void rollout_log_on_change(struct cluster *cluster, const struct change *change);
 
-/* Frees what rollout_log_note keeps. */
+/* Frees what rollout_log_on_change keeps. */
 void rollout_log_forget(struct cluster *cluster);
 
 /* ---- methods/drain.c ---- */
 
 /* The functions of a drains_gate, whose data is the cluster. */
 void drain_check_stop(void *data, struct open_drain *open);
-void drain_ask_others(void *data, exchange_on_heard on_heard, void *on_heard_data);
+void drain_ask_others(void *data, exchange_on_done on_done, void *on_done_data);
 
 /* ---- methods/cluster.c ---- */
 
@@ -220,8 +221,8 @@ void cluster_lists_settle(struct api *api, const qvt_error *error);
 /* Counts down api->closing. The last call after api_close frees the API. */
 void api_closed_one(struct api *api);
 
-/* Logs that the store begins to refuse writes, such as when the disk is full, and that it takes them again. */
-void api_note_store(struct api *api);
+/* Logs that the store begins to refuse writes, such as when the disk is full, and that it accepts them again. */
+void api_log_store_state(struct api *api);
 
 /* When a find was last answered, store_monotonic_us; INT64_MIN: never. Finds do not read the clock, so this is the
  * time of the first turn or call after the find. A caller who waits for other routes still uses the old ones, and so

@@ -143,13 +143,15 @@ static void add_silo(struct line *line, struct image *image, char types[TYPES_MA
     if (silo == NULL) {
         return;
     }
+
     list_types(types, silo);
     add_field(line, log_text("types", types));
     add_field(line, log_text("status", NAME_IN(STATUSES, silo->status)));
     add_field(line, log_text("scheduling", NAME_IN(SCHEDULINGS, silo->scheduling)));
 }
 
-/* Adds the types and the target of the rollout with this key, if the change puts it. The target is that of the first type. */
+/* Adds the types and the target of the rollout with this key, if the change puts it. The target is that of the first
+ * type. */
 static void add_rollout(struct line *line, const struct change *change, qvt_slice key, char types[TYPES_MAX])
 {
     const rollout_message *rollout = NULL;
@@ -162,11 +164,13 @@ static void add_rollout(struct line *line, const struct change *change, qvt_slic
     if (rollout == NULL) {
         return;
     }
+
     for (size_t i = 0; fits && i < rollout->n_actor_types; i++) {
         fits = utf8_append(types, TYPES_MAX, "%s%s", i == 0 ? "" : ",", rollout->actor_types[i]->actor_type);
     }
     add_field(line, log_text("types", types));
     add_field(line, log_text("version", rollout_target(rollout, rollout->actor_types[0])));
+
     if (rollout_has_service(rollout)) {
         add_field(line, log_text("service", rollout->service));
         add_field(line, log_text("build", rollout_words(rollout, rollout->actor_types[0]).target));
@@ -184,6 +188,7 @@ static void add_writer(struct line *line, const struct change *change, const str
     if (caller != NULL && caller->peer[0] != '\0') {
         add_field(line, log_text("peer", caller->peer));
     }
+
     add_field(line, log_slice("why", change->why));
     add_field(line, log_slice("request_id", change->request_id));
     add_field(line, log_optional(TRACE_HEADER, change->traceparent));
@@ -212,12 +217,14 @@ static void write_line(const struct log *log, const char *cluster, const struct 
     add_field(&line, log_uint("revision", change->position.revision));
     add_field(&line, log_slice("key", key));
     add_field(&line, log_uint("records", count_records(change)));
+
     if (image != NULL) {
         add_silo(&line, image, types);
     } else {
         add_rollout(&line, change, key, types);
     }
     add_writer(&line, change, caller);
+
     log_event(log, level_of(change), EVENTS[event_of(change)].name, line.fields, line.count);
 }
 
@@ -249,14 +256,18 @@ static void write_change(const struct log *log, const char *cluster, const struc
         write_each(log, cluster, change, caller);
         return;
     }
+
     bool puts = change->put_count > 0 && image_kind(change->puts[0]) != RECORD_KIND_AUDIT;
-    qvt_slice key = puts                       ? image_key(change->puts[0])
-                    : change->delete_count > 0 ? change->deletes[0].key
-                                               : qvt_slice_make(NULL, 0);
+    qvt_slice key = qvt_slice_make(NULL, 0);
+    if (puts) {
+        key = image_key(change->puts[0]);
+    } else if (change->delete_count > 0) {
+        key = change->deletes[0].key;
+    }
     write_line(log, cluster, change, caller, key, NULL);
 }
 
-/* Not every client warns of such a name itself. */
+/* The tracker warns of an odd service name, because not every client does. */
 static void warn_of_odd_services(const struct log *log, const char *cluster, const struct change *change)
 {
     qvt_error doubt;
@@ -280,6 +291,7 @@ void change_log_add(struct change_log *changes, const struct log *log, const cha
     if (log == NULL || !is_logged(log, change)) {
         return;
     }
+
     struct change **waiting = array_grow(changes->waiting, changes->count, sizeof(*waiting));
     if (waiting == NULL) {
         write_change(log, cluster, change, NULL);
@@ -298,6 +310,7 @@ void change_log_settle(struct change_log *changes, const struct log *log, const 
         write_change(log, cluster, change, position_equal(&change->position, position) ? caller : NULL);
         change_unref(change);
     }
+
     changes->count -= done;
     if (done > 0 && changes->count > 0) {
         memmove(changes->waiting, changes->waiting + done, changes->count * sizeof(struct change *));
@@ -314,7 +327,7 @@ void change_log_flush(struct change_log *changes, const struct log *log, const c
     *changes = (struct change_log){.waiting = NULL};
 }
 
-/* ---- the begin and end of drains ---- */
+/* ---- the start and end of drains ---- */
 
 static void write_drain(const struct cluster *cluster, const struct change *change, const struct registry_drain *drain)
 {
@@ -337,7 +350,7 @@ static void write_drain(const struct cluster *cluster, const struct change *chan
     }
 }
 
-void drain_log_note(const struct cluster *cluster, const struct change *change)
+void drain_log_on_change(const struct cluster *cluster, const struct change *change)
 {
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_DRAIN) {
@@ -421,7 +434,7 @@ static bool is_same_record(const void *item, const void *key)
 }
 
 /* Without memory, a line may be missing or come twice. */
-static void keep(struct cluster *cluster, struct image *image)
+static void keep_record(struct cluster *cluster, struct image *image)
 {
     if (is_kept(image) && table_reserve(&cluster->logged, 1) == QVT_OK) {
         table_add(&cluster->logged, hash_record(image), image_ref(image));
@@ -433,23 +446,24 @@ static void keep_all(struct cluster *cluster, uint32_t kind)
     const struct registry *registry = replica_registry(cluster->replica);
     struct image *image = registry_first_of_kind(registry, kind);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        keep(cluster, image);
+        keep_record(cluster, image);
     }
 }
 
-static void note_put(struct cluster *cluster, uint32_t event, struct image *image)
+static void log_put(struct cluster *cluster, uint32_t event, struct image *image)
 {
     struct image *before = table_find(&cluster->logged, hash_record(image), is_same_record, image);
     log_differences(cluster, event, before, image);
+
     if (before != NULL) {
         table_remove(&cluster->logged, hash_record(before), before);
         image_unref(before);
     }
-    keep(cluster, image);
+    keep_record(cluster, image);
 }
 
-/* An audit entry with another event than its change tells what the tracker did beside it, such as the start of a rollout
- * in a registration. An entry that is put back is older than its change. */
+/* If an audit entry has another event than its change, it records a side effect, such as the start of a rollout in a
+ * registration. An entry that is put back is older than its change, and gets no line. */
 static void write_entry(const struct cluster *cluster, const struct change *change, const struct image *image)
 {
     const struct audit_view entry = audit_view(image);
@@ -463,12 +477,13 @@ static void write_entry(const struct cluster *cluster, const struct change *chan
         add_rollout(&line, change, entry.key, types);
         add_field(&line, log_text("who", "qvtd"));
         add_field(&line, log_slice("why", entry.why));
+
         log_event(cluster->api->options.log, EVENTS[entry.event].level, EVENTS[entry.event].name, line.fields,
                   line.count);
     }
 }
 
-void rollout_log_note(struct cluster *cluster, const struct change *change)
+void rollout_log_on_change(struct cluster *cluster, const struct change *change)
 {
     if (change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         rollout_log_forget(cluster);
@@ -476,10 +491,11 @@ void rollout_log_note(struct cluster *cluster, const struct change *change)
         keep_all(cluster, RECORD_KIND_ACTOR_TYPE);
         return;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT ||
             image_kind(change->puts[i]) == RECORD_KIND_ACTOR_TYPE) {
-            note_put(cluster, change->event, change->puts[i]);
+            log_put(cluster, change->event, change->puts[i]);
         } else if (image_kind(change->puts[i]) == RECORD_KIND_AUDIT) {
             write_entry(cluster, change, change->puts[i]);
         }

@@ -14,11 +14,11 @@ struct change_log {
  * line is written at once. log may be NULL. */
 void change_log_add(struct change_log *changes, const struct log *log, const char *cluster, struct change *change);
 
-/* Writes the changes up to this position. The caller asked for the one at the position. */
+/* Logs the changes up to this position. The line of the change at the position names `caller`. */
 void change_log_settle(struct change_log *changes, const struct log *log, const char *cluster,
                        const struct position *position, const struct api_caller *caller);
 
-/* Writes the changes that wait: other replicas made them, or this tracker itself. */
+/* Logs all changes that still wait. They have no caller, because other replicas or this tracker itself made them. */
 void change_log_flush(struct change_log *changes, const struct log *log, const char *cluster);
 
 #endif

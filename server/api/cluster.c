@@ -18,7 +18,7 @@
 /* ---- finding a cluster ---- */
 
 /* The index of the name, or where it belongs. */
-static size_t search(const struct api *api, const char *name)
+static size_t search_clusters(const struct api *api, const char *name)
 {
     size_t low = 0;
     size_t high = api->cluster_count;
@@ -33,16 +33,16 @@ static size_t search(const struct api *api, const char *name)
     return low;
 }
 
-static struct cluster *find(const struct api *api, const char *name)
+static struct cluster *find_open(const struct api *api, const char *name)
 {
-    size_t index = search(api, name);
+    size_t index = search_clusters(api, name);
     bool found = index < api->cluster_count && strcmp(api->clusters[index]->name, name) == 0;
     return found ? api->clusters[index] : NULL;
 }
 
 struct cluster *cluster_find(const struct api *api, const char *name)
 {
-    struct cluster *cluster = find(api, name);
+    struct cluster *cluster = find_open(api, name);
     if (cluster != NULL) {
         cluster_touch(cluster);
     }
@@ -54,16 +54,22 @@ qvt_status cluster_look_up(const struct api *api, const char *requested, const c
 {
     *name = requested[0] == '\0' ? "default" : requested;
     QVT_TRY(validate_cluster(qvt_slice_text(*name), "cluster", error));
+
     *out = cluster_find(api, *name);
-    return *out != NULL || api->listed ? QVT_OK : api_ready(api, error);
+    if (*out == NULL && !api->listed) {
+        return api_ready(api, error);
+    }
+    return QVT_OK;
 }
 
-/* ---- what the replica tells ---- */
+/* ---- callbacks of the replica ---- */
 
 static void count_expired(struct cluster *cluster, const struct change *change)
 {
     for (size_t i = 0; change->event == CHANGE_EVENT_SILO_EXPIRED && i < change->put_count; i++) {
-        cluster->silos_expired += image_kind(change->puts[i]) == RECORD_KIND_SILO ? 1 : 0;
+        if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
+            cluster->silos_expired++;
+        }
     }
 }
 
@@ -72,19 +78,20 @@ static void on_wake(void *data)
     cluster_wake(data);
 }
 
-/* Watchers wait while lost decisions are put back. Otherwise they would see a rolled-back rollout run for a moment.
- * change NULL: anything may have changed. */
-static void note_changes(struct cluster *cluster, const struct change *change)
+/* Makes cached answers stale, and wakes watchers and calls that wait for routes. change NULL: anything may have
+ * changed. Watchers wait while lost decisions are put back. Otherwise they would see a rolled-back rollout run for a
+ * moment. */
+static void notify_readers(struct cluster *cluster, const struct change *change)
 {
     cluster->generation++;
     cluster->has_changed = !replica_is_putting_back(cluster->replica);
-    route_waits_note(&cluster->api->route_waits, cluster, change);
+    route_waits_on_change(&cluster->api->route_waits, cluster, change);
     cluster_wake(cluster);
 }
 
 static void on_view(void *data)
 {
-    note_changes(data, NULL);
+    notify_readers(data, NULL);
 }
 
 static void on_change(void *data, struct change *change)
@@ -92,14 +99,16 @@ static void on_change(void *data, struct change *change)
     struct cluster *cluster = data;
     change_log_add(&cluster->changes, cluster->api->options.log, cluster->name, change);
     count_expired(cluster, change);
-    conflicts_note(cluster, change);
-    controller_note(cluster->controller, change);
-    drain_log_note(cluster, change);
-    rollout_log_note(cluster, change);
+    conflicts_on_change(cluster, change);
+
+    controller_on_change(cluster->controller, change);
+    drain_log_on_change(cluster, change);
+    rollout_log_on_change(cluster, change);
     heartbeat_send_claims(cluster, change);
+
     cluster->known_empty = false;
     memcpy(cluster->store_id, change->position.store_id, sizeof(cluster->store_id));
-    note_changes(cluster, change);
+    notify_readers(cluster, change);
 }
 
 static void on_unload(void *data)
@@ -117,47 +126,51 @@ static void on_other_history(void *data, const char *silo_id, const char *store_
 }
 
 /* If the store has another history than before, changes that clients were told of may be lost. */
-static void note_store_id(struct cluster *cluster)
+static void update_store_id(struct cluster *cluster)
 {
     const struct position *head = registry_head(replica_registry(cluster->replica));
     if (cluster->store_id[0] != '\0' && head->revision == 0) {
         /* Somebody deleted the cluster, and the store has forgotten it. */
         cluster->listed = false;
         cluster->known_empty = true;
-        demand_begin_anew(controller_demand(cluster->controller));
+        demand_restart(controller_demand(cluster->controller));
     } else if (cluster->store_id[0] != '\0' && strcmp(cluster->store_id, head->store_id) != 0) {
         log_write(cluster->api->options.log, LOG_WARN, "history lost", log_text("cluster", cluster->name),
                   log_text("store_id", head->store_id), log_text("before", cluster->store_id),
                   log_uint("revision", head->revision));
         cluster->api->metrics.histories_lost++;
     }
+
     memcpy(cluster->store_id, head->store_id, sizeof(cluster->store_id));
 }
 
 static void on_ready(void *data)
 {
     struct cluster *cluster = data;
-    note_store_id(cluster);
+    update_store_id(cluster);
+
     const struct store *store = cluster->api->options.store;
     if (!store_is_shared(store) && registry_head(replica_registry(cluster->replica))->revision > 0) {
         /* Watchers of the previous process may still answer finds. On a shared store, that process has reported them
          * itself. */
         cluster->left_us = store_monotonic_us(store);
     }
-    controller_note(cluster->controller, NULL);
-    rollout_log_note(cluster, NULL);
-    note_changes(cluster, NULL);
+
+    controller_on_change(cluster->controller, NULL);
+    rollout_log_on_change(cluster, NULL);
+    notify_readers(cluster, NULL);
     write_release_waiting(cluster);
 }
 
 /* ---- opening and closing ---- */
 
-static void take_out(struct cluster *cluster)
+static void remove_cluster(struct cluster *cluster)
 {
     struct api *api = cluster->api;
-    size_t index = search(api, cluster->name);
+    size_t index = search_clusters(api, cluster->name);
     api->cluster_count--;
     memmove(&api->clusters[index], &api->clusters[index + 1], (api->cluster_count - index) * sizeof(struct cluster *));
+
     answer_cache_forget(&api->cache, cluster);
     list_remove(&cluster->touched);
     list_remove(&cluster->in_turn);
@@ -171,6 +184,7 @@ static void on_replica_closed(void *data)
     list_remove(&cluster->touched);
     change_log_flush(&cluster->changes, api->options.log, cluster->name);
     list_remove(&cluster->claim_streams); /* the streams may outlive the cluster */
+
     rollout_log_forget(cluster);
     controller_free(cluster->controller);
     free(cluster->contested);
@@ -180,7 +194,7 @@ static void on_replica_closed(void *data)
 
 void cluster_close(struct cluster *cluster)
 {
-    take_out(cluster);
+    remove_cluster(cluster);
     cluster->api->closing++;
     replica_close(cluster->replica, on_replica_closed, cluster);
 }
@@ -190,11 +204,14 @@ static struct cluster *add_cluster(struct api *api, const char *name, bool liste
 {
     struct cluster *cluster = calloc(1, sizeof(*cluster));
     struct cluster **clusters = realloc(api->clusters, (api->cluster_count + 1) * sizeof(struct cluster *));
-    api->clusters = clusters != NULL ? clusters : api->clusters;
+    if (clusters != NULL) {
+        api->clusters = clusters;
+    }
     if (cluster == NULL || clusters == NULL || deadlines_reserve(&api->due, api->cluster_count + 1) != QVT_OK) {
         free(cluster);
         return NULL;
     }
+
     cluster->api = api;
     cluster->left_us = INT64_MIN;
     cluster->listed = listed;
@@ -207,7 +224,8 @@ static struct cluster *add_cluster(struct api *api, const char *name, bool liste
     list_init(&cluster->in_turn);
     cluster->due.index = DEADLINE_NONE;
     cluster_touch(cluster);
-    size_t index = search(api, name);
+
+    size_t index = search_clusters(api, name);
     memmove(&clusters[index + 1], &clusters[index], (api->cluster_count - index) * sizeof(struct cluster *));
     clusters[index] = cluster;
     api->cluster_count++;
@@ -220,6 +238,7 @@ static qvt_status make_cluster(struct api *api, const char *name, bool listed, s
     if (cluster == NULL) {
         return QVT_NO_MEMORY;
     }
+
     const struct replica_options options = {
         .store = api->options.store,
         .cluster = cluster->name,
@@ -235,10 +254,11 @@ static qvt_status make_cluster(struct api *api, const char *name, bool listed, s
     };
     qvt_status status = replica_new(&cluster->replica, &options);
     if (status != QVT_OK) {
-        take_out(cluster);
+        remove_cluster(cluster);
         free(cluster);
         return status;
     }
+
     const struct controller_options controller = {
         .replica = cluster->replica,
         .store = api->options.store,
@@ -251,6 +271,7 @@ static qvt_status make_cluster(struct api *api, const char *name, bool listed, s
         cluster_close(cluster);
         return status;
     }
+
     *out = cluster;
     return QVT_OK;
 }
@@ -286,16 +307,23 @@ static qvt_status check_limit(const struct api *api, const char *name, enum clus
     if (api->cluster_count < max) {
         return QVT_OK;
     }
+
     for (size_t i = 0; i < api->cluster_count; i++) {
-        bool is_missing = !exists(api->clusters[i]);
-        missing += is_missing ? 1 : 0;
-        watched += is_missing && !is_being_created(api->clusters[i]) ? 1 : 0;
+        if (exists(api->clusters[i])) {
+            continue;
+        }
+        missing++;
+        if (!is_being_created(api->clusters[i])) {
+            watched++;
+        }
     }
+
     if (use == CLUSTER_WATCH && watched >= max) {
         return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_CLUSTERS",
                              "nobody created cluster \"%s\", and %u others like it are being watched already", name,
                              max);
     }
+
     bool may_exist = store_is_shared(api->options.store) && missing < max;
     if (use == CLUSTER_WRITE && api->cluster_count - watched >= max && !may_exist) {
         return refuse_to_create(api, name, error);
@@ -310,25 +338,33 @@ qvt_status cluster_check_write(const struct cluster *cluster, qvt_error *error)
     if (cluster->submitted > 0 || exists(cluster) || api->cluster_count <= api->options.clusters_max) {
         return QVT_OK;
     }
+
     for (size_t i = 0; i < api->cluster_count; i++) {
-        others += api->clusters[i]->submitted > 0 || exists(api->clusters[i]) ? 1 : 0;
+        if (api->clusters[i]->submitted > 0 || exists(api->clusters[i])) {
+            others++;
+        }
     }
-    return others < api->options.clusters_max ? QVT_OK : refuse_to_create(api, cluster->name, error);
+    if (others >= api->options.clusters_max) {
+        return refuse_to_create(api, cluster->name, error);
+    }
+    return QVT_OK;
 }
 
 qvt_status cluster_open(struct api *api, const char *name, enum cluster_use use, struct cluster **out, qvt_error *error)
 {
-    *out = find(api, name);
+    *out = find_open(api, name);
     bool is_new = *out == NULL;
     if (!is_new && use != CLUSTER_LOAD) {
         cluster_touch(*out);
     }
+
     if (is_new || (use == CLUSTER_WRITE && !exists(*out) && !is_being_created(*out))) {
         QVT_TRY(check_limit(api, name, use, error));
     }
     if (!is_new) {
         return QVT_OK;
     }
+
     if (make_cluster(api, name, use == CLUSTER_LOAD, out) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for cluster \"%s\"", name);
     }
@@ -354,15 +390,15 @@ void cluster_wake(struct cluster *cluster)
 /* If a heartbeat came while the cluster was being opened, the silo asks again before this time is over. */
 #define ASKED_KEPT_US INT64_C(5000000)
 
-/* An idle cluster stays open until then. */
+/* Until when an idle cluster stays open. */
 static int64_t kept_until_us(const struct cluster *cluster)
 {
     int64_t asked_us = cluster->asked_us == 0 ? 0 : cluster->asked_us + ASKED_KEPT_US;
     int64_t leases_us = replica_earlier_leases_over_us(cluster->replica);
-    return asked_us > leases_us ? asked_us : leases_us;
+    return later_of(asked_us, leases_us);
 }
 
-/* Whether nobody created it and nobody waits for it. */
+/* Whether nobody created the cluster and nobody waits for it. */
 static bool is_idle(const struct cluster *cluster)
 {
     return !cluster->listed && cluster->known_empty && replica_ready(cluster->replica, NULL) == QVT_OK &&
@@ -376,7 +412,10 @@ static int64_t deadline_us(const struct cluster *cluster)
     if (!list_is_empty(&cluster->waiting) && replica_load_failed(cluster->replica)) {
         due_us = earlier_of(due_us, cluster->waiting_till_us);
     }
-    return is_idle(cluster) ? earlier_of(due_us, kept_until_us(cluster)) : due_us;
+    if (is_idle(cluster)) {
+        due_us = earlier_of(due_us, kept_until_us(cluster));
+    }
+    return due_us;
 }
 
 static void begin_turn(struct api *api, struct cluster *cluster)
@@ -392,6 +431,7 @@ void clusters_begin_turn(struct api *api, int64_t now_us)
     while (!list_is_empty(&api->touched)) {
         begin_turn(api, LIST_ENTRY(api->touched.next, struct cluster, touched));
     }
+
     struct deadline *first = NULL;
     while ((first = deadlines_first(&api->due)) != NULL && first->due_us <= now_us) {
         struct cluster *cluster = LIST_ENTRY(first, struct cluster, due);
@@ -411,6 +451,7 @@ static void end_turn(struct api *api, struct cluster *cluster)
     if (!cluster->woken) {
         list_remove(&cluster->touched);
     }
+
     if (due_us == INT64_MAX) {
         deadlines_remove(&api->due, &cluster->due);
     } else {

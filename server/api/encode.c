@@ -21,12 +21,13 @@ void encode_end_with(struct encoder *encoder, uint32_t field, size_t offset, con
         insert_copy(encoder, at, value);
         return;
     }
+
     struct encode_share share = {at, image};
     encode_note(encoder, buf_append(&encoder->shares->list, &share, sizeof(share)));
     encoder->shares->bytes += value.len;
 }
 
-void encode_take_back(struct encoder *encoder, size_t offset)
+void encode_truncate(struct encoder *encoder, size_t offset)
 {
     struct encode_shares *shares = encoder->shares;
     encoder->out->len = offset;

@@ -13,7 +13,7 @@ struct encode_share {
 
 struct encode_shares {
     struct buf list; /* struct encode_share, by offset */
-    size_t bytes;    /* of their values */
+    size_t bytes;    /* the total length of the shared values */
 };
 
 /* A warning for people: a text field that is formatted as by printf. */
@@ -27,8 +27,8 @@ struct encode_shares {
 /* As encode_end, with the image's value in front of what is encoded since the offset. A long value is shared. */
 void encode_end_with(struct encoder *encoder, uint32_t field, size_t offset, const struct image *image);
 
-/* Takes back what is encoded since the offset. */
-void encode_take_back(struct encoder *encoder, size_t offset);
+/* Removes what is encoded since the offset. */
+void encode_truncate(struct encoder *encoder, size_t offset);
 
 /* A double that is not negative, rounded to three decimals so that its JSON is short. 0 is left out. */
 void encode_number(struct encoder *encoder, uint32_t field, double value);

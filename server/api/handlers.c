@@ -9,7 +9,7 @@
 /* ---- who may call ---- */
 
 /* Only the first request of a watch names its cluster; later ones are about the watch that was admitted. */
-static bool is_of_open_watch(qvt_rpc_unary *unary, const qvt_rpc_method *method)
+static bool continues_watch(qvt_rpc_unary *unary, const qvt_rpc_method *method)
 {
     const qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(unary);
     return method == &quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_WATCH] &&
@@ -18,18 +18,20 @@ static bool is_of_open_watch(qvt_rpc_unary *unary, const qvt_rpc_method *method)
 
 /* Puts the name of the caller's credential into the request, whatever the caller wrote there. The name is copied,
  * because the authorizer may forget it before the write is done. */
-static qvt_status sign(struct api *api, qvt_rpc_unary *unary, ProtobufCMessage *request, qvt_error *error)
+static qvt_status sign_request(struct api *api, qvt_rpc_unary *unary, ProtobufCMessage *request, qvt_error *error)
 {
     char **signature = permission_text_field(request, "who");
     if (signature == NULL) {
         return QVT_OK;
     }
+
     const char *name = authorizer_name(api->options.authorizer, unary->caller);
     size_t size = strlen(name) + 1;
     char *who = qvt_rpc_unary_alloc(unary, size);
     if (who == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the request");
     }
+
     memcpy(who, name, size);
     *signature = who;
     return QVT_OK;
@@ -39,11 +41,11 @@ qvt_status admit_request(void *self, qvt_rpc_unary *unary, const qvt_rpc_method 
                          qvt_error *error)
 {
     struct api *api = self;
-    if (api->options.authorizer == NULL || is_of_open_watch(unary, method)) {
+    if (api->options.authorizer == NULL || continues_watch(unary, method)) {
         return QVT_OK;
     }
     QVT_TRY(authorizer_admit(api->options.authorizer, unary->caller, method, request, error));
-    return sign(api, unary, request, error);
+    return sign_request(api, unary, request, error);
 }
 
 qvt_status api_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error)
@@ -117,10 +119,12 @@ const quark_version_v1_version_tracker_handlers *api_handlers(void)
 
 qvt_status api_serve(struct api *api, qvt_rpc_server *server)
 {
+    /* Finds bypass the generated decoder, because the cache answers most of them by their bytes. */
     static const qvt_rpc_handler FIND = {.on_request = find_on_request, .unmeasured = true};
     const qvt_rpc_method *methods = quark_version_v1_version_tracker.methods;
     QVT_TRY(qvt_rpc_server_add_method(server, &methods[QUARK_VERSION_V1_VERSION_TRACKER_FIND_COMPATIBLE_SILOS], &FIND,
                                       api));
+
     api->grpc_handlers = *api_handlers();
     api->grpc_handlers.find_compatible_silos = NULL;
     api->grpc_handlers.heartbeat_stream = heartbeat_stream_handler;

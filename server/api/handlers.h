@@ -4,8 +4,8 @@
 
 #include "server/api/api_impl.h"
 
-/* Asks the authorizer whether the caller may do what the request asks for, and signs the request with the caller's name.
- * Without an authorizer, everybody may do everything. */
+/* Asks the authorizer whether the caller may do what the request asks for, and signs the request with the caller's
+ * name. Without an authorizer, everybody may do everything. */
 qvt_status admit_request(void *self, qvt_rpc_unary *unary, const qvt_rpc_method *method, ProtobufCMessage *request,
                          qvt_error *error);
 

@@ -1,7 +1,7 @@
-/* Computes the real shares of builds, and says them as numbers and in words.
+/* Computes the real shares of builds, and encodes them as numbers and in words.
  *
- * A preview changes a copy of the lineup with the same functions as the write would: lineup_follow_rollout, and then shares_give or
- * type_shares_make. Nothing here changes a record. */
+ * A preview changes a copy of the lineup with the same functions as the write would: lineup_follow_rollout, and then
+ * shares_give or type_shares_make. Nothing here changes a record. */
 #include "server/api/loads.h"
 
 #include "base/utf8.h"
@@ -30,7 +30,8 @@ static bool has_eligible_silos(const struct lineup *lineup)
     return false;
 }
 
-/* How many silos of the build finds offer. They offer suspect silos only if there are no others. build: NULL is fine. */
+/* How many of the build's silos a find offers. It offers suspect silos only if there are no others. build may be
+ * NULL. */
 static uint32_t count_offered(const struct lineup *lineup, const struct build *build)
 {
     if (build == NULL || build->lacks_states) {
@@ -45,9 +46,13 @@ static bool give_to_any(struct lineup *lineup, bool to_rejected)
     uint32_t silos[LINEUP_BUILDS_MAX], all = 0, left = ALL;
     for (uint32_t i = 0; i < lineup->count; i++) {
         const struct build *build = &lineup->builds[i];
-        silos[i] = (build->standing == STANDING_REJECTED) == to_rejected ? count_offered(lineup, build) : 0;
+        silos[i] = 0;
+        if ((build->standing == STANDING_REJECTED) == to_rejected) {
+            silos[i] = count_offered(lineup, build);
+        }
         all += silos[i];
     }
+
     for (uint32_t i = 0; i < lineup->count && all > 0; i++) {
         lineup->builds[i].basis_points = (uint32_t)((uint64_t)left * silos[i] / all);
         left -= lineup->builds[i].basis_points;
@@ -56,17 +61,19 @@ static bool give_to_any(struct lineup *lineup, bool to_rejected)
     return left == 0;
 }
 
-/* The state of a type names two versions. If one has no silo, finds take the other. If both have none, finds take any version, and
- * rejected ones last (rules/placement_order.c). */
+/* The state of a type names two versions. If one has no silo, finds take the other. If both have none, finds take any
+ * version, and rejected ones last (rules/placement_order.c). */
 static void give_type_shares(struct lineup *lineup, const struct cluster *cluster, const struct image *record)
 {
     const type_state_message *state = image_message(record);
     const struct type_shares shares = type_shares_make(
         replica_registry(cluster->replica), state, lineup, state->rollout,
         replica_format(cluster->replica) >= RECORD_FORMAT_SERVICES ? TYPE_REACH_ALL : TYPE_REACH_OVERFLOW);
+
     struct build *current = lineup_find(lineup, version_text_key(image_key(record), shares.current_version));
     struct build *target = lineup_find(lineup, version_text_key(image_key(record), shares.target_version));
     const bool has_current = count_offered(lineup, current) > 0, has_target = count_offered(lineup, target) > 0;
+
     for (uint32_t i = 0; i < lineup->count; i++) {
         lineup->builds[i].basis_points = 0;
     }
@@ -87,9 +94,10 @@ static void give_real_shares(struct lineup *lineup, const struct cluster *cluste
         give_type_shares(lineup, cluster, record);
         return;
     }
+
     shares_give(lineup);
     if (lineup->count > 0 && count_offered(lineup, lineup->builds) == 0) {
-        lineup->builds[0].basis_points = 0; /* It gets the actors that no silo can take. */
+        lineup->builds[0].basis_points = 0; /* shares_give gave it the actors that no silo can take */
     }
 }
 
@@ -121,18 +129,21 @@ static bool read_scene(struct scene *scene, const struct cluster *cluster, const
     return scene->record != NULL;
 }
 
-/* Changes the scene as the write of this rollout would. A completion raises the state floor to what the target saves. */
-static void follow_preview(struct scene *scene, const struct cluster *cluster, const rollout_message *after)
+/* Changes the scene as the write of this rollout would. A completion raises the state floor to what the target
+ * saves. */
+static void apply_preview(struct scene *scene, const struct cluster *cluster, const rollout_message *after)
 {
     struct lineup *lineup = &scene->lineup;
     const rollout_type_message *type = scene->transition.type;
     if (type != NULL && scene->transition.from != 0) {
         (void)type_add_version(lineup, image_message(scene->record), NULL, qvt_slice_text(type->from_version), 0);
     }
+
     const struct build *target = lineup_find(lineup, scene->transition.target);
     if (target == NULL) {
         return;
     }
+
     if ((enum proto_rollout_state)after->state == ROLLOUT_STATE_COMPLETED && target->is_barred) {
         lineup->builds[0].lacks_states = true;
     }
@@ -165,6 +176,7 @@ static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene,
         if (build->basis_points == 0) {
             continue;
         }
+
         if (named++ == 0) {
             (void)utf8_append(out, LOADS_EFFECT_MAX, "%g%% of the %s of \"%s\" %s to ", build->basis_points / 100.0,
                               scene->words.actors, UTF8_SHORT(scene->transition.owner.name),
@@ -175,6 +187,7 @@ static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene,
         append_build(out, scene, build);
         left -= build->basis_points;
     }
+
     if (named > 0 && left > 0) {
         (void)utf8_append(out, LOADS_EFFECT_MAX, ", and %g%% to other %ss", left / 100.0,
                           scene->transition.owner.kind->build_noun);
@@ -194,6 +207,7 @@ static void append_cause(char out[LOADS_EFFECT_MAX], const struct scene *scene)
                !target->is_barred) {
         lacking = target;
     }
+
     if (lacking != NULL && !lacking->lacks_states) {
         (void)utf8_append(out, LOADS_EFFECT_MAX, ", because ");
         append_build(out, scene, lacking);
@@ -207,8 +221,11 @@ static void append_overload(char out[LOADS_EFFECT_MAX], const struct scene *scen
     const struct lineup *lineup = &scene->lineup;
     const struct build *busiest = lineup->builds;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        busiest = shares_load(lineup, build) > shares_load(lineup, busiest) ? build : busiest;
+        if (shares_load(lineup, build) > shares_load(lineup, busiest)) {
+            busiest = build;
+        }
     }
+
     if (shares_load(lineup, busiest) > lineup->max_load * 1.01) {
         (void)utf8_append(out, LOADS_EFFECT_MAX, "; each silo of ");
         append_build(out, scene, busiest);
@@ -243,7 +260,7 @@ static uint32_t count_rejected_homes(const struct registry *registry, qvt_slice 
     return count;
 }
 
-/* Names the first type whose slots have not all followed the rollback. Their moves take time, and may fail. */
+/* Names the first type whose slots have not all moved back after the rollback. Moves take time, and may fail. */
 static void append_homes_left(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout)
 {
     for (size_t i = 0; i < rollout->n_actor_types && i < TYPES_LISTED; i++) {
@@ -269,13 +286,15 @@ static void describe_rollout(char out[LOADS_EFFECT_MAX], const struct cluster *c
             continue;
         }
         if (after != NULL && after != rollout) {
-            follow_preview(&scene, cluster, after);
+            apply_preview(&scene, cluster, after);
         }
+
         if (out[0] == '\0' || share_of(&scene.lineup, scene.transition.target) > most) {
             most = share_of(&scene.lineup, scene.transition.target);
             describe_scene(out, &scene, after != NULL);
         }
     }
+
     if (after == NULL && (enum proto_rollout_state)rollout->state == ROLLOUT_STATE_ROLLED_BACK) {
         append_homes_left(out, cluster, rollout);
     }
@@ -297,6 +316,7 @@ static void encode_scene(struct encoder *encoder, uint32_t field, const struct s
         if (build->silos.running == 0 && build != lineup_current(lineup) && build->key != scene->transition.target) {
             continue;
         }
+
         size_t offset = encode_begin(encoder);
         encode_bytes(encoder, BUILD_LOAD_FIELD_NAME, scene->transition.owner.kind->build_name(build));
         encode_uint(encoder, BUILD_LOAD_FIELD_STANDING, build->standing);
@@ -320,14 +340,16 @@ void loads_encode(struct encoder *encoder, struct loads_fields fields, const str
         if (!read_scene(&scene, cluster, rollout, i)) {
             continue;
         }
+
         if (after != NULL) {
             before = scene.lineup;
         }
         if (after != NULL && after != rollout) {
-            follow_preview(&scene, cluster, after);
+            apply_preview(&scene, cluster, after);
         }
         encode_scene(encoder, fields.loads, &scene, after == NULL ? NULL : &before);
     }
+
     describe_rollout(effect, cluster, rollout, after);
     encode_bytes(encoder, fields.effect, qvt_slice_text(effect));
 }

@@ -7,10 +7,10 @@
 
 #define LOADS_EFFECT_MAX 1024u
 
-/* As registry_read_lineup, but the shares are those that callers really follow. */
+/* As registry_read_lineup, but the shares are those that callers really use. */
 void loads_read_lineup(struct lineup *out, const struct cluster *cluster, const struct image *record);
 
-/* Says in words where the actors of the rollout belong now. */
+/* Describes in words where the actors of the rollout belong now. */
 void loads_describe(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout);
 
 /* The fields `loads` and `effect` of an answer. */
@@ -19,8 +19,8 @@ struct loads_fields {
     uint32_t effect;
 };
 
-/* Appends these fields. after: NULL if it is no preview. Otherwise it is the rollout as the action would leave it, or `rollout` itself if
- * the action would change nothing. */
+/* Appends these fields. after: NULL if it is no preview. Otherwise it is the rollout as the action would leave it, or
+ * `rollout` itself if the action would change nothing. */
 void loads_encode(struct encoder *encoder, struct loads_fields fields, const struct cluster *cluster,
                   const rollout_message *rollout, const rollout_message *after);
 

@@ -57,6 +57,7 @@ static void log_call(const struct log *log, const struct api_call *call, unsigne
     if (call->headers != NULL) {
         trace = trace_read(qvt_rpc_metadata_find(call->headers, TRACE_HEADER));
     }
+
     struct log_field fields[] = {
         log_text("call", id),
         log_text("method", call_metrics_method(row)),
@@ -66,7 +67,11 @@ static void log_call(const struct log *log, const struct api_call *call, unsigne
         log_optional(TRACE_HEADER, qvt_slice_text(trace.parent)),
         log_uint("took_us", call->took_us),
     };
-    unsigned count = sizeof(fields) / sizeof(fields[0]) - (call->took_us == UINT64_MAX ? 1 : 0);
+
+    unsigned count = sizeof(fields) / sizeof(fields[0]);
+    if (call->took_us == UINT64_MAX) {
+        count--; /* leaves out took_us */
+    }
     log_event(log, LOG_DEBUG, "call", fields, count);
 }
 
@@ -75,10 +80,13 @@ void api_call_ended(struct api *api, const struct api_call *call)
     struct call_metrics *calls = &api->metrics.calls;
     unsigned row = row_of(call->method);
     calls->ended[call->protocol][row][qvt_status_to_grpc(call->status)]++;
-    calls->refused[call->protocol] += call->served ? 0 : 1;
+    if (!call->served) {
+        calls->refused[call->protocol]++;
+    }
     if (call->took_us != UINT64_MAX && row < CALL_METHODS) {
         histogram_add(&calls->took_us[call->protocol][row], &histogram_times_us, call->took_us);
     }
+
     const struct log *log = api->options.log;
     if (log != NULL && log->level <= LOG_DEBUG) {
         log_call(log, call, row);
@@ -162,6 +170,7 @@ void api_cluster_at(const struct api *api, size_t index, struct api_cluster *out
         .expiry_delay = replica_expiry_delay(cluster->replica),
         .slots = registry_count_homes(registry),
     };
+
     count_rollouts(registry, out);
     count_drains(registry, out);
     for (size_t cursor = 0; conflicts_next_contested(cluster, &cursor) != NULL;) {
@@ -179,6 +188,7 @@ void blocked_link_metrics_each(const struct api *api,
         const struct image *first_block = NULL;
         struct home_links links;
         qvt_slice actor_type;
+
         while (registry_next_homed_type(registry, &first_block, &actor_type)) {
             shown.actor_type = (const char *)actor_type.data;
             (void)registry_home_links(registry, first_block, &links);
@@ -231,6 +241,7 @@ static uint32_t read_share(const struct registry *registry, const rollout_messag
     if (rollout_has_service(rollout)) {
         return rollout_basis_points(rollout);
     }
+
     const struct registry_type_state *type = registry_type_state(registry, qvt_slice_text(actor_type));
     return type == NULL ? 0 : type->placement.basis_points;
 }
@@ -253,6 +264,7 @@ static struct rollout_type_metrics make_type(const struct cluster *cluster, cons
     const Quark__Version__V1__EndpointFinding *finding = finding_of_stop(rollout);
     struct comparison_sides calls = past.past.steps;
     comparison_join_sides(&calls, status == NULL ? &past.step : &status->view.evidence->types[index].calls);
+
     return (struct rollout_type_metrics){
         .cluster = cluster->name,
         .service = rollout_has_service(rollout) ? rollout->service : NULL,
@@ -296,6 +308,7 @@ static qvt_status add_rollouts(struct rollout_metrics *metrics, const struct clu
         if (rollout_has_service(rollout) && registry_last_rollout(registry, rollout_owner(rollout, 0)) != image) {
             continue;
         }
+
         struct rollout_status status;
         qvt_status result = rollouts_status(controller_rollouts(cluster->controller), rollout, &status);
         if (result != QVT_NO_MEMORY) {
@@ -310,15 +323,23 @@ static qvt_status add_rollouts(struct rollout_metrics *metrics, const struct clu
 static int compare_names(const struct rollout_type_metrics *a, const struct rollout_type_metrics *b)
 {
     int order = strcmp(a->cluster, b->cluster);
-    order = order != 0 ? order : strcmp(a->service == NULL ? "" : a->service, b->service == NULL ? "" : b->service);
-    return order != 0 ? order : strcmp(a->actor_type, b->actor_type);
+    if (order == 0) {
+        order = strcmp(a->service == NULL ? "" : a->service, b->service == NULL ? "" : b->service);
+    }
+    if (order == 0) {
+        order = strcmp(a->actor_type, b->actor_type);
+    }
+    return order;
 }
 
 static int compare_newest_first(const void *left, const void *right)
 {
     const struct rollout_type_metrics *a = left, *b = right;
     int order = compare_names(a, b);
-    return order != 0 ? order : (a->number < b->number) - (a->number > b->number);
+    if (order != 0) {
+        return order;
+    }
+    return (a->number < b->number) - (a->number > b->number);
 }
 
 /* Sorts once, because registry_last_rollout would read all rollouts again for each type. */
@@ -328,6 +349,7 @@ static void keep_last_rollouts(struct rollout_metrics *metrics)
     if (metrics->type_count == 0) {
         return;
     }
+
     qsort(metrics->types, metrics->type_count, sizeof *metrics->types, compare_newest_first);
     for (size_t i = 1; i < metrics->type_count; i++) {
         if (compare_names(&metrics->types[kept - 1], &metrics->types[i]) != 0) {
@@ -349,10 +371,12 @@ static qvt_status add_currents(struct rollout_metrics *metrics, const struct clu
         if (state == NULL || state->placement.current == NULL) {
             continue;
         }
+
         struct current_version_metrics *all = array_grow(metrics->currents, metrics->current_count, sizeof *all);
         if (all == NULL) {
             return QVT_NO_MEMORY;
         }
+
         const struct type_need need = type_need_of_current(registry, state);
         metrics->currents = all;
         all[metrics->current_count++] = (struct current_version_metrics){
@@ -368,8 +392,20 @@ static qvt_status add_currents(struct rollout_metrics *metrics, const struct clu
 
 /* ---- builds ---- */
 
-/* Of one cluster. */
+/* The most builds that the metrics show for one cluster. */
 #define BUILDS_SHOWN_MAX 8192u
+
+static const char *standing_label(const struct lineup *lineup, const struct build *build)
+{
+    if (build == lineup_current(lineup)) {
+        return "CURRENT";
+    }
+    switch (build->standing) {
+    case STANDING_PROVEN: return "PROVEN";
+    case STANDING_REJECTED: return "REJECTED";
+    default: return "UNTRIED";
+    }
+}
 
 static qvt_status add_build(struct rollout_metrics *metrics, const char *cluster, const char *service,
                             const struct lineup *lineup, const struct build *build)
@@ -379,15 +415,13 @@ static qvt_status add_build(struct rollout_metrics *metrics, const char *cluster
         return QVT_NO_MEMORY;
     }
     metrics->builds = all;
+
     struct build_metrics *shown = &all[metrics->build_count++];
     *shown = (struct build_metrics){
         .cluster = cluster,
         .service = service,
         .name = build_name(build_record_of(build)),
-        .standing = build == lineup_current(lineup)        ? "CURRENT"
-                    : build->standing == STANDING_PROVEN   ? "PROVEN"
-                    : build->standing == STANDING_REJECTED ? "REJECTED"
-                                                           : "UNTRIED",
+        .standing = standing_label(lineup, build),
         .silos = build->silos.eligible,
         .basis_points = build->basis_points,
     };
@@ -395,12 +429,13 @@ static qvt_status add_build(struct rollout_metrics *metrics, const char *cluster
     return QVT_OK;
 }
 
-/* kind: that of services, or of the states of actor types. */
+/* kind is RECORD_KIND_SERVICE or RECORD_KIND_ACTOR_TYPE. */
 static qvt_status add_lineups(struct rollout_metrics *metrics, const struct cluster *cluster, uint32_t kind)
 {
     const struct registry *registry = replica_registry(cluster->replica);
     const size_t most = metrics->build_count + (kind == RECORD_KIND_SERVICE ? BUILDS_SHOWN_MAX : 0);
     struct lineup lineup;
+
     const struct image *image = registry_first_of_kind(registry, kind);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
         const char *name = (const char *)image_key(image).data;
@@ -408,10 +443,12 @@ static qvt_status add_lineups(struct rollout_metrics *metrics, const struct clus
         if (all == NULL) {
             return QVT_NO_MEMORY;
         }
+
         registry_read_lineup(&lineup, registry, image);
         metrics->unproven = all;
         all[metrics->unproven_count++] = (struct unproven_metrics){
             cluster->name, name, owner_of_record(image).kind->label, shares_unproven(&lineup)};
+
         for (uint32_t i = 0; i < lineup.count && metrics->build_count < most; i++) {
             const struct build *build = &lineup.builds[i];
             if (build->record != NULL && (i == 0 || build->silos.running > 0)) {
@@ -431,6 +468,7 @@ qvt_status rollout_metrics_read(struct rollout_metrics *out, const struct api *a
         QVT_TRY(add_lineups(out, api->clusters[i], RECORD_KIND_SERVICE));
         QVT_TRY(add_lineups(out, api->clusters[i], RECORD_KIND_ACTOR_TYPE));
     }
+
     keep_last_rollouts(out);
     return QVT_OK;
 }

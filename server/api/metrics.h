@@ -15,16 +15,16 @@ enum call_protocol { CALL_GRPC, CALL_HTTP, CALL_PROTOCOLS };
 enum {
     CALL_METHODS = QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT,
     CALL_OTHER = CALL_METHODS, /* a method of another service */
-    CALL_UNKNOWN,              /* none that is served */
+    CALL_UNKNOWN,              /* a method that the tracker does not serve */
     CALL_ROWS,
-    CALL_CODES = 17 /* gRPC's */
+    CALL_CODES = 17 /* the number of gRPC status codes */
 };
 
 /* The calls that have ended, by protocol, method and code, and how long they took. Start from all zero. */
 struct call_metrics {
     uint64_t ended[CALL_PROTOCOLS][CALL_ROWS][CALL_CODES];
-    struct histogram took_us[CALL_PROTOCOLS][CALL_METHODS]; /* histogram_times_us; of the calls that were timed */
-    uint64_t refused[CALL_PROTOCOLS];                       /* that did not reach their method */
+    struct histogram took_us[CALL_PROTOCOLS][CALL_METHODS]; /* timed calls, in histogram_times_us */
+    uint64_t refused[CALL_PROTOCOLS];                       /* calls that did not reach their method */
 };
 
 /* As labels: "RegisterSilo", "other", "unknown"; "grpc", "http". Static. */
@@ -33,14 +33,14 @@ const char *call_metrics_protocol(enum call_protocol protocol);
 
 enum { CALL_ID_TEXT_MAX = 32 };
 
-/* What log lines name a call by: "grpc-17", unique in a process. */
+/* Writes the name of a call for log lines, such as "grpc-17". It is unique in a process. */
 void call_id_text(char out[CALL_ID_TEXT_MAX], const char *protocol, uint64_t id);
 
 /* ---- callers ---- */
 
 struct api;
 
-/* Of the cluster with this index, as for api_cluster_at. NO_MEMORY. */
+/* Counts the troubles of callers in the cluster with this index (see api_cluster_at). NO_MEMORY. */
 QVT_MUST_CHECK qvt_status caller_metrics_read(struct caller_troubles *out, const struct api *api, size_t index);
 
 /* ---- links between silos ---- */
@@ -58,7 +58,8 @@ struct blocked_link_metrics {
 void blocked_link_metrics_each(const struct api *api,
                                void (*visit)(void *data, const struct blocked_link_metrics *link), void *data);
 
-/* The same for the calls that silos reported. Both results are borrowed until the API's next turn. */
+/* The calls that silos reported in the cluster with this index, and the cluster's name. Both are borrowed until the
+ * API's next turn. */
 const struct traffic *traffic_metrics_read(const struct api *api, size_t index, const char **cluster);
 
 /* ---- rollouts and current versions ---- */
@@ -81,7 +82,7 @@ struct rollout_type_metrics {
     uint64_t number;
     enum proto_rollout_state state;
     int64_t changed_us;    /* wall clock */
-    uint32_t basis_points; /* of the actors that belong to the target */
+    uint32_t basis_points; /* the share of the actors that belongs to the target */
     unsigned findings;     /* 1 << verdict for each finding that has stopped the rollout in this step */
     const char *finding;   /* the sentence of finding_of_stop, or NULL */
     bool is_question;
@@ -115,7 +116,7 @@ struct build_metrics {
 struct unproven_metrics {
     const char *cluster;
     const char *name;
-    const char *label; /* of the name; static */
+    const char *label; /* the metric label whose value is `name`; static */
     uint32_t basis_points;
 };
 
@@ -130,7 +131,7 @@ struct rollout_metrics {
     size_t unproven_count;
 };
 
-/* Reads all clusters. Texts are borrowed until the API's next turn. End `out` with rollout_metrics_deinit, also
+/* Reads all clusters. Texts are borrowed until the API's next turn. End `out` with rollout_metrics_deinit, even
  * after a failure. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_metrics_read(struct rollout_metrics *out, const struct api *api);
 void rollout_metrics_deinit(struct rollout_metrics *metrics);

@@ -16,6 +16,7 @@ static qvt_status read_token(struct page *page, const char *token, struct buf *b
         return QVT_INVALID_ARGUMENT;
     }
     bytes->len = digits / 2;
+
     if (bytes->len < FINGERPRINT_LEN || memcmp(bytes->data, &page->fingerprint, FINGERPRINT_LEN) != 0) {
         return QVT_INVALID_ARGUMENT;
     }
@@ -40,7 +41,11 @@ qvt_status page_begin(struct page *page, struct read *read, uint32_t page_size, 
         .left = page_size == 0 || page_size > max ? max : page_size,
         .bytes_max = message_max > 2 * ANSWER_SLACK ? message_max - ANSWER_SLACK : message_max / 2,
     };
-    qvt_status status = token[0] == '\0' ? QVT_OK : read_token(page, token, &read->api->page_token);
+    if (token[0] == '\0') {
+        return QVT_OK;
+    }
+
+    qvt_status status = read_token(page, token, &read->api->page_token);
     if (status == QVT_NO_MEMORY) {
         return qvt_error_set(error, status, NULL, "out of memory for the list");
     }
@@ -60,7 +65,7 @@ static void put_hex(struct encoder *encoder, const void *bytes, size_t count)
     }
 }
 
-bool page_takes(struct page *page, size_t offset, qvt_slice key)
+bool page_keep_entry(struct page *page, size_t offset, qvt_slice key)
 {
     struct encoder *encoder = page->encoder;
     size_t len = encoder->out->len + (encoder->shares == NULL ? 0 : encoder->shares->bytes);
@@ -70,7 +75,8 @@ bool page_takes(struct page *page, size_t offset, qvt_slice key)
         page->after = key;
         return true;
     }
-    encode_take_back(encoder, offset);
+
+    encode_truncate(encoder, offset);
     put_hex(encoder, &page->fingerprint, FINGERPRINT_LEN);
     put_hex(encoder, page->after.data, page->after.len);
     encode_end(encoder, ANSWER_NEXT_PAGE, offset);

@@ -6,12 +6,12 @@
 #include "server/api/read.h"
 
 struct page {
-    struct encoder *encoder; /* of the answer */
-    qvt_slice after;         /* the last key given, also by the page before; "": from the start. Borrowed */
-    uint64_t fingerprint;    /* of the request's filters: a token is only good for the same ones */
+    struct encoder *encoder; /* writes the answer */
+    qvt_slice after;         /* the last key that this page or the one before gave; "": none. Borrowed */
+    uint64_t fingerprint;    /* a hash of the request's filters; a token is only valid for the same filters */
     uint32_t left;           /* entries that may still be given */
     uint32_t given;
-    size_t bytes_max; /* of the whole answer */
+    size_t bytes_max; /* the limit for the whole answer */
 };
 
 /* Tells the lists apart in page tokens. The numbers stay as they are, because a token may come from another tracker. */
@@ -24,10 +24,11 @@ enum page_list {
     PAGE_VERSIONS = 7,
     PAGE_AUDIT_ENTRIES = 9,
     PAGE_SERVICES = 11,
-    PAGE_CLUSTERS = 9 /* its tokens are of no cluster, so they differ from those of the audit log */
+    PAGE_CLUSTERS = 9 /* its tokens name no cluster, so they differ from those of the audit log */
 };
 
-/* A number for the filters of a list, for page_begin. `list` is a page_list, or the statuses that ListSilos asks for. */
+/* A number for the filters of a list, for page_begin. `list` is a page_list, or the statuses that ListSilos asks
+ * for. */
 uint64_t page_fingerprint(const struct read *read, uint64_t list);
 
 /* page_size 0 or above the API's maximum: the maximum. INVALID_ARGUMENT: the token is not one that this list gave
@@ -37,6 +38,6 @@ QVT_MUST_CHECK qvt_status page_begin(struct page *page, struct read *read, uint3
 
 /* Whether the entry that was just encoded from `offset` on still fits into the page. The first one always does. If
  * it does not, it is removed again and next_page_token is written. */
-bool page_takes(struct page *page, size_t offset, qvt_slice key);
+bool page_keep_entry(struct page *page, size_t offset, qvt_slice key);
 
 #endif

@@ -1,12 +1,12 @@
 /* Serves the methods that read.
  *
  * A read finds its cluster, checks min_position, and lets its method encode the answer from the mirror. On a shared
- * store, a read that is linearizable or has a min_position first waits until the mirror is current. If the method
- * needs more than one turn, the read becomes a slow read: it pins the silos, takes a buffer of its own, and encodes
- * one part in each of its turns. If too many slow reads are under way, it waits and begins anew.
+ * store, a read that is linearizable or has a min_position first waits until the mirror is current. If the method needs
+ * more than one turn, the read becomes a slow read: it keeps the silos alive with a read view, gets a buffer of its
+ * own, and encodes one part in each of its turns. If too many slow reads are under way, it waits and starts again.
  *
- * The call fails if the cluster is not loaded, if the mirror does not have min_position, if the method refuses, or
- * if there is no memory. A slow read also ends when its client has left or the tracker stops. */
+ * The call fails if the cluster is not loaded, if the mirror does not have min_position, if the method refuses, or if
+ * there is no memory. A slow read also ends when its client has left or the tracker stops. */
 #include "server/api/read.h"
 
 #include <stdlib.h>
@@ -16,7 +16,7 @@
 
 enum { SCRATCH_KEPT = 256 * 1024 };
 
-/* ---- the begin and end of an answer ---- */
+/* ---- the start and end of an answer ---- */
 
 /* Chooses the empty registry if nobody created the cluster, or if it is new and not loaded yet. A cluster counts as not
  * created if the last list of clusters does not have it, so the answer is as old as that list. */
@@ -27,13 +27,22 @@ static qvt_status choose_registry(struct read *read, bool from_mirror, qvt_error
     if (read->cluster == NULL) {
         return QVT_OK;
     }
+
     struct replica *replica = read->cluster->replica;
     qvt_status status = replica_ready(replica, error);
-    if (status == QVT_OK) {
-        read->registry = from_mirror ? replica_registry(replica) : replica_view(replica);
-        read->age_ms = from_mirror ? replica_mirror_age_ms(replica) : replica_age_ms(replica);
+    if (status == QVT_UNAVAILABLE && read->cluster->known_empty) {
+        return QVT_OK;
     }
-    return status == QVT_UNAVAILABLE && read->cluster->known_empty ? QVT_OK : status;
+    QVT_TRY(status);
+
+    if (from_mirror) {
+        read->registry = replica_registry(replica);
+        read->age_ms = replica_mirror_age_ms(replica);
+    } else {
+        read->registry = replica_view(replica);
+        read->age_ms = replica_age_ms(replica);
+    }
+    return QVT_OK;
 }
 
 static qvt_status check_min_position(const struct read *read, qvt_error *error)
@@ -42,11 +51,13 @@ static qvt_status check_min_position(const struct read *read, qvt_error *error)
     if (wanted == NULL || wanted->revision == 0) {
         return QVT_OK;
     }
+
     struct position position = answer_read_position(wanted);
     enum resume found = registry_resume(read->registry, &position);
     if (found == RESUME_LIVE || found == RESUME_WALK) {
         return QVT_OK;
     }
+
     if (found == RESUME_AHEAD && store_is_shared(read->api->options.store)) {
         (void)qvt_error_set(error, QVT_UNAVAILABLE, "BEHIND", "this replica has not seen min_position yet");
         error->retry_delay_ms = 100;
@@ -62,6 +73,7 @@ static qvt_status begin_answer(struct read *read, bool from_mirror, qvt_error *e
     QVT_TRY(cluster_look_up(api, read->plan->cluster, &read->cluster_name, &read->cluster, error));
     QVT_TRY(choose_registry(read, from_mirror, error));
     QVT_TRY(check_min_position(read, error));
+
     buf_clear(&api->shares.list);
     api->shares.bytes = 0;
     read->encoder = answer_begin(api, registry_head(read->registry), read->age_ms);
@@ -79,6 +91,7 @@ static qvt_status send_parts(const struct encoder *encoder, qvt_rpc_server_call 
     if (parts == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < share_count; i++) {
         const struct image *image = shares[i].image;
         parts[2 * i] = (qvt_blob_part){qvt_slice_make(copied + from, shares[i].offset - from), NULL};
@@ -86,6 +99,7 @@ static qvt_status send_parts(const struct encoder *encoder, qvt_rpc_server_call 
         from = shares[i].offset;
     }
     parts[2 * share_count] = (qvt_blob_part){qvt_slice_make(copied + from, encoder->out->len - from), NULL};
+
     qvt_status status = qvt_rpc_server_call_send_parts(call, parts, 2 * share_count + 1);
     free(parts);
     return status;
@@ -97,6 +111,7 @@ static void reply(struct encoder *encoder, qvt_rpc_unary *unary)
         answer_end(encoder, unary);
         return;
     }
+
     qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(unary);
     if (send_parts(encoder, call) == QVT_NO_MEMORY) {
         answer_fail_without_memory(unary);
@@ -105,13 +120,15 @@ static void reply(struct encoder *encoder, qvt_rpc_unary *unary)
     }
 }
 
-/* Sends the complete answer, or the error. An error from an old mirror has its age, because another tracker may know more. */
+/* Sends the complete answer, or the error. An error from an old mirror has its age, because another tracker may know
+ * more. */
 static void end_answer(struct read *read, qvt_rpc_unary *unary, qvt_status status, qvt_error *error)
 {
     if (status == QVT_OK) {
         reply(&read->encoder, unary);
         return;
     }
+
     if (read->age_ms > 0 && error->reason != NULL) {
         qvt_error_fact(error, "age_ms", "%u", (unsigned)read->age_ms);
     }
@@ -128,8 +145,8 @@ struct slow_read {
     qvt_rpc_unary *unary;
     struct read_plan plan;
     bool from_mirror;
-    struct read read;               /* its encoder writes into the members below */
-    struct registry_read_view *pin; /* NULL: it waits */
+    struct read read;                /* its encoder writes into the members below */
+    struct registry_read_view *view; /* NULL: the read waits in late_reads */
     struct buf out;
     struct encode_shares shares;
 };
@@ -143,23 +160,25 @@ static void free_slow(struct slow_read *slow)
 {
     list_remove(&slow->in_api);
     slow->read.cluster->reading--;
-    if (slow->pin != NULL) {
+    if (slow->view != NULL) {
         slow->read.api->slow_read_count--;
         slow->read.rest->free(slow->read.rest);
     }
-    registry_read_view_free(slow->pin);
+
+    registry_read_view_free(slow->view);
     buf_deinit(&slow->out);
     buf_deinit(&slow->shares.list);
     free(slow);
 }
 
 /* Moves what the read has encoded out of the API's buffers, because the next answer needs them. */
-static qvt_status take_over(struct slow_read *slow)
+static qvt_status move_to_own_buffers(struct slow_read *slow)
 {
     struct encoder *encoder = &slow->read.encoder;
     QVT_TRY(encoder->status);
-    QVT_TRY(registry_read_view_new(&slow->pin, slow->read.registry));
+    QVT_TRY(registry_read_view_new(&slow->view, slow->read.registry));
     slow->read.api->slow_read_count++;
+
     QVT_TRY(buf_append_slice(&slow->out, buf_slice(encoder->out)));
     if (encoder->shares != NULL) {
         QVT_TRY(buf_append_slice(&slow->shares.list, buf_slice(&encoder->shares->list)));
@@ -187,8 +206,8 @@ bool slow_reads_are_full(const struct api *api)
     return api->slow_read_count >= UNDER_WAY_MAX;
 }
 
-/* Takes read->rest, and what the read has encoded. If many are under way, the read begins anew when one of them has
- * ended. */
+/* Takes ownership of read->rest and of what the read has encoded. If too many slow reads are under way, the read starts
+ * again when one of them has ended. */
 static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror)
 {
     struct api *api = read->api;
@@ -198,6 +217,7 @@ static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror
         answer_fail_without_memory(unary);
         return;
     }
+
     *slow = (struct slow_read){.unary = unary, .plan = *read->plan, .from_mirror = from_mirror, .read = *read};
     slow->plan.wire = qvt_slice_make(NULL, 0); /* a long answer is not kept */
     slow->read.plan = &slow->plan;
@@ -205,14 +225,16 @@ static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror
     if (qvt_rpc_server_call_of_unary(unary) != NULL) {
         qvt_rpc_server_call_expect_large(qvt_rpc_server_call_of_unary(unary));
     }
+
     if (slow_reads_are_full(api)) {
         read->rest->free(read->rest);
         list_push_back(&api->late_reads, &slow->in_api);
         return;
     }
+
     list_push_back(&api->slow_reads, &slow->in_api);
-    if (take_over(slow) != QVT_OK) {
-        if (slow->pin == NULL) {
+    if (move_to_own_buffers(slow) != QVT_OK) {
+        if (slow->view == NULL) {
             read->rest->free(read->rest);
         }
         free_slow(slow);
@@ -222,7 +244,7 @@ static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror
     api_wake(api);
 }
 
-static void refuse(struct slow_read *slow, const qvt_error *error)
+static void refuse_slow(struct slow_read *slow, const qvt_error *error)
 {
     qvt_rpc_unary *unary = slow->unary;
     free_slow(slow);
@@ -237,7 +259,7 @@ static bool drop_unwanted(struct slow_read *slow)
     if (is_unwanted) {
         qvt_error error;
         (void)qvt_error_set(&error, QVT_CANCELLED, NULL, "nobody waits for the answer");
-        refuse(slow, &error);
+        refuse_slow(slow, &error);
     }
     return is_unwanted;
 }
@@ -250,17 +272,19 @@ static void give_turn(struct slow_read *slow)
     if (drop_unwanted(slow)) {
         return;
     }
+
     qvt_status status = rest->encode(rest, &slow->read, &is_done, &error);
     if (status != QVT_OK || is_done) {
         end_answer(&slow->read, slow->unary, status, &error);
         free_slow(slow);
         return;
     }
+
     list_remove(&slow->in_api);
     list_push_back(&slow->read.api->slow_reads, &slow->in_api);
 }
 
-static void trim(struct buf *buf)
+static void trim_buffer(struct buf *buf)
 {
     if (buf->cap > SCRATCH_KEPT) {
         buf_deinit(buf);
@@ -277,13 +301,15 @@ static void answer_now(struct api *api, qvt_rpc_unary *unary, const struct read_
         read.encoder.shares = qvt_rpc_server_call_of_unary(unary) == NULL ? NULL : &api->shares;
         status = plan->answer(&read, plan->request, &error);
     }
+
     if (read.rest != NULL) {
         begin_slow(&read, unary, from_mirror);
     } else {
         end_answer(&read, unary, status, &error);
     }
-    trim(&api->scratch);
-    trim(&api->shares.list);
+
+    trim_buffer(&api->scratch);
+    trim_buffer(&api->shares.list);
 }
 
 static void begin_late(struct api *api)
@@ -292,6 +318,7 @@ static void begin_late(struct api *api)
     if (drop_unwanted(late)) {
         return;
     }
+
     struct read_plan plan = late->plan;
     qvt_rpc_unary *unary = late->unary;
     bool from_mirror = late->from_mirror;
@@ -306,6 +333,7 @@ void slow_reads_turn(struct api *api)
     } else if (!list_is_empty(&api->slow_reads)) {
         give_turn(first_of(&api->slow_reads));
     }
+
     if (!list_is_empty(&api->slow_reads) || !list_is_empty(&api->late_reads)) {
         api_wake(api);
     }
@@ -315,7 +343,7 @@ static void refuse_all(struct list *reads, const qvt_error *error)
 {
     for (struct list *node = reads->next, *next = NULL; node != reads; node = next) {
         next = node->next;
-        refuse(LIST_ENTRY(node, struct slow_read, in_api), error);
+        refuse_slow(LIST_ENTRY(node, struct slow_read, in_api), error);
     }
 }
 
@@ -355,6 +383,7 @@ static void answer_when_current(struct api *api, qvt_rpc_unary *unary, const str
         answer_fail(unary, &error);
         return;
     }
+
     struct waiting_read *waiting = qvt_rpc_unary_alloc(unary, sizeof(*waiting));
     if (waiting == NULL) {
         answer_fail_without_memory(unary);
@@ -362,6 +391,7 @@ static void answer_when_current(struct api *api, qvt_rpc_unary *unary, const str
     }
     *waiting = (struct waiting_read){cluster, unary, *plan};
     cluster->reading++;
+
     struct position least = {.revision = 0};
     if (plan->min_position != NULL) {
         least = answer_read_position(plan->min_position);
@@ -376,6 +406,7 @@ void read_serve(struct api *api, qvt_rpc_unary *unary, const struct read_plan *p
         answer_fail(unary, &error);
         return;
     }
+
     bool wants_current = plan->linearizable || (plan->min_position != NULL && plan->min_position->revision > 0);
     if (wants_current && store_is_shared(api->options.store)) {
         answer_when_current(api, unary, plan);

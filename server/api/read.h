@@ -16,7 +16,7 @@ struct read_plan {
     bool linearizable;                          /* shows every write that was committed before the call */
     read_answer answer;
     const void *request; /* lives as long as the unary */
-    void *data;          /* for a method that must note what it has read; lives as long as the unary */
+    void *data;          /* for a method that must keep what it has read; lives as long as the unary */
     uint64_t caller;     /* who asks, for the demand; only finds need it */
     qvt_slice wire;      /* the request's bytes, if its answer may be kept for them; valid until read_serve returns */
 };
@@ -44,7 +44,7 @@ struct read {
     const char *cluster_name;
     struct cluster *cluster;   /* NULL: nobody created it */
     struct registry *registry; /* the cluster's, or the empty one */
-    uint32_t age_ms;           /* of what the registry says; 0: the store answers */
+    uint32_t age_ms;           /* how old the registry's data is; 0: the store answers */
     struct encoder encoder;    /* has written position, cache_ttl and age */
     struct read_rest *rest;    /* NULL: the answer is complete once the method returns */
 };
@@ -59,13 +59,13 @@ void read_serve(struct api *api, qvt_rpc_unary *unary, const struct read_plan *p
  * invalid then. */
 QVT_MUST_CHECK qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *error);
 
-/* Whether so many reads take several turns that the next such read has to wait, and then begins anew. */
+/* Whether so many reads take several turns that the next such read has to wait, and then starts again. */
 bool slow_reads_are_full(const struct api *api);
 
-/* Lets one of these reads encode its next part. They take turns. */
+/* Lets one slow read encode its next part. The slow reads take turns. */
 void slow_reads_turn(struct api *api);
 
-/* Ends all of them with the error. */
+/* Fails all slow reads with the error. */
 void slow_reads_refuse(struct api *api, const qvt_error *error);
 
 #endif

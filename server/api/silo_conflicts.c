@@ -8,7 +8,7 @@
 #include "server/propose/propose.h"
 #include "server/api/api_impl.h"
 
-static void warn(const struct cluster *cluster, const struct registry_conflict *conflict)
+static void log_conflict(const struct cluster *cluster, const struct registry_conflict *conflict)
 {
     const struct registry_silo *silo = conflict->silo;
     const struct registry_silo *other = &conflict->other;
@@ -37,11 +37,14 @@ static struct contested_id *find_entry(struct cluster *cluster, qvt_slice silo_i
         if (qvt_slice_equal(qvt_slice_text(cluster->contested[i].silo_id), silo_id)) {
             return &cluster->contested[i];
         }
-        unused = cluster->contested[i].until_us <= now_us ? &cluster->contested[i] : unused;
+        if (cluster->contested[i].until_us <= now_us) {
+            unused = &cluster->contested[i];
+        }
     }
     if (unused != NULL || cluster->contested_count == CONTESTED_MAX) {
         return unused;
     }
+
     struct contested_id *grown = array_grow(cluster->contested, cluster->contested_count, sizeof *grown);
     if (grown == NULL) {
         return NULL;
@@ -52,7 +55,7 @@ static struct contested_id *find_entry(struct cluster *cluster, qvt_slice silo_i
 }
 
 /* Returns whether the id has become contested just now. */
-static bool contest(struct cluster *cluster, qvt_slice silo_id)
+static bool mark_contested(struct cluster *cluster, qvt_slice silo_id)
 {
     int64_t now_us = store_monotonic_us(cluster->api->options.store);
     struct contested_id *entry = find_entry(cluster, silo_id, now_us);
@@ -60,6 +63,7 @@ static bool contest(struct cluster *cluster, qvt_slice silo_id)
     if (entry == NULL) {
         return false;
     }
+
     bool is_new = entry->until_us <= now_us;
     entry->until_us = now_us + CONTESTED_US;
     (void)snprintf(entry->silo_id, sizeof entry->silo_id, "%.*s", (int)silo_id.len, (const char *)silo_id.data);
@@ -83,8 +87,12 @@ const struct registry_silo *conflicts_next_contested(const struct cluster *clust
 void conflicts_note_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation)
 {
     const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), silo_id);
-    if (silo_lives(silo) && registry_was_taken_for_crashed(silo, incarnation) && contest(cluster, silo_id)) {
-        warn(cluster, &(struct registry_conflict){.kind = REGISTRY_CONFLICT_ID, .silo = silo, .other = *silo});
+    if (!silo_lives(silo) || !registry_was_taken_for_crashed(silo, incarnation)) {
+        return;
+    }
+
+    if (mark_contested(cluster, silo_id)) {
+        log_conflict(cluster, &(struct registry_conflict){.kind = REGISTRY_CONFLICT_ID, .silo = silo, .other = *silo});
     }
 }
 
@@ -112,30 +120,32 @@ static void offer_again(struct cluster *cluster, const struct registry_silo *sil
     }
     memcpy(offer->silo_id, silo->id.data, silo->id.len);
     offer->condition = (struct silo_condition){qvt_slice_make(offer->silo_id, silo->id.len), silo->incarnation, true};
+
     const struct command command = {.kind = COMMAND_OFFER_AGAIN, .conditions = {&offer->condition, 1}};
     replica_submit(cluster->replica, &command, on_offered, offer);
 }
 
-static void note_silo(struct cluster *cluster, const struct registry_silo *silo)
+static void check_silo(struct cluster *cluster, const struct registry_silo *silo)
 {
     struct registry_conflict conflict;
     if (silo->status != SILO_STATUS_DEAD && !silo->suspect &&
         address_is_displaced(silo->scheduling, silo->displaced_by)) {
         offer_again(cluster, silo);
     }
+
     if (!registry_conflict(silo, &conflict)) {
         return;
     }
     if (conflict.kind == REGISTRY_CONFLICT_ID) {
-        (void)contest(cluster, silo->id);
+        (void)mark_contested(cluster, silo->id);
     }
     if (conflict.should_log) {
-        warn(cluster, &conflict);
+        log_conflict(cluster, &conflict);
     }
 }
 
 /* A caller that asks for this version may get either of two contracts. */
-static void note_contents(const struct cluster *cluster, const struct registry_silo *silo)
+static void log_other_contents(const struct cluster *cluster, const struct registry_silo *silo)
 {
     struct registry_other_contents other;
     if (registry_other_contents(silo, &other)) {
@@ -146,19 +156,24 @@ static void note_contents(const struct cluster *cluster, const struct registry_s
     }
 }
 
-void conflicts_note(struct cluster *cluster, const struct change *change)
+void conflicts_on_change(struct cluster *cluster, const struct change *change)
 {
     const struct registry *registry = replica_registry(cluster->replica);
     bool brings_versions =
         change->event == CHANGE_EVENT_SILO_REGISTERED || change->event == CHANGE_EVENT_SILO_VERSIONS_REGISTERED;
+
     for (size_t i = 0; i < change->put_count; i++) {
-        bool is_silo = image_kind(change->puts[i]) == RECORD_KIND_SILO;
-        const struct registry_silo *silo = is_silo ? registry_silo(registry, image_key(change->puts[i])) : NULL;
-        if (silo != NULL && i == 0 && brings_versions) {
-            note_contents(cluster, silo);
+        if (image_kind(change->puts[i]) != RECORD_KIND_SILO) {
+            continue;
         }
-        if (silo != NULL) {
-            note_silo(cluster, silo);
+        const struct registry_silo *silo = registry_silo(registry, image_key(change->puts[i]));
+        if (silo == NULL) {
+            continue;
         }
+
+        if (i == 0 && brings_versions) {
+            log_other_contents(cluster, silo);
+        }
+        check_silo(cluster, silo);
     }
 }

@@ -4,8 +4,8 @@
 
 #include "server/api/answer.h"
 
-/* Encodes what follows position, cache_ttl and age in the answer to a write that succeeded. record: the one that the
- * command is about; NULL: there is none. */
+/* Encodes what follows position, cache_ttl and age in the answer to a write that succeeded. `record` is the record that
+ * the command is about, or NULL if there is none. */
 typedef void (*write_answer)(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
                              const struct image *record);
 
@@ -15,7 +15,7 @@ struct write_plan {
     const char *request_id; /* for the log; "": none */
     struct command command;
     write_answer answer;      /* NULL: the answer's body is the record */
-    uint32_t unchanged_field; /* of the answer: it is set if the write changed nothing. 0: there is none */
+    uint32_t unchanged_field; /* the answer's field that is set if the write changed nothing; 0: none */
     bool needs_baseline; /* the other trackers are asked for their counts of calls before the command is submitted */
     /* Called before the call fails because the command was refused or not stored. May be NULL. */
     void (*on_refused)(const struct api *api, const struct command *command, const qvt_error *error);
@@ -35,7 +35,7 @@ void write_serve(struct api *api, qvt_rpc_unary *unary, const struct write_plan 
 /* Submits the writes that waited for the cluster to load. */
 void write_release_waiting(struct cluster *cluster);
 
-/* Ends them with the error. */
+/* Fails the waiting writes with the error. */
 void write_fail_waiting(struct cluster *cluster, const qvt_error *error);
 
 #endif

@@ -20,7 +20,7 @@ struct controller {
     struct balancer balancer;
     struct past_moves past_moves;
     struct proxies proxies;
-    char store_id[STORE_ID_LEN + 1]; /* of the history whose calls are counted */
+    char store_id[STORE_ID_LEN + 1]; /* names the history whose calls are counted */
 };
 
 qvt_status controller_new(struct controller **out, const struct controller_options *options)
@@ -29,20 +29,25 @@ qvt_status controller_new(struct controller **out, const struct controller_optio
     if (controller == NULL) {
         return QVT_NO_MEMORY;
     }
+
     controller->options = *options;
     demand_init(&controller->demand, options->replica, options->store, options->tracker);
     calls_init(&controller->calls, options->replica, options->store, options->tracker);
+
     rollouts_init(&controller->rollouts, options->replica, options->store, &controller->calls, &controller->demand,
                   &controller->proxies);
     recordings_init(&controller->recordings, &controller->calls.traffic);
     builds_init(&controller->builds, options->replica, options->store, &controller->rollouts.witness);
     replica_set_witness(options->replica, &controller->rollouts.witness);
+
     drains_init(&controller->drains, &options->callers, &options->gate, options->replica, options->store,
                 options->tracker);
     actor_types_init(&controller->types, options->replica, options->store, &controller->drains.acks);
+
     balancer_init(&controller->balancer, options->replica, options->store, options->tracker);
     past_moves_init(&controller->past_moves);
     proxies_init(&controller->proxies, options->replica, options->store, options->tracker);
+
     *out = controller;
     return QVT_OK;
 }
@@ -106,12 +111,13 @@ const struct past_moves *controller_past_moves(const struct controller *controll
 
 /* Forgets moves and curves if the cluster is deleted, or if the store begins another history. The calls outlast a loss
  * of data, because the silos are the same and the next rollout needs its baseline. */
-static void note_history(struct controller *controller, const struct change *change)
+static void forget_old_history(struct controller *controller, const struct change *change)
 {
     struct replica *replica = controller->options.replica;
     const char *store_id = registry_head(replica_registry(replica))->store_id;
     const bool is_another = controller->store_id[0] != '\0' && strcmp(controller->store_id, store_id) != 0;
     const bool is_deleted = change != NULL && change->event == CHANGE_EVENT_CLUSTER_DELETED;
+
     if (is_another || is_deleted) {
         past_moves_clear(&controller->past_moves);
         recordings_clear(&controller->recordings);
@@ -120,19 +126,20 @@ static void note_history(struct controller *controller, const struct change *cha
         traffic_forget(&controller->calls.traffic);
         attendance_clear(&controller->proxies.attendance);
     }
+
     memcpy(controller->store_id, store_id, sizeof controller->store_id);
 }
 
-void controller_note(struct controller *controller, const struct change *change)
+void controller_on_change(struct controller *controller, const struct change *change)
 {
     if (controller != NULL) {
-        note_history(controller, change);
-        rollouts_note(&controller->rollouts, change);
+        forget_old_history(controller, change);
+        rollouts_on_change(&controller->rollouts, change);
         recordings_note(&controller->recordings, change);
-        builds_note(&controller->builds, change);
-        actor_types_note(&controller->types, change);
+        builds_on_change(&controller->builds, change);
+        actor_types_on_change(&controller->types, change);
         drains_note(&controller->drains, change);
-        past_moves_note(&controller->past_moves, replica_registry(controller->options.replica), change);
+        past_moves_on_change(&controller->past_moves, replica_registry(controller->options.replica), change);
     }
 }
 

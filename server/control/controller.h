@@ -1,6 +1,6 @@
-/* The controller runs the control loops of one cluster. It counts who asks for which version and how calls end, and it takes the
- * next steps of rollouts and drains. Every tracker of a cluster does so, and the log lets only one of them take each
- * step. */
+/* The controller runs the control loops of one cluster. It counts who asks for which version and how calls end, and it
+ * takes the next steps of rollouts and drains. Every tracker of a cluster does so, and the log lets only one of them
+ * take each step. */
 #ifndef QVT_SERVER_CONTROL_CONTROLLER_H
 #define QVT_SERVER_CONTROL_CONTROLLER_H
 
@@ -26,7 +26,7 @@ struct controller_options {
 /* NO_MEMORY. */
 QVT_MUST_CHECK qvt_status controller_new(struct controller **out, const struct controller_options *options);
 
-/* Only after the replica was closed. NULL is fine. */
+/* Call this only after the replica was closed. NULL is fine. */
 void controller_free(struct controller *controller);
 
 /* Who asks for which version. Borrowed. */
@@ -36,8 +36,9 @@ struct demand *controller_demand(struct controller *controller);
 struct calls *controller_calls(struct controller *controller);
 struct drains *controller_drains(struct controller *controller);
 
-/* The mirror shows the change now. NULL: it was loaded anew. controller NULL is fine. */
-void controller_note(struct controller *controller, const struct change *change);
+/* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. controller may be
+ * NULL. */
+void controller_on_change(struct controller *controller, const struct change *change);
 
 /* Does what is due. */
 void controller_turn(struct controller *controller, int64_t now_us);
@@ -45,7 +46,7 @@ void controller_turn(struct controller *controller, int64_t now_us);
 /* When controller_turn must be called next, store_monotonic_us; INT64_MAX: never. */
 int64_t controller_deadline_us(const struct controller *controller);
 
-/* What takes the steps of rollouts. Borrowed. */
+/* The control loop of rollouts. Borrowed. */
 struct rollouts *controller_rollouts(struct controller *controller);
 
 /* The traffic of rollouts. Borrowed. */

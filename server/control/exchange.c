@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
 
@@ -48,27 +49,29 @@ static bool is_own(const struct exchange *exchange, const char *name)
 }
 
 /* Hands the values of the other trackers to the subject. */
-static qvt_status hear_others(const struct exchange *exchange, const struct store_value *values, size_t count)
+static qvt_status deliver_others(const struct exchange *exchange, const struct store_value *values, size_t count)
 {
     size_t others = 0;
-    struct store_value *heard = malloc((count + 1) * sizeof *heard);
-    if (heard == NULL) {
+    struct store_value *of_others = malloc((count + 1) * sizeof *of_others);
+    if (of_others == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < count; i++) {
         if (!is_own(exchange, values[i].replica)) {
-            heard[others++] = values[i];
+            of_others[others++] = values[i];
         }
     }
-    exchange->subject->hear(exchange->data, heard, others);
-    free(heard);
+
+    exchange->subject->hear(exchange->data, of_others, others);
+    free(of_others);
     return QVT_OK;
 }
 
 /* One call of exchange_ask. */
 struct asking {
     struct exchange *exchange;
-    exchange_on_heard on_heard;
+    exchange_on_done on_done;
     void *data;
 };
 
@@ -76,7 +79,11 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
 {
     const struct asking asking = *(struct asking *)data;
     free(data);
-    asking.on_heard(asking.data, status == QVT_OK ? hear_others(asking.exchange, values, count) : status);
+
+    if (status == QVT_OK) {
+        status = deliver_others(asking.exchange, values, count);
+    }
+    asking.on_done(asking.data, status);
 }
 
 static bool may_have_others(const struct exchange *exchange)
@@ -84,18 +91,20 @@ static bool may_have_others(const struct exchange *exchange)
     return store_is_shared(exchange->store) && registry_head(replica_registry(exchange->replica))->revision > 0;
 }
 
-void exchange_ask(struct exchange *exchange, exchange_on_heard on_heard, void *data)
+void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *data)
 {
     if (!may_have_others(exchange)) {
-        on_heard(data, QVT_OK);
+        on_done(data, QVT_OK);
         return;
     }
+
     struct asking *asking = malloc(sizeof *asking);
     if (asking == NULL) {
-        on_heard(data, QVT_NO_MEMORY);
+        on_done(data, QVT_NO_MEMORY);
         return;
     }
-    *asking = (struct asking){exchange, on_heard, data};
+    *asking = (struct asking){exchange, on_done, data};
+
     publish_own(exchange);
     replica_collect(exchange->replica, exchange->subject->key, on_collect, asking);
 }
@@ -111,10 +120,11 @@ static void end_turn(void *data, qvt_status status)
 void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
 {
     int64_t next_us = now_us + every_us;
-    exchange->next_us = next_us < exchange->next_us ? next_us : exchange->next_us;
+    exchange->next_us = earlier_of(next_us, exchange->next_us);
     if (exchange_deadline_us(exchange) > now_us) {
         return;
     }
+
     exchange->next_us = next_us;
     exchange->is_asking = true;
     exchange_ask(exchange, end_turn, exchange);

@@ -1,6 +1,6 @@
-/* What the trackers on one store tell each other. Each publishes what it counted itself, and hears what the others
- * counted. proto/quark/tracker/v1/exchange.proto describes the messages. If the store is not shared, nothing is
- * sent. */
+/* The exchange of counts between the trackers on one store. Each tracker publishes what it has counted itself, and
+ * reads what the others have published. proto/quark/tracker/v1/exchange.proto describes the messages. If the store is
+ * not shared, nothing is sent. */
 #ifndef QVT_SERVER_CONTROL_EXCHANGE_H
 #define QVT_SERVER_CONTROL_EXCHANGE_H
 
@@ -10,16 +10,16 @@
 
 #define EXCHANGE_EVERY_US INT64_C(2000000)
 
-/* Static storage. */
+/* One kind of value that trackers exchange. It must have static storage. */
 struct exchange_subject {
     const char *key;
     uint32_t ttl_ms; /* how long the others may use a value that is not renewed */
-    /* Appends what this tracker tells. If it appends nothing, nothing is sent. */
+    /* Encodes this tracker's value. If it appends nothing, nothing is sent. */
     void (*tell)(void *data, struct encoder *encoder);
     /* For what is too large for one value; may be NULL. Appends the next page, and returns its number. The store keeps
      * each page as a value of its own. If it appends nothing, nothing is sent. */
     size_t (*tell_page)(void *data, struct encoder *encoder);
-    /* The values of the other trackers, in place of all that were heard before. Borrowed during the call. */
+    /* Gets the values of the other trackers, which replace all earlier ones. They are borrowed during the call. */
     void (*hear)(void *data, const struct store_value *values, size_t count);
 };
 
@@ -29,7 +29,7 @@ struct exchange {
     struct replica *replica;
     struct store *store;
     const char *tracker; /* the name of this tracker among the others */
-    int64_t next_us;     /* when to tell and ask again; store_monotonic_us */
+    int64_t next_us;     /* when to publish and read again; store_monotonic_us */
     bool is_asking;
 };
 
@@ -37,14 +37,15 @@ struct exchange {
 void exchange_init(struct exchange *exchange, const struct exchange_subject *subject, void *data,
                    struct replica *replica, struct store *store, const char *tracker);
 
-/* OK: the subject has heard what the other trackers last told. UNAVAILABLE: the store did not answer. NO_MEMORY. */
-typedef void (*exchange_on_heard)(void *data, qvt_status status);
+/* OK: the subject has got the newest values of the other trackers. UNAVAILABLE: the store did not answer. NO_MEMORY. */
+typedef void (*exchange_on_done)(void *data, qvt_status status);
 
-/* Tells and asks now. The callback comes exactly once, also if the replica is being closed. It may run before this returns, and
- * it does so if the store is not shared or the cluster is not loaded. */
-void exchange_ask(struct exchange *exchange, exchange_on_heard on_heard, void *data);
+/* Publishes this tracker's value and reads the others' values now. The callback runs exactly once, even if the replica
+ * is being closed. It may run before this returns, and does so if the store is not shared or the cluster is not
+ * loaded. */
+void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *data);
 
-/* Tells and asks if it last did so at least every_us ago. */
+/* Publishes and reads if the exchange last did so at least every_us ago. */
 void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us);
 
 /* When exchange_turn has something to do; INT64_MAX: never. */

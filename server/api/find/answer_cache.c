@@ -9,21 +9,21 @@
 /* An answer sits at its hash or in one of the next slots, PROBES in all. */
 enum { SLOTS = 4096, PROBES = 4 };
 
-/* Larger ones are not kept. Few requests for real types are that large, and they would push the others out. */
+/* The cache keeps nothing larger. Few requests for real types are that large, and they would evict the others. */
 enum { ANSWER_MAX = 64 * 1024, REQUEST_MAX = 2048 };
 
 struct cached_answer {
-    uint64_t hash; /* of request and caller */
+    uint64_t hash; /* hash_of(caller, request) */
     uint64_t caller;
     const struct cluster *cluster;
-    uint64_t generation; /* of the cluster when it answered */
-    uint64_t served;     /* how often it was given since on_served was told */
+    uint64_t generation; /* the cluster's generation when it answered */
+    uint64_t served;     /* how often the answer was given since it was last counted */
     uint32_t request_len;
     uint32_t answer_len;
     uint8_t bytes[]; /* request, answer */
 };
 
-static void count(const struct answer_cache *cache, struct cached_answer *cached)
+static void report_served(const struct answer_cache *cache, struct cached_answer *cached)
 {
     if (cache->on_served != NULL && cached->served > 0) {
         qvt_slice request = qvt_slice_make(cached->bytes, cached->request_len);
@@ -36,16 +36,16 @@ void answer_cache_count(struct answer_cache *cache)
 {
     for (size_t i = 0; cache->slots != NULL && i < SLOTS; i++) {
         if (cache->slots[i] != NULL) {
-            count(cache, cache->slots[i]);
+            report_served(cache, cache->slots[i]);
         }
     }
 }
 
-static void drop(struct answer_cache *cache, struct cached_answer **slot)
+static void evict_answer(struct answer_cache *cache, struct cached_answer **slot)
 {
     struct cached_answer *cached = *slot;
     if (cached != NULL) {
-        count(cache, cached);
+        report_served(cache, cached);
         cache->bytes -= sizeof *cached + cached->request_len + cached->answer_len;
         free(cached);
         *slot = NULL;
@@ -56,7 +56,7 @@ void answer_cache_forget(struct answer_cache *cache, const struct cluster *clust
 {
     for (size_t i = 0; cache->slots != NULL && i < SLOTS; i++) {
         if (cache->slots[i] != NULL && (cluster == NULL || cache->slots[i]->cluster == cluster)) {
-            drop(cache, &cache->slots[i]);
+            evict_answer(cache, &cache->slots[i]);
         }
     }
 }
@@ -74,7 +74,7 @@ static uint64_t hash_of(uint64_t caller, qvt_slice request)
     return XXH3_64bits(request.data, request.len) + caller * UINT64_C(0x9e3779b97f4a7c15);
 }
 
-static bool is_for(const struct cached_answer *cached, uint64_t hash, qvt_slice request)
+static bool matches_request(const struct cached_answer *cached, uint64_t hash, qvt_slice request)
 {
     return cached != NULL && cached->hash == hash && cached->request_len == request.len &&
            memcmp(cached->bytes, request.data, request.len) == 0;
@@ -91,10 +91,11 @@ const struct cluster *answer_cache_get(struct answer_cache *cache, uint64_t call
     if (cache->slots == NULL) {
         return NULL;
     }
+
     uint64_t hash = hash_of(caller, request);
     for (uint64_t i = 0; i < PROBES; i++) {
         struct cached_answer *cached = cache->slots[(hash + i) % SLOTS];
-        if (is_for(cached, hash, request)) {
+        if (matches_request(cached, hash, request)) {
             if (!is_current(cached)) {
                 return NULL;
             }
@@ -109,10 +110,13 @@ const struct cluster *answer_cache_get(struct answer_cache *cache, uint64_t call
 /* How well a slot suits a new answer. The best one has the same request, then come free ones, then old answers. */
 static int suitability(const struct cached_answer *cached, uint64_t hash, qvt_slice request)
 {
-    if (is_for(cached, hash, request)) {
+    if (matches_request(cached, hash, request)) {
         return 3;
     }
-    return cached == NULL ? 2 : is_current(cached) ? 0 : 1;
+    if (cached == NULL) {
+        return 2;
+    }
+    return is_current(cached) ? 0 : 1;
 }
 
 static struct cached_answer **choose_slot(const struct answer_cache *cache, uint64_t hash, qvt_slice request)
@@ -120,7 +124,9 @@ static struct cached_answer **choose_slot(const struct answer_cache *cache, uint
     struct cached_answer **best = &cache->slots[hash % SLOTS];
     for (uint64_t i = 1; i < PROBES; i++) {
         struct cached_answer **slot = &cache->slots[(hash + i) % SLOTS];
-        best = suitability(*slot, hash, request) > suitability(*best, hash, request) ? slot : best;
+        if (suitability(*slot, hash, request) > suitability(*best, hash, request)) {
+            best = slot;
+        }
     }
     return best;
 }
@@ -132,26 +138,34 @@ bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice req
     if (request.len == 0 || request.len > REQUEST_MAX || size > ANSWER_MAX || size > cache->bytes_max) {
         return false;
     }
+
     if (cache->slots == NULL) {
         cache->slots = calloc(SLOTS, sizeof(*cache->slots));
+        if (cache->slots == NULL) {
+            return false;
+        }
     }
-    struct cached_answer *cached = cache->slots == NULL ? NULL : malloc(size);
+    struct cached_answer *cached = malloc(size);
     if (cached == NULL) {
         return false;
     }
+
     if (cache->bytes + size > cache->bytes_max) {
         answer_cache_forget(cache, NULL);
     }
+
     uint64_t hash = hash_of(caller, request);
     *cached = (struct cached_answer){
         hash, caller, cluster, cluster->generation, 1, (uint32_t)request.len, (uint32_t)answer.len,
     };
     memcpy(cached->bytes, request.data, request.len);
     memcpy(cached->bytes + request.len, answer.data, answer.len);
+
     struct cached_answer **slot = choose_slot(cache, hash, request);
-    drop(cache, slot);
+    evict_answer(cache, slot);
     *slot = cached;
     cache->bytes += size;
-    count(cache, cached); /* the question may be new, and other trackers must hear of it soon */
+
+    report_served(cache, cached); /* the question may be new, and other trackers must learn of it soon */
     return true;
 }

@@ -26,15 +26,15 @@ void answer_cache_deinit(struct answer_cache *cache);
 const struct cluster *answer_cache_get(struct answer_cache *cache, uint64_t caller, qvt_slice request,
                                        qvt_slice *answer);
 
-/* Keeps the answer that the cluster gives now, and counts it as given once. False, and nothing is kept or counted: for an
- * empty request, an answer too large for the cache, or without memory. */
+/* Keeps the answer that the cluster gives now, and counts it as given once. False, and nothing is kept or counted: for
+ * an empty request, an answer too large for the cache, or without memory. */
 bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice request, qvt_slice answer,
                       const struct cluster *cluster);
 
-/* Tells on_served of all answers that were given since it was last told of them. */
+/* Calls on_served for all answers that were given since they were last counted. */
 void answer_cache_count(struct answer_cache *cache);
 
-/* Forgets the answers of one cluster, before it goes; NULL: all answers. */
+/* Forgets the answers of one cluster. Call this before the cluster is freed. NULL: forgets all answers. */
 void answer_cache_forget(struct answer_cache *cache, const struct cluster *cluster);
 
 #endif

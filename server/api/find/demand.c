@@ -10,17 +10,18 @@
 /* Longer names of callers are cut. */
 enum { CALLER_BYTES_MAX = 256 };
 
-/* `name` is what the request says of its caller; if it says nothing, the name of the credential counts. */
-static void note(const struct cluster *cluster, uint64_t caller, const struct demand_question *question, qvt_slice name,
-                 uint64_t finds)
+/* `name` is the caller's name from the request. If it is empty, the name of the credential counts. */
+static void count_question(const struct cluster *cluster, uint64_t caller, const struct demand_question *question,
+                           qvt_slice name, uint64_t finds)
 {
     const struct api *api = cluster->api;
     if (name.len == 0 && api->options.authorizer != NULL) {
         name = qvt_slice_text(authorizer_name(api->options.authorizer, caller));
     }
+
     struct demand *demand = controller_demand(cluster->controller);
     name.len = utf8_cut(name, CALLER_BYTES_MAX);
-    demand_note(demand, replica_registry(cluster->replica), question, name, finds, demand_now_us(demand));
+    demand_record(demand, replica_registry(cluster->replica), question, name, finds, demand_now_us(demand));
 }
 
 void finds_count(struct cluster *cluster, uint64_t caller,
@@ -29,6 +30,7 @@ void finds_count(struct cluster *cluster, uint64_t caller,
     if (cluster == NULL) {
         return;
     }
+
     const struct demand_question question = {
         .actor_type = qvt_slice_text(request->actor_type),
         .version = qvt_slice_text(request->version),
@@ -41,7 +43,7 @@ void finds_count(struct cluster *cluster, uint64_t caller,
             request->_no_older_case != QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___NO_OLDER__NOT_SET,
         .no_older = request->no_older,
     };
-    note(cluster, caller, &question, qvt_slice_text(request->caller), 1);
+    count_question(cluster, caller, &question, qvt_slice_text(request->caller), 1);
 }
 
 void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark__Version__V1__DemandCount *reported)
@@ -57,11 +59,12 @@ void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark_
         .has_no_older = reported->_no_older_case != QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET,
         .no_older = reported->no_older,
     };
+
     /* Finds can hold up a drain, so those of a proxy count only for its own types. */
     struct authorizer *authorizer = cluster->api->options.authorizer;
     if (authorizer == NULL ||
         authorizer_admit_routes(authorizer, caller, "Watch", cluster->name, question.actor_type, NULL) == QVT_OK) {
-        note(cluster, caller, &question, qvt_slice_text(reported->caller), reported->finds);
+        count_question(cluster, caller, &question, qvt_slice_text(reported->caller), reported->finds);
     }
 }
 
@@ -92,10 +95,12 @@ void finds_on_served(void *data, const struct cluster *cluster, uint64_t caller,
     qvt_slice name = qvt_slice_make(NULL, 0);
     struct wire_field field;
     (void)data;
+
     while (wire_next(&request, &field)) {
         read_field(&question, &name, &field);
     }
-    note(cluster, caller, &question, name, served);
+
+    count_question(cluster, caller, &question, name, served);
 }
 
 void finds_turn(struct api *api, int64_t now_us)

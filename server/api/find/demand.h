@@ -1,5 +1,6 @@
-/* Counts finds in the demand of their cluster: those that were placed, those from the cache, and those that watchers
- * answered themselves. */
+/* Counts finds in the demand of their cluster. The demand records which versions callers ask for, so that a drain can
+ * see whether a silo is still needed. It never changes the answer to a find. Three kinds of finds count: those that
+ * were placed, those from the cache, and those that watchers answered themselves. */
 #ifndef QVT_SERVER_API_FIND_DEMAND_H
 #define QVT_SERVER_API_FIND_DEMAND_H
 

@@ -1,9 +1,16 @@
-/* FindCompatibleSilos. A find has four steps: decode the request, admit the caller, place, encode. For JSON, the
- * gateway takes the first two.
+/* FindCompatibleSilos: which silos can serve an actor type in a version that suits the caller?
  *
- * The answer to a gRPC request is cached by the request's bytes until the cluster changes, and most finds end there.
- * Otherwise rules/placement chooses among the silos that have the type. An actor with a home gets the holder of its
- * slot instead, and many_silos.c answers for a type with very many silos. Each find is counted as demand.
+ * 1. find_on_request gets the bytes of a gRPC request. If the caller has sent the same bytes since the cluster last
+ *    changed, answer_cache.c has the answer. Most finds end there.
+ * 2. Otherwise it decodes the request and admits the caller. For JSON, the gateway does both, and calls
+ *    handle_find_compatible_silos.
+ * 3. read_serve (server/api/read.c) looks up the cluster, and calls answer_find with its mirror.
+ * 4. registry_candidates (server/mirror/find.c) lists the silos that have the type. placement_answer
+ *    (common/rules/placement.c) drops those that cannot serve the caller, and orders the others.
+ * 5. response.c encodes the silos. The answer is cached, and demand.c counts the find.
+ *
+ * Two cases replace step 4. If the actor has a home, which is the one silo that may run it, find_home (home.c) answers.
+ * If the type has very many silos, find_many (many_silos.c) gives the same answer in several turns.
  *
  * A find that no silo can serve succeeds, and says why. The call fails if the request is malformed, if the caller is
  * not admitted, or for the reasons of any read (read.h). */
@@ -16,9 +23,9 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "qvt/rpc/message.h"
 #include "server/identity/authorizer.h"
-#include "server/mirror/homes/homes.h"
 #include "server/mirror/many.h"
 #include "server/api/find/demand.h"
+#include "server/api/find/home.h"
 #include "server/api/find/many_silos.h"
 #include "server/api/find/response.h"
 #include "server/api/handlers.h"
@@ -43,11 +50,12 @@ struct choice {
 
 /* ---- place ---- */
 
-static qvt_status make_room(struct choice *choice, struct buf *memory)
+static qvt_status reserve_choice(struct choice *choice, struct buf *memory)
 {
     const size_t each = sizeof(*choice->candidates) + sizeof(*choice->hosts) + sizeof(*choice->dropped) +
                         sizeof(*choice->order) + sizeof(*choice->drops);
     QVT_TRY(buf_reserve(memory, (choice->count + (size_t)1) * each));
+
     choice->candidates = (void *)memory->data;
     choice->hosts = (void *)(choice->candidates + choice->count);
     choice->dropped = (void *)(choice->hosts + choice->count);
@@ -75,18 +83,20 @@ qvt_status find_read_question(const struct read *read, const find_request *reque
             request->_no_older_case != QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___NO_OLDER__NOT_SET,
         .no_older = request->no_older,
     };
+
     const struct registry_type_state *state = registry_type_state(read->registry, question.actor_type);
     (void)registry_policy_for(read->registry, question.actor_type, &rules);
     return placement_request_read(out, &question, &rules, state == NULL ? NULL : &state->placement, error);
 }
 
-static qvt_status place(const struct read *read, const struct placement_question *question, qvt_slice actor_type,
-                        struct choice *out, qvt_error *error)
+static qvt_status choose_silos(const struct read *read, const struct placement_question *question, qvt_slice actor_type,
+                               struct choice *out, qvt_error *error)
 {
-    if (make_room(out, &read->api->candidates) != QVT_OK) {
+    if (reserve_choice(out, &read->api->candidates) != QVT_OK) {
         (void)qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
         return QVT_NO_MEMORY;
     }
+
     registry_candidates(read->registry, actor_type, out->candidates, out->hosts);
     placement_answer(question, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
     out->other_version = placement_is_other_version(question, out->candidates, out->order, out->chosen);
@@ -102,7 +112,7 @@ static int compare_hosts(const void *a, const void *b)
     return qvt_slice_compare((*left)->silo->id, (*right)->silo->id);
 }
 
-/* In order of silo ids, so that the same question has the same answer on every replica. */
+/* Sorts by silo id, so that the same question has the same answer on every replica. */
 static void encode_dropped(struct encoder *encoder, const struct choice *choice)
 {
     size_t count = 0;
@@ -111,6 +121,7 @@ static void encode_dropped(struct encoder *encoder, const struct choice *choice)
             choice->dropped[count++] = &choice->hosts[i];
         }
     }
+
     qsort(choice->dropped, count, sizeof(*choice->dropped), compare_hosts);
     for (size_t i = 0; i < count; i++) {
         const struct registry_host *host = choice->dropped[i];
@@ -118,7 +129,7 @@ static void encode_dropped(struct encoder *encoder, const struct choice *choice)
     }
 }
 
-static void encode(struct encoder *encoder, const struct choice *choice, bool explain)
+static void encode_choice(struct encoder *encoder, const struct choice *choice, bool explain)
 {
     for (uint32_t i = 0; i < choice->chosen; i++) {
         const struct registry_host *host = &choice->hosts[choice->order[i]];
@@ -131,40 +142,10 @@ static void encode(struct encoder *encoder, const struct choice *choice, bool ex
     encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, choice->other_version);
 }
 
-/* ---- an actor with a home ---- */
-
-/* Answers a find with the holder of the actor's slot. NOT_FOUND, and nothing is encoded: the request names no actor,
- * or the type has no homes. NO_MEMORY, DATA_LOSS. */
-static qvt_status find_home(struct read *read, const find_request *request, const struct placement_question *question)
-{
-    if (request->actor_id[0] == '\0' || !registry_has_homes(read->registry)) {
-        return QVT_NOT_FOUND;
-    }
-    qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    uint32_t index = rollout_slot(actor_type, qvt_slice_text(request->actor_id));
-    struct placement_candidate candidate;
-    struct home_slot slot;
-    QVT_TRY(registry_home(read->registry, actor_type, index, &slot));
-    const struct registry_silo *silo = registry_silo_with(read->registry, slot.holder);
-    const struct registry_version *version =
-        silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
-    bool is_known = version != NULL;
-    enum proto_empty_reason empty = home_judge(question, is_known ? &candidate : NULL);
-    encode_uint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, empty);
-    if (is_known && empty == EMPTY_REASON_UNSPECIFIED) {
-        find_encode_chosen(&read->encoder, silo, version);
-    } else if (is_known && request->explain) {
-        find_encode_dropped(&read->encoder, silo, version,
-                            empty == EMPTY_REASON_NO_HOME ? DROP_REASON_DEAD : DROP_REASON_VERSION);
-    }
-    find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->registry, index, &slot);
-    return QVT_OK;
-}
-
 /* ---- the cache of answers ---- */
 
-/* Answers a request whose bytes were answered since the cluster's last change. */
-static bool answer_again(struct api *api, qvt_rpc_unary *unary, qvt_slice wire)
+/* Answers a request whose bytes were answered since the cluster's last change. Returns whether the call has ended. */
+static bool answer_from_cache(struct api *api, qvt_rpc_unary *unary, qvt_slice wire)
 {
     qvt_slice answer;
     qvt_error error;
@@ -172,58 +153,82 @@ static bool answer_again(struct api *api, qvt_rpc_unary *unary, qvt_slice wire)
     if (cluster == NULL) {
         return false;
     }
+
     struct authorizer *authorizer = api->options.authorizer;
     if (authorizer != NULL &&
         authorizer_admit_read(authorizer, unary->caller, METHOD->name, cluster->name, &error) != QVT_OK) {
         qvt_rpc_unary_fail(unary, &error);
         return true;
     }
+
     api->metrics.finds_from_cache++;
     qvt_rpc_unary_reply(unary, &answer, 1);
     return true;
 }
 
-/* Keeps an answer that depends on nothing but the request's bytes and the cluster's generation. The cache then counts the
- * find. */
-static bool keep(struct read *read)
+/* Caches the answer if it depends only on the request's bytes and the cluster's generation. Returns whether the cache
+ * has kept it. The cache then counts the find. */
+static bool cache_answer(struct read *read)
 {
     const struct read_plan *plan = read->plan;
-    return read->registry != read->api->empty && read->age_ms == 0 && plan->min_position == NULL &&
-           !plan->linearizable && read->encoder.status == QVT_OK &&
-           answer_cache_put(&read->api->cache, plan->caller, plan->wire, buf_slice(read->encoder.out), read->cluster);
+    if (read->registry == read->api->empty || read->age_ms > 0 || plan->min_position != NULL || plan->linearizable ||
+        read->encoder.status != QVT_OK) {
+        return false;
+    }
+    return answer_cache_put(&read->api->cache, plan->caller, plan->wire, buf_slice(read->encoder.out), read->cluster);
 }
 
 /* ---- the handlers ---- */
 
-static qvt_status find(struct read *read, const void *message, qvt_error *error)
+static qvt_status find_silos(struct read *read, const find_request *request, const struct placement_question *question,
+                             qvt_error *error)
 {
-    const find_request *request = message;
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    struct placement_asked asked;
     struct choice choice = {.count = registry_candidate_count(read->registry, actor_type)};
-    QVT_TRY(find_read_question(read, request, &asked, error));
-    qvt_status status = find_home(read, request, &asked.question);
-    if (status != QVT_NOT_FOUND) {
-        if (status != QVT_OK) {
-            QVT_TRY(registry_homes_error(status, request->actor_type, error));
-        }
-    } else if (choice.count > read->api->silos_a_turn) {
-        QVT_TRY(find_many(read, &asked.question, actor_type, request->explain, error));
-    } else {
-        QVT_TRY(place(read, &asked.question, actor_type, &choice, error));
-        encode(&read->encoder, &choice, request->explain);
+    if (choice.count > read->api->silos_a_turn) {
+        return find_many(read, question, actor_type, request->explain, error);
     }
+
+    QVT_TRY(choose_silos(read, question, actor_type, &choice, error));
+    encode_choice(&read->encoder, &choice, request->explain);
+    return QVT_OK;
+}
+
+static void cache_and_count(struct read *read, const find_request *request)
+{
     read->api->finds_placed++;
-    bool is_counted_later = read->rest == NULL ? keep(read) : slow_reads_are_full(read->api);
-    if (!is_counted_later) {
+
+    bool is_counted_elsewhere;
+    if (read->rest == NULL) {
+        is_counted_elsewhere = cache_answer(read);
+    } else {
+        /* A slow read that has to wait starts again, and is counted then. */
+        is_counted_elsewhere = slow_reads_are_full(read->api);
+    }
+    if (!is_counted_elsewhere) {
         finds_count(read->cluster, read->plan->caller, request);
     }
+}
+
+static qvt_status answer_find(struct read *read, const void *message, qvt_error *error)
+{
+    const find_request *request = message;
+    struct placement_asked asked;
+    QVT_TRY(find_read_question(read, request, &asked, error));
+
+    qvt_status status = find_home(read, request, &asked.question, error);
+    if (status == QVT_NOT_FOUND) {
+        status = find_silos(read, request, &asked.question, error);
+    }
+    QVT_TRY(status);
+
+    cache_and_count(read, request);
     return QVT_OK;
 }
 
 API_HANDLER(handle_find_compatible_silos, FindCompatibleSilos)
 {
-    struct read_plan plan = READ_PLAN(request, find);
+    struct read_plan plan = READ_PLAN(request, answer_find);
     plan.caller = unary->caller;
     read_serve(self, unary, &plan);
 }
@@ -232,11 +237,12 @@ void find_on_request(qvt_rpc_server_call *call, qvt_slice wire, void *data)
 {
     struct api *api = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *message = NULL;
-    qvt_error error;
-    if (answer_again(api, unary, wire)) {
+    if (answer_from_cache(api, unary, wire)) {
         return;
     }
+
+    ProtobufCMessage *message = NULL;
+    qvt_error error;
     qvt_rpc_server_call_measure(call);
     if (qvt_rpc_unary_decode(unary, &quark__version__v1__find_compatible_silos_request__descriptor, wire, &message,
                              &error) != QVT_OK ||
@@ -244,7 +250,8 @@ void find_on_request(qvt_rpc_server_call *call, qvt_slice wire, void *data)
         qvt_rpc_unary_fail(unary, &error);
         return;
     }
-    struct read_plan plan = READ_PLAN((const find_request *)message, find);
+
+    struct read_plan plan = READ_PLAN((const find_request *)message, answer_find);
     plan.caller = unary->caller;
     plan.wire = wire;
     read_serve(api, unary, &plan);

@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/many.h"
 #include "server/mirror/registry.h"
@@ -36,7 +37,7 @@ static bool is_before(const struct silo_list *a, const struct silo_list *b)
     return qvt_slice_compare((*a->at)->id, (*b->at)->id) < 0;
 }
 
-static void swap(struct silo_list *a, struct silo_list *b)
+static void swap_lists(struct silo_list *a, struct silo_list *b)
 {
     struct silo_list held = *a;
     *a = *b;
@@ -49,10 +50,11 @@ static void silo_merge_add(struct silo_merge *merge, struct silo_list list)
     if (list.at == list.end) {
         return;
     }
+
     size_t at = merge->count++;
     merge->lists[at] = list;
     while (at > 0 && is_before(&merge->lists[at], &merge->lists[(at - 1) / 2])) {
-        swap(&merge->lists[at], &merge->lists[(at - 1) / 2]);
+        swap_lists(&merge->lists[at], &merge->lists[(at - 1) / 2]);
         at = (at - 1) / 2;
     }
 }
@@ -63,12 +65,15 @@ static void sink_first(struct silo_merge *merge)
     for (;;) {
         size_t least = at;
         for (size_t child = 2 * at + 1; child <= 2 * at + 2 && child < merge->count; child++) {
-            least = is_before(&merge->lists[child], &merge->lists[least]) ? child : least;
+            if (is_before(&merge->lists[child], &merge->lists[least])) {
+                least = child;
+            }
         }
         if (least == at) {
             return;
         }
-        swap(&merge->lists[at], &merge->lists[least]);
+
+        swap_lists(&merge->lists[at], &merge->lists[least]);
         at = least;
     }
 }
@@ -79,9 +84,11 @@ static const struct registry_silo *silo_merge_next(struct silo_merge *merge, siz
     if (merge->count == 0) {
         return NULL;
     }
+
     struct silo_list *first = &merge->lists[0];
     const struct registry_silo *silo = *first->at++;
     *group_index = first->group_index;
+
     if (first->at == first->end) {
         *first = merge->lists[--merge->count];
     }
@@ -96,19 +103,19 @@ struct group {
     struct silo_list silos;
     struct registry_version version;
     enum proto_drop_reason drop;
-    uint32_t rank; /* if they may be chosen; placement ranks the groups of one rank equally */
+    uint32_t rank; /* set if the silos may be chosen; groups that placement ranks equally have the same rank */
 };
 
-/* Everything lies in `memory`. */
+/* A find among many silos. Its arrays and texts lie in `memory`. */
 struct many {
     struct read_rest rest;
     struct arena memory;
     struct group *groups; /* best first; those that were dropped come last */
     size_t group_count;
     size_t kept;             /* groups that may be chosen */
-    size_t next;             /* the next one to take silos from */
+    size_t next;             /* the next group to add to the merge */
     uint32_t left;           /* silos that may still be chosen */
-    struct silo_merge merge; /* of the groups under way */
+    struct silo_merge merge; /* the groups whose silos are being encoded */
     bool explain;
     bool is_explaining;
     bool other_version;
@@ -127,12 +134,13 @@ struct judged {
 
 /* ---- judging ---- */
 
-static qvt_status judge(struct many *many, const struct read *read, const struct placement_question *question,
-                        qvt_slice actor_type, struct judged *out)
+static qvt_status judge_groups(struct many *many, const struct read *read, const struct placement_question *question,
+                               qvt_slice actor_type, struct judged *out)
 {
     struct placement_question unlimited = *question;
     size_t count = registry_group_count(read->registry, actor_type);
     unlimited.limit = 0;
+
     out->count = (uint32_t)count;
     out->candidates = arena_alloc(&many->memory, count * sizeof(*out->candidates));
     out->groups = arena_alloc(&many->memory, count * sizeof(*out->groups));
@@ -141,6 +149,7 @@ static qvt_status judge(struct many *many, const struct read *read, const struct
     if (out->candidates == NULL || out->groups == NULL || out->order == NULL || out->drops == NULL) {
         return QVT_NO_MEMORY;
     }
+
     registry_groups(read->registry, actor_type, out->candidates, out->groups);
     placement_answer(&unlimited, out->candidates, out->count, out->order, out->drops, &out->chosen, &many->empty);
     many->other_version = placement_is_other_version(&unlimited, out->candidates, out->order, out->chosen);
@@ -149,7 +158,7 @@ static qvt_status judge(struct many *many, const struct read *read, const struct
 
 /* ---- the groups in order ---- */
 
-static qvt_slice copy(struct many *many, qvt_slice text)
+static qvt_slice copy_text(struct many *many, qvt_slice text)
 {
     const char *copied = arena_copy_text(&many->memory, text);
     return qvt_slice_make(copied, copied == NULL ? 0 : text.len);
@@ -158,8 +167,11 @@ static qvt_slice copy(struct many *many, qvt_slice text)
 /* The registry may forget the version before the answer is complete. */
 static qvt_status copy_version(struct many *many, const struct registry_version *version, struct registry_version *out)
 {
-    out->plain = copy(many, version->plain);
-    out->text = version->text.data == version->plain.data ? out->plain : copy(many, version->text);
+    out->plain = copy_text(many, version->plain);
+    out->text = out->plain;
+    if (version->text.data != version->plain.data) {
+        out->text = copy_text(many, version->text);
+    }
     return out->plain.data == NULL || out->text.data == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
@@ -167,11 +179,12 @@ static qvt_status add_group(struct many *many, const struct judged *judged, uint
 {
     const struct registry_group *from = &judged->groups[index];
     struct group *group = &many->groups[many->group_count];
-    uint32_t count = from->count < most ? from->count : most;
+    uint32_t count = min_u32(from->count, most);
     const struct registry_silo **silos = arena_alloc(&many->memory, (count + (size_t)1) * sizeof(*silos));
     if (silos == NULL) {
         return QVT_NO_MEMORY;
     }
+
     count = registry_group_silos(from, count, silos);
     *group = (struct group){.silos = {silos, silos + count, many->group_count}, .drop = judged->drops[index]};
     many->group_count++;
@@ -186,9 +199,13 @@ static qvt_status add_chosen(struct many *many, const struct judged *judged, con
         QVT_TRY(add_group(many, judged, judged->order[i], most));
         if (i > 0) {
             bool is_tie = placement_is_tie(question, &judged->candidates[judged->order[i - 1]], own);
-            many->groups[i].rank = many->groups[i - 1].rank + (is_tie ? 0 : 1);
+            many->groups[i].rank = many->groups[i - 1].rank;
+            if (!is_tie) {
+                many->groups[i].rank++;
+            }
         }
     }
+
     many->kept = many->group_count;
     return QVT_OK;
 }
@@ -203,17 +220,19 @@ static qvt_status add_dropped(struct many *many, const struct judged *judged)
     return QVT_OK;
 }
 
-static qvt_status prepare(struct many *many, const struct read *read, const struct placement_question *question,
-                          qvt_slice actor_type)
+static qvt_status prepare_groups(struct many *many, const struct read *read, const struct placement_question *question,
+                                 qvt_slice actor_type)
 {
     struct judged judged;
-    QVT_TRY(judge(many, read, question, actor_type, &judged));
+    QVT_TRY(judge_groups(many, read, question, actor_type, &judged));
+
     many->left = question->limit == 0 ? UINT32_MAX : question->limit;
     many->groups = arena_alloc(&many->memory, judged.count * sizeof(*many->groups));
     many->merge.lists = arena_alloc(&many->memory, judged.count * sizeof(*many->merge.lists));
     if (many->groups == NULL || many->merge.lists == NULL) {
         return QVT_NO_MEMORY;
     }
+
     QVT_TRY(add_chosen(many, &judged, question));
     return add_dropped(many, &judged);
 }
@@ -228,6 +247,7 @@ static void load_rank(struct many *many)
            many->groups[many->next].rank == many->groups[first].rank) {
         many->next++;
     }
+
     for (size_t i = first; i < many->next; i++) {
         silo_merge_add(&many->merge, many->groups[i].silos);
     }
@@ -260,22 +280,26 @@ static void begin_to_explain(struct many *many)
 static bool encode_silo(struct many *many, struct encoder *encoder)
 {
     size_t group_index = 0;
-    const struct registry_silo *silo = many->is_explaining ? NULL : next_chosen(many, &group_index);
-    if (silo != NULL) {
-        find_encode_chosen(encoder, silo, &many->groups[group_index].version);
-        return true;
-    }
     if (!many->is_explaining) {
+        const struct registry_silo *chosen = next_chosen(many, &group_index);
+        if (chosen != NULL) {
+            find_encode_chosen(encoder, chosen, &many->groups[group_index].version);
+            return true;
+        }
         encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, many->empty);
         begin_to_explain(many);
     }
-    silo = many->explain ? silo_merge_next(&many->merge, &group_index) : NULL;
-    if (silo != NULL) {
-        find_encode_dropped(encoder, silo, &many->groups[group_index].version, many->groups[group_index].drop);
-    } else {
-        encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, many->other_version);
+
+    if (many->explain) {
+        const struct registry_silo *dropped = silo_merge_next(&many->merge, &group_index);
+        if (dropped != NULL) {
+            find_encode_dropped(encoder, dropped, &many->groups[group_index].version, many->groups[group_index].drop);
+            return true;
+        }
     }
-    return silo != NULL;
+
+    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, many->other_version);
+    return false;
 }
 
 static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
@@ -305,7 +329,8 @@ qvt_status find_many(struct read *read, const struct placement_question *questio
     many->rest = (struct read_rest){encode_some, free_many};
     many->explain = explain;
     arena_init(&many->memory, SIZE_MAX);
-    if (prepare(many, read, question, actor_type) != QVT_OK) {
+
+    if (prepare_groups(many, read, question, actor_type) != QVT_OK) {
         free_many(&many->rest);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
     }

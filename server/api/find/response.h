@@ -6,17 +6,17 @@
 #include "server/mirror/registry.h"
 #include "server/api/encode.h"
 
-/* A silo that the answer offers, and one that `explain` lists as dropped. */
+/* These encode a silo that the answer offers, and a silo that `explain` lists as dropped. */
 void find_encode_chosen(struct encoder *encoder, const struct registry_silo *silo,
                         const struct registry_version *version);
 void find_encode_dropped(struct encoder *encoder, const struct registry_silo *silo,
                          const struct registry_version *version, enum proto_drop_reason drop);
 
-/* The Home of the slot with this index, as field `field`. */
+/* Encodes the Home of the slot with this index, as field `field`. */
 void find_encode_home(struct encoder *encoder, uint32_t field, const struct registry *registry, uint32_t index,
                       const struct home_slot *slot);
 
-/* The id of the silo with this incarnation, if one is on record. */
+/* Encodes the id of the silo with this incarnation, if one is on record. */
 void find_encode_silo_id(struct encoder *encoder, uint32_t field, const struct registry *registry,
                          uint64_t incarnation);
 

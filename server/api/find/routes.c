@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/hex.h"
+#include "base/minmax.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/routes.h"
 #include "server/identity/authorizer.h"
@@ -54,7 +55,7 @@ struct hosts {
     struct registry_host *hosts;
 };
 
-static qvt_status make_room(struct hosts *hosts, struct buf *memory, size_t count)
+static qvt_status reserve_hosts(struct hosts *hosts, struct buf *memory, size_t count)
 {
     QVT_TRY(buf_reserve(memory, (count + 1) * (sizeof *hosts->candidates + sizeof *hosts->hosts)));
     hosts->candidates = (void *)memory->data;
@@ -72,12 +73,17 @@ static uint32_t add_holder(struct hosts *hosts, const struct registry *registry,
             return i;
         }
     }
+
     const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    if (silo == NULL) {
+        return UINT32_MAX;
+    }
     const struct registry_version *version =
-        silo == NULL ? NULL : registry_candidate(registry, silo, actor_type, &hosts->candidates[hosts->count]);
+        registry_candidate(registry, silo, actor_type, &hosts->candidates[hosts->count]);
     if (version == NULL) {
         return UINT32_MAX;
     }
+
     hosts->hosts[hosts->count] = (struct registry_host){silo, version};
     return hosts->count++;
 }
@@ -88,13 +94,15 @@ static qvt_status route_to_holders(struct routes **out, struct hosts *hosts, con
 {
     struct route_home homes[HOME_SLOTS];
     struct registry_homes *held;
-    QVT_TRY(make_room(hosts, &read->api->candidates, HOME_SLOTS));
+    QVT_TRY(reserve_hosts(hosts, &read->api->candidates, HOME_SLOTS));
     QVT_TRY(registry_homes_new(&held, read->registry, actor_type));
+
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         homes[i].holder = add_holder(hosts, read->registry, actor_type, held->slots[i].holder);
         homes[i].is_moving = held->slots[i].target != 0;
     }
     registry_homes_free(held);
+
     return routes_new(out, question, hosts->candidates, hosts->count, homes);
 }
 
@@ -102,7 +110,7 @@ static qvt_status route_to_all(struct routes **out, struct hosts *hosts, const s
                                const struct placement_question *question)
 {
     hosts->count = registry_candidate_count(read->registry, actor_type);
-    QVT_TRY(make_room(hosts, &read->api->candidates, hosts->count));
+    QVT_TRY(reserve_hosts(hosts, &read->api->candidates, hosts->count));
     registry_candidates(read->registry, actor_type, hosts->candidates, hosts->hosts);
     return routes_new(out, question, hosts->candidates, hosts->count, NULL);
 }
@@ -124,6 +132,7 @@ static bool encode_routes(struct encoder *encoder, const struct routes *routes, 
 {
     _Static_assert((int)GET_ROUTES_RESPONSE_FIELD_SILOS == (int)FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_SILOS,
                    "find_encode_chosen writes this field");
+
     const size_t start = encoder->out->len;
     char digest[17];
     for (uint32_t i = 0; i < routes->silo_count; i++) {
@@ -136,6 +145,7 @@ static bool encode_routes(struct encoder *encoder, const struct routes *routes, 
     if (encoder->status != QVT_OK) {
         return false;
     }
+
     *hex_write_u64(digest, XXH64(encoder->out->data + start, encoder->out->len - start, 0)) = '\0';
     encode_bytes(encoder, GET_ROUTES_RESPONSE_FIELD_DIGEST, qvt_slice_text(digest));
     return strcmp(digest, known_digest) == 0;
@@ -163,6 +173,7 @@ static qvt_status read_routes(struct read *read, const void *request, qvt_error 
     struct hosts hosts = {.count = 0};
     struct routes *routes = NULL;
     QVT_TRY(find_read_question(read, &find, &asked, error));
+
     qvt_status status = route_to_holders(&routes, &hosts, read, actor_type, &asked.question);
     if (status == QVT_NOT_FOUND) {
         status = route_to_all(&routes, &hosts, read, actor_type, &asked.question);
@@ -170,8 +181,10 @@ static qvt_status read_routes(struct read *read, const void *request, qvt_error 
     if (status != QVT_OK) {
         return registry_homes_error(status, find.actor_type, error);
     }
+
     call->is_known = encode_routes(&read->encoder, routes, &hosts, call->request->known_digest);
     free(routes);
+
     read->api->finds_placed++;
     if (call->cluster_name == NULL) {
         call->cluster_name = read->cluster_name;
@@ -207,13 +220,13 @@ static bool is_same_wait(const struct routes_call *a, const struct routes_call *
            strcmp(x->range, y->range) == 0 && x->mode == y->mode && x->selector == y->selector;
 }
 
-static void rest(struct route_waits *waits, struct routes_call *call)
+static void put_to_rest(struct route_waits *waits, struct routes_call *call)
 {
     move_to(&waits->resting, call);
-    waits->sweep_us = call->until_us < waits->sweep_us ? call->until_us : waits->sweep_us;
+    waits->sweep_us = earlier_of(call->until_us, waits->sweep_us);
 }
 
-/* The call has just found that its routes are unchanged. That spares the look of all due calls that ask the same. */
+/* The call has just found that its routes are unchanged. So due calls with the same request need not look either. */
 static void begin_wait(struct routes_call *call, int64_t now_us)
 {
     struct route_waits *waits = &call->api->route_waits;
@@ -221,13 +234,15 @@ static void begin_wait(struct routes_call *call, int64_t now_us)
         waits->sweep_us = now_us + SWEEP_EVERY_US;
     }
     waits->count++;
-    rest(waits, call);
+    put_to_rest(waits, call);
+
     for (struct list *node = waits->due.next, *next; node != &waits->due; node = next) {
         next = node->next;
         if (call_at(node)->until_us > now_us && is_same_wait(call, call_at(node))) {
-            rest(waits, call_at(node));
+            put_to_rest(waits, call_at(node));
         }
     }
+
     api_wake(call->api);
 }
 
@@ -242,6 +257,7 @@ static void on_look_answered(qvt_rpc_unary *look, const qvt_slice *parts, size_t
     const struct api *api = call->api;
     const int64_t now_us = store_monotonic_us(api->options.store);
     qvt_error error;
+
     if (!call->is_known || call->until_us <= now_us) {
         qvt_rpc_unary_reply(call->unary, parts, part_count);
     } else if (api->draining) {
@@ -263,7 +279,7 @@ static void *alloc_for_look(qvt_rpc_unary *look, size_t size)
     return qvt_rpc_unary_alloc(((struct routes_call *)look)->unary, size);
 }
 
-static bool has_left(struct routes_call *call)
+static bool has_caller_left(struct routes_call *call)
 {
     const qvt_rpc_server_call *grpc = qvt_rpc_server_call_of_unary(call->unary);
     return grpc != NULL && qvt_rpc_server_call_is_cancelled(grpc);
@@ -276,8 +292,9 @@ static void look_again(struct routes_call *call)
     const struct read_plan plan = {
         .cluster = call->cluster_name, .answer = read_routes, .request = call->request, .data = call};
     qvt_error error;
+
     leave_waits(call);
-    if (has_left(call)) {
+    if (has_caller_left(call)) {
         (void)qvt_error_set(&error, QVT_CANCELLED, NULL, "nobody waits for the answer");
         answer_fail(call->unary, &error);
     } else if (authorizer != NULL &&
@@ -289,13 +306,13 @@ static void look_again(struct routes_call *call)
     }
 }
 
-static void sweep(struct route_waits *waits, int64_t now_us)
+static void sweep_resting(struct route_waits *waits, int64_t now_us)
 {
     waits->sweep_us = waits->count > 0 ? now_us + SWEEP_EVERY_US : INT64_MAX;
     for (struct list *node = waits->resting.next, *next; node != &waits->resting; node = next) {
         struct routes_call *call = call_at(node);
         next = node->next;
-        if (call->until_us <= now_us || has_left(call)) {
+        if (call->until_us <= now_us || has_caller_left(call)) {
             move_to(&waits->due, call);
         } else if (call->until_us < waits->sweep_us) {
             waits->sweep_us = call->until_us;
@@ -310,12 +327,13 @@ void route_waits_init(struct route_waits *waits)
     list_init(&waits->due);
 }
 
-void route_waits_note(struct route_waits *waits, const struct cluster *cluster, const struct change *change)
+void route_waits_on_change(struct route_waits *waits, const struct cluster *cluster, const struct change *change)
 {
     struct touched_types touched;
     if (list_is_empty(&waits->resting)) {
         return;
     }
+
     touched_types_read(&touched, replica_registry(cluster->replica), change);
     for (struct list *node = waits->resting.next, *next; node != &waits->resting; node = next) {
         struct routes_call *call = call_at(node);
@@ -331,8 +349,9 @@ void route_waits_turn(struct api *api, int64_t now_us)
 {
     struct route_waits *waits = &api->route_waits;
     if (waits->sweep_us <= now_us) {
-        sweep(waits, now_us);
+        sweep_resting(waits, now_us);
     }
+
     for (int i = 0; i < LOOKS_A_TURN && !list_is_empty(&waits->due); i++) {
         look_again(call_at(waits->due.next));
     }
@@ -375,11 +394,13 @@ API_HANDLER(handle_get_routes, GetRoutes)
         answer_fail(unary, &error);
         return;
     }
+
     struct routes_call *call = qvt_rpc_unary_alloc(unary, sizeof *call);
     if (call == NULL) {
         answer_fail_without_memory(unary);
         return;
     }
+
     const int64_t wait_us = request->wait == NULL ? WAIT_DEFAULT_US : duration_us(request->wait);
     *call = (struct routes_call){
         .look = {.carrier = &CARRIER},
@@ -389,6 +410,7 @@ API_HANDLER(handle_get_routes, GetRoutes)
         .until_us = store_monotonic_us(api->options.store) + wait_us,
     };
     list_init(&call->node);
+
     struct read_plan plan = READ_PLAN(request, read_routes);
     plan.data = call;
     read_serve(api, &call->look, &plan);

@@ -1,4 +1,4 @@
-/* The calls of GetRoutes that wait for other routes. */
+/* The calls of GetRoutes that wait until their routes change. */
 #ifndef QVT_SERVER_API_FIND_ROUTES_H
 #define QVT_SERVER_API_FIND_ROUTES_H
 
@@ -20,9 +20,9 @@ struct route_waits {
 
 void route_waits_init(struct route_waits *waits);
 
-/* Makes the calls due whose routes the change may have changed. change NULL: all calls of the cluster. The caller asks
- * for a turn. */
-void route_waits_note(struct route_waits *waits, const struct cluster *cluster, const struct change *change);
+/* Marks calls as due if the change may affect their routes. change NULL: marks all calls of the cluster. The caller
+ * must ask for a turn. */
+void route_waits_on_change(struct route_waits *waits, const struct cluster *cluster, const struct change *change);
 
 /* Lets some calls look at their routes again, and answers those that are done. */
 void route_waits_turn(struct api *api, int64_t now_us);

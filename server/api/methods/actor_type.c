@@ -1,10 +1,12 @@
 /* The methods about actor types: ListVersions, GetActorTypeState and SetStateFloor.
  *
- * ListVersions sorts the types that silos have or callers asked for, and asks server/control/versions for the versions of each, with their silos and
- * callers. A page may end within a type. The list fails for a bad actor type or page token, and without memory. */
+ * ListVersions sorts the types that silos have or callers asked for, and asks server/control/drains/versions.c for the
+ * versions of each, with their silos and callers. A page may end within a type. The list fails for a bad actor type or
+ * page token, and without memory. */
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/api/find/demand.h"
 #include "server/api/handlers.h"
@@ -13,8 +15,8 @@
 #include "server/api/write.h"
 #include "server/control/drains/versions.h"
 
-/* A list under way. The key of an entry is "TYPE\0VERSION", "TYPE\0?RANGE" without a version, and "TYPE\0!" for a rest. There are two buffers for keys, because the page still
- * points to the last key while the next one is made. */
+/* A list under way. The key of an entry is "TYPE\0VERSION", "TYPE\0?RANGE" without a version, and "TYPE\0!" for a rest.
+ * There are two buffers for keys, because the page still points to the last key while the next one is made. */
 struct listing {
     struct page page;
     struct versions versions;
@@ -36,11 +38,11 @@ static void encode_version(struct encoder *encoder, qvt_slice actor_type, const 
     for (size_t i = 0; i < version->caller_count; i++) {
         stop_encode_caller(encoder, ACTOR_TYPE_VERSION_FIELD_CALLERS, &version->callers[i]);
     }
+
     encode_bytes(encoder, ACTOR_TYPE_VERSION_FIELD_RANGE, version->range);
     if (version->unserved != EMPTY_REASON_UNSPECIFIED) {
         encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_UNSERVED, version->unserved);
-        encode_time_us(encoder, ACTOR_TYPE_VERSION_FIELD_UNSERVED_AGO,
-                       wall_us > version->unserved_us ? wall_us - version->unserved_us : 0);
+        encode_time_us(encoder, ACTOR_TYPE_VERSION_FIELD_UNSERVED_AGO, longer_of(wall_us - version->unserved_us, 0));
     }
     encode_uint(encoder, ACTOR_TYPE_VERSION_FIELD_REST, version->is_rest);
     encode_end(encoder, ANSWER_BODY, offset);
@@ -50,7 +52,10 @@ static void encode_version(struct encoder *encoder, qvt_slice actor_type, const 
 
 static qvt_slice type_of(qvt_slice key)
 {
-    const uint8_t *end = key.len == 0 ? NULL : memchr(key.data, '\0', key.len);
+    if (key.len == 0) {
+        return key;
+    }
+    const uint8_t *end = memchr(key.data, '\0', key.len);
     return end == NULL ? key : qvt_slice_make(key.data, (size_t)(end - key.data));
 }
 
@@ -60,6 +65,7 @@ static bool read_key(qvt_slice key, qvt_slice actor_type, struct version *out)
     if (!qvt_slice_equal(type_of(key), actor_type) || key.len <= actor_type.len + 1) {
         return false;
     }
+
     const uint8_t *text = (const uint8_t *)key.data + actor_type.len + 1;
     size_t len = key.len - actor_type.len - 1;
     if (text[0] == '?' || text[0] == '!') {
@@ -80,17 +86,19 @@ static qvt_status make_key(struct listing *listing, qvt_slice actor_type, const 
         QVT_TRY(buf_append_byte(key, version->is_rest ? '!' : '?'));
     }
     QVT_TRY(buf_append_slice(key, version->text.len > 0 ? version->text : version->range));
+
     *out = buf_slice(key);
     return QVT_OK;
 }
 
-/* *is_full: the page ended. */
+/* Adds the type's versions to the page. Sets *is_full if the page has ended. */
 static qvt_status list_type(struct listing *listing, qvt_slice actor_type, qvt_slice after, bool *is_full)
 {
     struct encoder *encoder = listing->page.encoder;
     struct version last;
     bool has_last = read_key(after, actor_type, &last);
     QVT_TRY(versions_read(&listing->versions, actor_type));
+
     for (size_t i = 0; i < listing->versions.count && !*is_full; i++) {
         const struct version *version = &listing->versions.list[i];
         qvt_slice key;
@@ -98,10 +106,11 @@ static qvt_status list_type(struct listing *listing, qvt_slice actor_type, qvt_s
             (listing->unserved_only && version->unserved == EMPTY_REASON_UNSPECIFIED)) {
             continue;
         }
+
         QVT_TRY(make_key(listing, actor_type, version, &key));
         size_t offset = encode_begin(encoder);
         encode_version(encoder, actor_type, version, listing->versions.wall_us);
-        *is_full = !page_takes(&listing->page, offset, key);
+        *is_full = !page_keep_entry(&listing->page, offset, key);
     }
     return QVT_OK;
 }
@@ -118,7 +127,7 @@ static bool is_wanted(qvt_slice type, qvt_slice first, qvt_slice only)
     return qvt_slice_compare(type, first) >= 0 && (only.len == 0 || qvt_slice_equal(type, only));
 }
 
-/* The actor types from `first` on, sorted; `only`: this one alone. */
+/* Returns the actor types from `first` on, sorted. If `only` is not empty, returns at most that type. */
 static qvt_status sort_types(const struct versions *versions, qvt_slice first, qvt_slice only, qvt_slice **out,
                              size_t *count)
 {
@@ -130,6 +139,7 @@ static qvt_status sort_types(const struct versions *versions, qvt_slice first, q
     if (*out == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t cursor = 0; registry_next_type(registry, &cursor, &type);) {
         if (is_wanted(type, first, only)) {
             (*out)[(*count)++] = type;
@@ -140,6 +150,7 @@ static qvt_status sort_types(const struct versions *versions, qvt_slice first, q
             (*out)[(*count)++] = asked->name;
         }
     }
+
     qsort(*out, *count, sizeof(**out), compare_types);
     return QVT_OK;
 }
@@ -172,6 +183,7 @@ static qvt_status answer_list(struct read *read, struct listing *listing, qvt_sl
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "out of memory for the list");
     }
+
     encode_time_us(&read->encoder, LIST_VERSIONS_RESPONSE_FIELD_COUNTED_SINCE, demand_since_us(demand));
     return QVT_OK;
 }
@@ -187,7 +199,11 @@ static qvt_status list_versions(struct read *read, const void *message, qvt_erro
         QVT_TRY(validate_actor_type(only, "actor_type", error));
     }
     QVT_TRY(page_begin(&listing.page, read, request->page_size, request->page_token, fingerprint, error));
-    return read->cluster == NULL ? QVT_OK : answer_list(read, &listing, only, error);
+
+    if (read->cluster == NULL) {
+        return QVT_OK;
+    }
+    return answer_list(read, &listing, only, error);
 }
 
 API_HANDLER(handle_list_versions, ListVersions)
@@ -202,6 +218,7 @@ static qvt_status get_state(struct read *read, const void *message, qvt_error *e
     const Quark__Version__V1__GetActorTypeStateRequest *request = message;
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
+
     const struct registry_type_state *state = registry_type_state(read->registry, actor_type);
     if (state != NULL) {
         encode_message(&read->encoder, ANSWER_BODY, image_value(state->image));

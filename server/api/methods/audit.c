@@ -19,12 +19,12 @@ typedef Quark__Version__V1__ListAuditEntriesRequest list_request;
 
 struct filter {
     qvt_slice actor_type; /* empty: any */
-    qvt_slice silo_id;    /* the same */
+    qvt_slice silo_id;    /* empty: any */
     int64_t since_us;
     int64_t until_us;
     struct table rollouts; /* the identities of the rollouts that have the actor type */
     struct table matches;  /* each audit_summary.names that stands for a list with the actor type */
-    struct table misses;   /* the others */
+    struct table misses;   /* each audit_summary.names that stands for a list without it */
 };
 
 /* time NULL: *out_us stays as it is. */
@@ -36,9 +36,10 @@ static qvt_status read_time(const Google__Protobuf__Timestamp *time, const char 
         return QVT_OK;
     }
     if (time->seconds < first_s || time->seconds > last_s || time->nanos < 0 || time->nanos > 999999999) {
-        return qvt_error_field(error, field, "%" PRId64 " s %" PRId32 " ns: not a time of the years 1 to 9999",
+        return qvt_error_field(error, field, "%" PRId64 " s %" PRId32 " ns is not a time of the years 1 to 9999",
                                time->seconds, time->nanos);
     }
+
     *out_us = timestamp_us(time);
     return QVT_OK;
 }
@@ -49,6 +50,7 @@ static qvt_status read_filter(struct filter *filter, const list_request *request
                               .silo_id = qvt_slice_text(request->silo_id),
                               .since_us = INT64_MIN,
                               .until_us = INT64_MAX};
+
     if (filter->actor_type.len > 0) {
         QVT_TRY(validate_actor_type(filter->actor_type, "actor_type", error));
     }
@@ -59,10 +61,13 @@ static qvt_status read_filter(struct filter *filter, const list_request *request
         return qvt_error_field(error, "silo_id",
                                "an entry is about a silo or about actor types: filter by only one of them");
     }
+
     QVT_TRY(read_time(request->since, "since", &filter->since_us, error));
     QVT_TRY(read_time(request->until, "until", &filter->until_us, error));
-    return filter->since_us <= filter->until_us ? QVT_OK
-                                                : qvt_error_field(error, "until", "must not be before `since`");
+    if (filter->since_us > filter->until_us) {
+        return qvt_error_field(error, "until", "must not be before `since`");
+    }
+    return QVT_OK;
 }
 
 /* Without filters this is 0, so that the page tokens of older trackers stay good. */
@@ -71,7 +76,10 @@ static uint64_t hash_filter(const struct filter *filter)
     uint64_t times =
         ((uint64_t)filter->since_us - (uint64_t)INT64_MIN) * 31 + ((uint64_t)INT64_MAX - (uint64_t)filter->until_us);
     bool is_empty = filter->actor_type.len == 0 && filter->silo_id.len == 0 && times == 0;
-    return is_empty ? 0 : table_hash(filter->silo_id, table_hash(filter->actor_type, times));
+    if (is_empty) {
+        return 0;
+    }
+    return table_hash(filter->silo_id, table_hash(filter->actor_type, times));
 }
 
 /* The tables of a filter are sets of hashes. Their items mean nothing. */
@@ -109,19 +117,23 @@ static bool has_name(qvt_slice rollout, qvt_slice name)
 }
 
 /* The releases of a program mostly have the same types, so each list of types is read only once. */
-static qvt_status note_entry(struct filter *filter, const struct audit_cursor *at)
+static qvt_status index_entry(struct filter *filter, const struct audit_cursor *at)
 {
     const uint64_t names = at->summary.names;
     if (!set_has(&filter->matches, names) && !set_has(&filter->misses, names)) {
         const bool is_match = has_name(audit_view(at->entry).after, filter->actor_type);
         QVT_TRY(set_add(is_match ? &filter->matches : &filter->misses, names));
     }
-    return set_has(&filter->matches, names) ? set_add(&filter->rollouts, at->summary.rollout) : QVT_OK;
+
+    if (!set_has(&filter->matches, names)) {
+        return QVT_OK;
+    }
+    return set_add(&filter->rollouts, at->summary.rollout);
 }
 
-/* Fills the filter's tables. The entry of a step may list only some types of its rollout. The entry of the start has them all,
- * and so has the rollout's record. NO_MEMORY. */
-static qvt_status note_rollouts(struct filter *filter, const struct registry *registry)
+/* Fills the filter's tables. The entry of a step may list only some types of its rollout. The entry of the start has
+ * them all, and so has the rollout's record. NO_MEMORY. */
+static qvt_status index_rollouts(struct filter *filter, const struct registry *registry)
 {
     const qvt_slice start = qvt_slice_make(NULL, 0);
     const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
@@ -130,9 +142,10 @@ static qvt_status note_rollouts(struct filter *filter, const struct registry *re
             QVT_TRY(set_add(&filter->rollouts, audit_rollout_identity(image_value(image))));
         }
     }
+
     for (struct audit_cursor at = audit_cursor_after(registry, start); at.entry != NULL; audit_cursor_advance(&at)) {
         if (at.summary.rollout != 0) {
-            QVT_TRY(note_entry(filter, &at));
+            QVT_TRY(index_entry(filter, &at));
         }
     }
     return QVT_OK;
@@ -140,7 +153,10 @@ static qvt_status note_rollouts(struct filter *filter, const struct registry *re
 
 static bool is_about_rollout_of_type(const struct audit_summary *entry, const struct filter *filter)
 {
-    return entry->lacks_types ? set_has(&filter->rollouts, entry->rollout) : set_has(&filter->matches, entry->names);
+    if (entry->lacks_types) {
+        return set_has(&filter->rollouts, entry->rollout);
+    }
+    return set_has(&filter->matches, entry->names);
 }
 
 static bool is_about_type(const struct audit_view *entry, qvt_slice actor_type)
@@ -161,12 +177,13 @@ static bool is_about_silo(const struct audit_view *entry, qvt_slice silo_id)
            qvt_slice_equal(entry->key, silo_id);
 }
 
-static bool passes(const struct filter *filter, const struct audit_cursor *at)
+static bool passes_filter(const struct filter *filter, const struct audit_cursor *at)
 {
     const bool is_rollout = at->summary.rollout != 0, has_type = filter->actor_type.len > 0;
     if (is_rollout && (filter->silo_id.len > 0 || (has_type && !is_about_rollout_of_type(&at->summary, filter)))) {
         return false;
     }
+
     const struct audit_view entry = audit_view(at->entry);
     return entry.time_us >= filter->since_us && entry.time_us < filter->until_us &&
            (!has_type || is_rollout || is_about_type(&entry, filter->actor_type)) &&
@@ -177,15 +194,16 @@ static qvt_status fill_page(struct page *page, struct read *read, struct filter 
 {
     struct audit_cursor at = audit_cursor_after(read->registry, page->after);
     if (at.entry != NULL && filter->actor_type.len > 0) {
-        QVT_TRY(note_rollouts(filter, read->registry));
+        QVT_TRY(index_rollouts(filter, read->registry));
     }
+
     for (; at.entry != NULL; audit_cursor_advance(&at)) {
-        if (!passes(filter, &at)) {
+        if (!passes_filter(filter, &at)) {
             continue;
         }
         size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, LIST_AUDIT_ENTRIES_RESPONSE_FIELD_ENTRIES, image_value(at.entry));
-        if (!page_takes(page, offset, image_key(at.entry))) {
+        if (!page_keep_entry(page, offset, image_key(at.entry))) {
             break;
         }
     }
@@ -199,12 +217,14 @@ static qvt_status list_entries(struct read *read, const void *message, qvt_error
     struct page page;
     char after[24];
     QVT_TRY(read_filter(&filter, request, error));
+
     uint64_t fingerprint = page_fingerprint(read, PAGE_AUDIT_ENTRIES) ^ request->after ^ hash_filter(&filter);
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint, error));
     if (request->page_token[0] == '\0') {
         (void)snprintf(after, sizeof after, "%020" PRIu64, request->after);
         page.after = qvt_slice_text(after);
     }
+
     encode_note(&read->encoder, fill_page(&page, read, &filter));
     table_deinit(&filter.rollouts);
     table_deinit(&filter.matches);
@@ -246,6 +266,7 @@ void audit_encode_timeline(struct read *read, uint32_t field, const struct image
             newest[count++ % TIMELINE_MAX] = at.entry;
         }
     }
+
     for (size_t i = count > TIMELINE_MAX ? count - TIMELINE_MAX : 0; i < count; i++) {
         encode_short_entry(&read->encoder, field, newest[i % TIMELINE_MAX]);
     }

@@ -16,7 +16,7 @@ static void encode_capabilities(struct encoder *encoder, const struct registry_s
     encode_end(encoder, ANSWER_BODY, offset);
 }
 
-/* The silo, which must have versions. */
+/* Finds the silo. Fails unless it has versions. */
 static qvt_status find_silo(const struct read *read, const char *silo_id, const struct registry_silo **out,
                             qvt_error *error)
 {
@@ -40,11 +40,12 @@ static qvt_status list_capabilities(struct read *read, const void *message, qvt_
     struct page page;
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_CAPABILITIES),
                        error));
+
     const struct registry_silo *silo = registry_capable_after(read->registry, page.after);
     for (; silo != NULL; silo = registry_capable_next(silo)) {
         size_t offset = encode_begin(&read->encoder);
         encode_capabilities(&read->encoder, silo);
-        if (!page_takes(&page, offset, silo->id)) {
+        if (!page_keep_entry(&page, offset, silo->id)) {
             break;
         }
     }
@@ -59,6 +60,7 @@ static qvt_status get_version(struct read *read, const void *message, qvt_error 
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
     QVT_TRY(find_silo(read, request->silo_id, &silo, error));
+
     if (!registry_silo_version(silo, actor_type, &info)) {
         return qvt_error_set(error, QVT_NOT_FOUND, "ACTOR_TYPE_NOT_FOUND", "silo \"%s\" has no actor type \"%s\"",
                              request->silo_id, request->actor_type);

@@ -1,7 +1,7 @@
 /* The methods about whole clusters: ListClusters, GetClusterStatus, ResumeExpiry, CreateCluster and DeleteCluster.
  *
  * ListClusters shows the open clusters that the caller may read. On a shared store, a linearizable list first waits
- * until the store has listed its clusters anew and they are loaded. It fails with UNAVAILABLE if the store does not
+ * until the store has listed its clusters again and they are loaded. It fails with UNAVAILABLE if the store does not
  * answer or the tracker stops. */
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
@@ -41,6 +41,7 @@ static void encode_cluster(struct encoder *encoder, const struct cluster *cluste
         .now_us = store_wall_us(cluster->api->options.store),
         .age_ms = replica_mirror_age_ms(cluster->replica),
     };
+
     size_t offset = encode_begin(encoder);
     encode_note(encoder, cluster_info_encode(registry, &info, encoder->out));
     encode_end(encoder, LIST_CLUSTERS_RESPONSE_FIELD_CLUSTERS, offset);
@@ -58,6 +59,7 @@ static void answer_list(struct api *api, qvt_rpc_unary *unary, const list_reques
         answer_fail(unary, &error);
         return;
     }
+
     for (size_t i = 0; i < api->cluster_count; i++) {
         const struct cluster *cluster = api->clusters[i];
         qvt_slice name = qvt_slice_text(cluster->name);
@@ -65,12 +67,14 @@ static void answer_list(struct api *api, qvt_rpc_unary *unary, const list_reques
             !may_read(api, unary->caller, cluster->name)) {
             continue;
         }
+
         size_t offset = encode_begin(&read.encoder);
         encode_cluster(&read.encoder, cluster);
-        if (!page_takes(&page, offset, name)) {
+        if (!page_keep_entry(&page, offset, name)) {
             break;
         }
     }
+
     answer_end(&read.encoder, unary);
 }
 
@@ -108,6 +112,7 @@ static void settle_one(struct api *api, const struct waiting_list *waiting, cons
         (void)qvt_error_set(&silence, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "the store does not answer");
         error = &silence;
     }
+
     if (error != NULL) {
         answer_fail(waiting->unary, error);
     } else {
@@ -134,6 +139,7 @@ API_HANDLER(handle_list_clusters, ListClusters)
         answer_list(api, unary, request);
         return;
     }
+
     struct waiting_list *waiting = qvt_rpc_unary_alloc(unary, sizeof(*waiting));
     if (waiting == NULL) {
         answer_fail_without_memory(unary);
@@ -164,18 +170,21 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     const struct registry_counts *counts = registry_counts(read->registry);
     (void)message;
     (void)error;
+
     for (uint32_t status = SILO_STATUS_JOINING; status <= SILO_STATUS_DEAD; status++) {
         size_t offset = encode_begin(encoder);
         encode_uint(encoder, STATUS_COUNT_FIELD_STATUS, status);
         encode_uint(encoder, STATUS_COUNT_FIELD_SILOS, counts->silos_by_status[status]);
         encode_end(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_SILOS, offset);
     }
+
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_SUSPECT_SILOS, counts->suspect);
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_UNHEALTHY_SILOS, counts->unhealthy);
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_ACTOR_TYPES, counts->actor_types);
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_POLICIES, counts->policies);
     encode_uint(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_EXPIRY_PAUSED, counts->expiry_paused);
     encode_expiry_pause(read);
+
     if (read->cluster == NULL) {
         return QVT_OK;
     }

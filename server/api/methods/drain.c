@@ -34,19 +34,23 @@ static qvt_status judge_stop(struct stop_check *out, const struct cluster *clust
     return stop_judge(out, cluster, &plan, error);
 }
 
-/* `"OrderActor" 1.0.0 for web-1, web-2` */
+/* Appends a text such as `"OrderActor" 1.0.0 for web-1, web-2`. */
 static qvt_status describe_question(const struct stop_check *check, const struct stop_row *row, struct buf *out)
 {
     qvt_slice version = row->version.len > 0 ? row->version : row->range;
     QVT_TRY(buf_printf(out, "\"%.*s\"%s%.*s", (int)row->actor_type.len, (const char *)row->actor_type.data,
                        version.len == 0 ? "" : " ", (int)version.len, (const char *)version.data));
+
     for (size_t i = 0; i < row->caller_count && i < CALLERS_NAMED; i++) {
         qvt_slice name = check->callers[row->first_caller + i].name;
         if (name.len > 0) {
             QVT_TRY(buf_printf(out, "%s%.*s", i == 0 ? " for " : ", ", (int)name.len, (const char *)name.data));
         }
     }
-    return row->caller_count > CALLERS_NAMED ? buf_printf(out, " and others") : QVT_OK;
+    if (row->caller_count > CALLERS_NAMED) {
+        return buf_printf(out, " and others");
+    }
+    return QVT_OK;
 }
 
 static qvt_status describe_row(const struct stop_check *check, size_t index, struct buf *out)
@@ -56,6 +60,7 @@ static qvt_status describe_row(const struct stop_check *check, size_t index, str
     if (row->cause != STOP_CAUSE_QUESTION) {
         return stop_describe_cause(row, out);
     }
+
     if (index == 0 || check->rows[index - 1].cause != STOP_CAUSE_QUESTION) {
         QVT_TRY(buf_printf(out, "callers would have no silo left: "));
     }
@@ -70,7 +75,11 @@ static qvt_status describe_rows(const struct stop_check *check, struct buf *out)
             QVT_TRY(describe_row(check, i, out));
         }
     }
-    return blocked > ROWS_NAMED ? buf_printf(out, "; and %zu more", blocked - ROWS_NAMED) : QVT_OK;
+
+    if (blocked > ROWS_NAMED) {
+        return buf_printf(out, "; and %zu more", blocked - ROWS_NAMED);
+    }
+    return QVT_OK;
 }
 
 /* Writes why the check is BLOCKED, as far as there is room. */
@@ -105,6 +114,7 @@ void drain_check_stop(void *data, struct open_drain *open)
         (void)utf8_format(open->why, sizeof open->why, "%s", error.message);
         return;
     }
+
     open->is_needed = check.is_needed;
     if (check.result == STOP_BLOCKED) {
         describe_blocked(&check, open->why);
@@ -115,9 +125,9 @@ void drain_check_stop(void *data, struct open_drain *open)
     stop_check_deinit(&check);
 }
 
-void drain_ask_others(void *data, exchange_on_heard on_heard, void *on_heard_data)
+void drain_ask_others(void *data, exchange_on_done on_done, void *on_done_data)
 {
-    exchange_ask(&finds_demand(data)->exchange, on_heard, on_heard_data);
+    exchange_ask(&finds_demand(data)->exchange, on_done, on_done_data);
 }
 
 /* ---- reads ---- */
@@ -136,18 +146,21 @@ static void encode_queue(struct encoder *encoder, const struct drains_place *que
     encode_bytes(encoder, DRAIN_FIELD_WAITS_FOR, qvt_slice_text(words));
 }
 
-/* The record as the body of an answer, with what only this tracker knows of the drain. */
+/* Encodes the record as the body of an answer, with what only this tracker knows of the drain. */
 static void encode_drain(struct encoder *encoder, const struct cluster *cluster, const struct image *image)
 {
     size_t offset = encode_begin(encoder);
     encode_note(encoder, buf_append_slice(encoder->out, image_value(image)));
+
     const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), image_key(image));
     struct drains_place queue = drains_place(controller_drains(cluster->controller), image_key(image));
     if (registry_drain_pins(replica_registry(cluster->replica), silo) == DRAIN_PINS_AWAITED) {
         queue.why = "pinned users";
     }
     encode_queue(encoder, &queue);
-    encode_uint(encoder, DRAIN_FIELD_ACTORS, registry_silo_drains(silo) ? replica_actors(cluster->replica, silo) : 0);
+    if (registry_silo_drains(silo)) {
+        encode_uint(encoder, DRAIN_FIELD_ACTORS, replica_actors(cluster->replica, silo));
+    }
     encode_end(encoder, ANSWER_BODY, offset);
 }
 
@@ -156,12 +169,16 @@ static qvt_status get_drain(struct read *read, const void *message, qvt_error *e
     const Quark__Version__V1__GetDrainRequest *request = message;
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(validate_silo_id(silo_id, "silo_id", error));
+
     struct registry_drain drain = registry_drain(read->registry, silo_id);
     if (drain.image != NULL) {
         encode_drain(&read->encoder, read->cluster, drain.image);
         return QVT_OK;
     }
-    return registry_silo(read->registry, silo_id) != NULL ? QVT_OK : incarnation_refuse_unknown(silo_id, error);
+    if (registry_silo(read->registry, silo_id) == NULL) {
+        return incarnation_refuse_unknown(silo_id, error);
+    }
+    return QVT_OK;
 }
 
 /* A drain of the list. Its key begins with the time, so that byte order is the order of the list. */
@@ -176,13 +193,13 @@ static qvt_slice key_of(const struct listed *listed)
     return qvt_slice_make(listed->key, listed->key_len);
 }
 
-static int compare(const void *a, const void *b)
+static int compare_listed(const void *a, const void *b)
 {
     return qvt_slice_compare(key_of(a), key_of(b));
 }
 
 /* Fills in the open and stuck drains that follow `after`, unless `out` is NULL. Returns how many there are. */
-static size_t collect(const struct registry *registry, qvt_slice after, struct listed *out)
+static size_t collect_drains(const struct registry *registry, qvt_slice after, struct listed *out)
 {
     size_t count = 0;
     struct image *image = registry_record_after(registry, RECORD_KIND_DRAIN, qvt_slice_text(""));
@@ -193,6 +210,7 @@ static size_t collect(const struct registry *registry, qvt_slice after, struct l
         if (!drain_is_open(drain.phase) && !drain_is_stuck(&drain, registry_silo(registry, drain.silo_id))) {
             continue;
         }
+
         int len = snprintf(listed.key, sizeof listed.key, "%020" PRId64 "%.*s", drain.started_at_us,
                            (int)drain.silo_id.len, (const char *)drain.silo_id.data);
         listed.key_len = (size_t)len;
@@ -212,20 +230,23 @@ static qvt_status list_drains(struct read *read, const void *message, qvt_error 
     struct page page;
     QVT_TRY(
         page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_DRAINS), error));
-    size_t count = collect(read->registry, page.after, NULL);
+
+    size_t count = collect_drains(read->registry, page.after, NULL);
     struct listed *drains = calloc(count + 1, sizeof *drains);
     if (drains == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
     }
-    (void)collect(read->registry, page.after, drains);
-    qsort(drains, count, sizeof *drains, compare);
+    (void)collect_drains(read->registry, page.after, drains);
+    qsort(drains, count, sizeof *drains, compare_listed);
+
     for (size_t i = 0; i < count; i++) {
         size_t offset = encode_begin(&read->encoder);
         encode_drain(&read->encoder, read->cluster, drains[i].image);
-        if (!page_takes(&page, offset, key_of(&drains[i]))) {
+        if (!page_keep_entry(&page, offset, key_of(&drains[i]))) {
             break;
         }
     }
+
     free(drains);
     return QVT_OK;
 }
@@ -251,7 +272,11 @@ static qvt_status keep_check(struct api *api, qvt_rpc_unary *unary, const struct
     encode_uint(&encoder, DRAIN_SILO_RESPONSE_FIELD_RESULT, check->result);
     stop_encode_rows(&encoder, DRAIN_SILO_RESPONSE_FIELD_ROWS, check);
     stop_encode_warnings(&encoder, DRAIN_SILO_RESPONSE_FIELD_WARNINGS, check);
-    uint8_t *copy = encoder.status == QVT_OK ? qvt_rpc_unary_alloc(unary, encoder.out->len + 1) : NULL;
+
+    uint8_t *copy = NULL;
+    if (encoder.status == QVT_OK) {
+        copy = qvt_rpc_unary_alloc(unary, encoder.out->len + 1);
+    }
     if (copy == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the stop check");
     }
@@ -283,6 +308,7 @@ static qvt_status check_stop(struct api *api, qvt_rpc_unary *unary, struct drain
     if (cluster == NULL || replica_ready(cluster->replica, NULL) != QVT_OK) {
         return QVT_OK;
     }
+
     const struct registry *registry = replica_registry(cluster->replica);
     const struct registry_drain last = registry_drain(registry, silo_id);
     /* Without this revision, a careful drain waits in the queue. */
@@ -290,6 +316,7 @@ static qvt_status check_stop(struct api *api, qvt_rpc_unary *unary, struct drain
     if (!is_to_check(registry_silo(registry, silo_id), &last)) {
         return QVT_OK;
     }
+
     QVT_TRY(judge_stop(&check, cluster, &silo_id, error));
     qvt_status status = keep_check(api, unary, &check, &command->checked, error);
     command->forced = check.result == STOP_BLOCKED && request->force;
@@ -298,6 +325,7 @@ static qvt_status check_stop(struct api *api, qvt_rpc_unary *unary, struct drain
         describe_blocked(&check, why);
         status = qvt_error_set(error, QVT_FAILED_PRECONDITION, "BLOCKED", "%s", why);
     }
+
     stop_check_deinit(&check);
     return status;
 }
@@ -311,13 +339,13 @@ static void answer_drain(struct encoder *encoder, const struct cluster *cluster,
     encode_note(encoder, buf_append_slice(encoder->out, command->drain_silo.checked));
 }
 
-static void serve_drain(struct api *api, qvt_rpc_unary *unary, const void *message, bool has_heard)
+static void serve_drain(struct api *api, qvt_rpc_unary *unary, const void *message, bool knows_all_callers)
 {
     const Quark__Version__V1__DrainSiloRequest *request = message;
     struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = request}};
     qvt_error error;
     qvt_status status = check_stop(api, unary, &command.drain_silo, &error);
-    if (status == QVT_OK && !has_heard && !request->force) {
+    if (status == QVT_OK && !knows_all_callers && !request->force) {
         status = qvt_error_set(&error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE",
                                "the store does not answer, so the other trackers cannot be asked for their callers");
     }
@@ -325,6 +353,7 @@ static void serve_drain(struct api *api, qvt_rpc_unary *unary, const void *messa
         answer_fail(unary, &error);
         return;
     }
+
     write_serve(api, unary, &WRITE_PLAN(request, .command = command, .answer = answer_drain));
 }
 

@@ -24,7 +24,9 @@ static void add_hot(void *data, qvt_slice actor_id, uint32_t slot, uint32_t load
         hottest->list[at] = hottest->list[at - 1];
     }
     hottest->list[at] = (struct hot){actor_id, slot, load};
-    hottest->count += hottest->count < HOT_MAX && load > 0;
+    if (hottest->count < HOT_MAX && load > 0) {
+        hottest->count++;
+    }
 }
 
 static void encode_hottest(struct read *read, const struct shown_loads *shown, const struct hottest *actors)
@@ -35,6 +37,7 @@ static void encode_hottest(struct read *read, const struct shown_loads *shown, c
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         add_hot(&slots, qvt_slice_make(NULL, 0), i, shown->slots[i]);
     }
+
     for (const struct hot *hot = slots.list; hot < slots.list + slots.count; hot++) {
         const size_t offset = encode_begin(encoder);
         encode_uint(encoder, HOT_SLOT_FIELD_SLOT, hot->slot);
@@ -42,6 +45,7 @@ static void encode_hottest(struct read *read, const struct shown_loads *shown, c
         encode_double(encoder, HOT_SLOT_FIELD_LOAD, hot->load / HOME_LOAD_THREAD);
         encode_end(encoder, GET_HOMES_RESPONSE_FIELD_HOT_SLOTS, offset);
     }
+
     for (const struct hot *hot = actors->list; hot < actors->list + actors->count; hot++) {
         const size_t offset = encode_begin(encoder);
         encode_bytes(encoder, HOT_ACTOR_FIELD_ACTOR_ID, hot->actor_id);
@@ -57,7 +61,7 @@ static void encode_last_moves(struct read *read, qvt_slice actor_type)
     struct encoder *encoder = &read->encoder;
     const struct past_moves *past = controller_past_moves(read->cluster->controller);
     const struct past_move *move = past_moves_next(past, actor_type, NULL);
-    for (uint32_t i = 0; move != NULL && i < LAST_MOVES_MAX; i++, move = past_moves_next(past, actor_type, move)) {
+    for (uint32_t i = 0; move != NULL && i < LAST_MOVES_MAX; i++) {
         const size_t offset = encode_begin(encoder);
         encode_time_us(encoder, PAST_MOVE_FIELD_BEGAN_AT, move->began_us);
         encode_bytes(encoder, PAST_MOVE_FIELD_FROM_SILO_ID, move->from_silo_id);
@@ -65,6 +69,7 @@ static void encode_last_moves(struct read *read, qvt_slice actor_type)
         encode_uint(encoder, PAST_MOVE_FIELD_SLOTS, move->slots);
         encode_uint(encoder, PAST_MOVE_FIELD_REASON, move->reason);
         encode_end(encoder, GET_HOMES_RESPONSE_FIELD_LAST_MOVES, offset);
+        move = past_moves_next(past, actor_type, move);
     }
 }
 
@@ -76,12 +81,16 @@ void home_loads_encode(struct read *read, qvt_slice actor_type, const struct reg
     double load = 0, weight = 0;
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
         const struct reported_load *silo = loads_find(loads, homes->scene.silos[i].incarnation);
-        load += silo == NULL ? 0 : silo->said.load;
-        weight += silo == NULL ? 0 : silo->said.weight;
+        if (silo != NULL) {
+            load += silo->said.load;
+            weight += silo->said.weight;
+        }
     }
+
     shown->homes = homes;
     shown->mean = load > 0 ? load / weight : 0;
     loads_read_type(loads, actor_type, homes, shown->slots, add_hot, &actors);
+
     encode_uint(&read->encoder, GET_HOMES_RESPONSE_FIELD_BALANCE,
                 homes->scene.counts_only ? BALANCE_COUNT : BALANCE_LOAD);
     encode_hottest(read, shown, &actors);
@@ -97,9 +106,13 @@ void home_loads_encode_silo(struct read *read, const struct shown_loads *shown, 
     if (reported == NULL) {
         return;
     }
+
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        type_load += shown->homes->slots[i].holder == silo->incarnation ? shown->slots[i] : 0;
+        if (shown->homes->slots[i].holder == silo->incarnation) {
+            type_load += shown->slots[i];
+        }
     }
+
     const struct home_load *said = &reported->said;
     encode_double(encoder, SILO_SLOTS_FIELD_LOAD, said->load / HOME_LOAD_THREAD);
     encode_double(encoder, SILO_SLOTS_FIELD_TYPE_LOAD, type_load / HOME_LOAD_THREAD);

@@ -1,4 +1,4 @@
-/* The part of GetHomes that tells of load: by silo, the busiest slots and actors, and the last moves. */
+/* The part of GetHomes that shows load: the load of each silo, the busiest slots and actors, and the last moves. */
 #ifndef QVT_SERVER_API_METHODS_HOME_LOADS_H
 #define QVT_SERVER_API_METHODS_HOME_LOADS_H
 

@@ -42,17 +42,22 @@ static void encode_silo(struct read *read, qvt_slice actor_type, const struct ho
     size_t offset = encode_begin(encoder);
     find_encode_silo_id(encoder, SILO_SLOTS_FIELD_SILO_ID, read->registry, planned->incarnation);
     encode_uint(encoder, SILO_SLOTS_FIELD_INCARNATION, planned->incarnation);
-    const struct registry_version *version =
-        silo == NULL ? NULL : registry_candidate(read->registry, silo, actor_type, &candidate);
+
+    const struct registry_version *version = NULL;
+    if (silo != NULL) {
+        version = registry_candidate(read->registry, silo, actor_type, &candidate);
+    }
     if (version != NULL) {
         encode_bytes(encoder, SILO_SLOTS_FIELD_VERSION, version->text);
     }
+
     encode_uint(encoder, SILO_SLOTS_FIELD_SLOTS, share->held);
     encode_uint(encoder, SILO_SLOTS_FIELD_LEAVING, share->leaving);
     encode_uint(encoder, SILO_SLOTS_FIELD_ARRIVING, share->arriving);
     encode_uint(encoder, SILO_SLOTS_FIELD_PINNED, share->pinned);
     encode_uint(encoder, SILO_SLOTS_FIELD_UNSAVED, share->unsaved);
     home_loads_encode_silo(read, loads, planned);
+
     encode_uint(encoder, SILO_SLOTS_FIELD_SUSPECT, silo_lives(silo) && silo->suspect);
     if (planned->role == HOME_ENDED) {
         encode_uint(encoder, SILO_SLOTS_FIELD_ENDED, true);
@@ -83,6 +88,7 @@ static void encode_blocked_links(struct read *read, const struct home_links *lin
         if (link->failure == MOVE_FAILURE_UNSPECIFIED) {
             continue;
         }
+
         const struct registry_silo *target = registry_silo_with(read->registry, link->target);
         size_t offset = encode_begin(encoder);
         find_encode_silo_id(encoder, BLOCKED_LINK_FIELD_FROM_SILO_ID, read->registry, link->holder);
@@ -119,6 +125,7 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
                                         "and able to read the saved states";
     struct shown_loads loads;
     home_loads_encode(read, actor_type, homes, &loads);
+
     uint32_t unheld = share_of(homes, 0).held;
     const char *waits_for = unheld > 0 ? NO_TAKER : "";
     if (unheld == 0 && homes->scene.links.count > 0) {
@@ -126,6 +133,7 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
     } else if (unheld == 0 && replica_has_resting_slots(read->cluster->replica, actor_type)) {
         waits_for = "the end of a pause, because a holder gave a move up; the log of that silo says why";
     }
+
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
         const struct home_silo *silo = &homes->scene.silos[i];
         const struct share share = share_of(homes, silo->incarnation);
@@ -140,6 +148,7 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
             waits_for = NO_TAKER;
         }
     }
+
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         if (homes->slots[i].target != 0) {
             encode_move(read, i, &homes->slots[i]);
@@ -147,13 +156,17 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
     }
     encode_blocked_links(read, &homes->scene.links);
     encode_uint(&read->encoder, GET_HOMES_RESPONSE_FIELD_UNHELD_SLOTS, unheld);
+
     if (registry_homes_are_on_hold(replica_registry(read->cluster->replica))) {
         encode_time_us(&read->encoder, GET_HOMES_RESPONSE_FIELD_HOLD_LEFT,
                        replica_hold_left_us(read->cluster->replica));
         waits_for = "the end of the hold: the cluster is new or its store lost data, so unknown silos may hold slots";
     }
+
     char text[WAIT_TEXT_MAX];
-    waits_for = waits_for[0] != '\0' ? waits_for : describe_new_silo(text, read, actor_type, homes);
+    if (waits_for[0] == '\0') {
+        waits_for = describe_new_silo(text, read, actor_type, homes);
+    }
     encode_bytes(&read->encoder, GET_HOMES_RESPONSE_FIELD_WAITS_FOR, qvt_slice_text(waits_for));
 }
 
@@ -163,10 +176,12 @@ static qvt_status get_homes(struct read *read, const void *message, qvt_error *e
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     struct registry_homes *homes;
     QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
+
     qvt_status status = registry_homes_new(&homes, read->registry, actor_type);
     if (status != QVT_OK) {
         return registry_homes_error(status, request->actor_type, error);
     }
+
     encode_homes(read, actor_type, homes);
     registry_homes_free(homes);
     return QVT_OK;
@@ -210,6 +225,7 @@ static void answer_move(struct encoder *encoder, const struct cluster *cluster, 
     const struct registry *registry = replica_registry(cluster->replica);
     uint32_t index = command_moved_slot(command->move_actor);
     struct home_slot slots[HOME_BLOCK_SLOTS];
+
     if (command->move_actor->from_storage) {
         encode_uint(encoder, MOVE_ACTOR_RESPONSE_FIELD_FROM_STORAGE_SLOTS,
                     count_from_storage(registry, command->move_actor->actor_type));

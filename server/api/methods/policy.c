@@ -1,4 +1,4 @@
-/* The methods about policies. GetPolicy answers with the rules in force, also those that a policy inherits. */
+/* The methods about policies. GetPolicy answers with the rules in force, including those that a policy inherits. */
 #include "base/check.h"
 #include "quark/version/v1/policy.fields.h"
 #include "rules/rollouts/rollout_settings.h"
@@ -27,6 +27,7 @@ static void encode_inherited(struct encoder *encoder, const struct placement_rul
     if (set->range.len == 0) {
         encode_bytes(encoder, POLICY_FIELD_RANGE, rules->range);
     }
+
     if (set->ramp_target.len == 0 && rules->ramp_target.len > 0) {
         encode_ramp(encoder, rules);
     }
@@ -42,8 +43,10 @@ static void encode_inherited(struct encoder *encoder, const struct placement_rul
 static int inherited_contents(const struct registry *registry)
 {
     const struct registry_policy *policy = registry_policy(registry, qvt_slice_text(""));
-    return policy != NULL && policy->other_contents != OTHER_CONTENTS_UNSPECIFIED ? policy->other_contents
-                                                                                  : OTHER_CONTENTS_WARN;
+    if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
+        return OTHER_CONTENTS_WARN;
+    }
+    return policy->other_contents;
 }
 
 /* Encodes a policy with the values that its `rollout` inherits. `general` may be NULL. */
@@ -57,6 +60,7 @@ static qvt_status encode_policy(struct buf *out, policy_message policy, const st
         policy_set_inherits(&policy, policy_inherits(&policy));
         policy.rollout = &settings.values;
     }
+
     QVT_TRY(buf_reserve(out, protobuf_c_message_get_packed_size(&policy.base)));
     out->len += protobuf_c_message_pack(&policy.base, out->data + out->len);
     return QVT_OK;
@@ -72,15 +76,19 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
     if (actor_type.len > 0) {
         QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
     }
+
     const struct registry_policy *policy = registry_policy_for(read->registry, actor_type, &rules);
     size_t offset = encode_begin(encoder);
     if (policy != NULL) {
         const struct registry_policy *general = registry_policy(read->registry, qvt_slice_text(""));
         policy_message own = *(const policy_message *)image_message(policy->image);
         /* A name without a policy inherits the whole `rollout`. */
-        own.rollout = policy == general && actor_type.len > 0 ? NULL : own.rollout;
+        if (policy == general && actor_type.len > 0) {
+            own.rollout = NULL;
+        }
         encode_note(encoder, encode_policy(encoder->out, own, general));
     }
+
     encode_inherited(encoder, policy == NULL ? &nothing : &policy->rules, &rules);
     if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
         encode_uint(encoder, POLICY_FIELD_OTHER_CONTENTS, (uint64_t)inherited_contents(read->registry));
@@ -96,7 +104,10 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
 static const struct registry_policy *first_policy(const struct registry *registry)
 {
     const struct registry_policy *policy = registry_policy(registry, qvt_slice_text(""));
-    return policy != NULL ? policy : registry_policy_after(registry, qvt_slice_text(""));
+    if (policy != NULL) {
+        return policy;
+    }
+    return registry_policy_after(registry, qvt_slice_text(""));
 }
 
 static qvt_status list_policies(struct read *read, const void *message, qvt_error *error)
@@ -105,13 +116,17 @@ static qvt_status list_policies(struct read *read, const void *message, qvt_erro
     struct page page;
     QVT_TRY(
         page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_POLICIES), error));
-    const struct registry_policy *policy = request->page_token[0] == '\0'
-                                               ? first_policy(read->registry)
-                                               : registry_policy_after(read->registry, page.after);
+
+    const struct registry_policy *policy;
+    if (request->page_token[0] == '\0') {
+        policy = first_policy(read->registry);
+    } else {
+        policy = registry_policy_after(read->registry, page.after);
+    }
     for (; policy != NULL; policy = registry_policy_next(policy)) {
         size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, ANSWER_BODY, image_value(policy->image));
-        if (!page_takes(&page, offset, policy->actor_type)) {
+        if (!page_keep_entry(&page, offset, policy->actor_type)) {
             break;
         }
     }

@@ -31,6 +31,7 @@ static void encode_use(struct read *read, const char *actor_type, uint64_t incar
         is_routed |= calls != NULL && calls->routed;
         is_busy |= calls != NULL && !calls->idle;
     }
+
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_ROUTED, is_routed);
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_BUSY, is_busy);
 }
@@ -45,7 +46,7 @@ static bool lacks_reports(const struct proxies *proxies, const char *actor_type)
     return count > 0;
 }
 
-/* The last report of a proxy that leaves may be the only one that tells of a pin. */
+/* The last report of a proxy that leaves may be the only one that mentions a pin. */
 static void encode_pinned_users(struct read *read, const char *actor_type, const struct registry_silo *silo)
 {
     struct encoder *encoder = &read->encoder;
@@ -53,13 +54,17 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
     int64_t idle_us = INT64_MAX, oldest_us = 0;
     uint64_t digest = 0;
     bool is_taken = false, is_connected = false;
+
     for (const struct proxy *proxy = proxies->list; proxy < proxies->list + proxies->count; proxy++) {
         if (!proxy->report->pins || strcmp(proxy->report->actor_type, actor_type) != 0) {
             continue;
         }
+
         const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(proxy->report, silo->incarnation);
         const int64_t age_us = later_of(proxies->checked_us - proxy->heard_us, 0);
-        digest ^= proxy->report->leaving ? 0 : proxy->report->proxy_id;
+        if (!proxy->report->leaving) {
+            digest ^= proxy->report->proxy_id;
+        }
         if (calls != NULL && calls->pin_idle != NULL) {
             idle_us = shorter_of(idle_us, later_of(shorter_of(duration_us(calls->pin_idle), IDLE_MAX_US), 0) + age_us);
         }
@@ -69,6 +74,7 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
             oldest_us = later_of(oldest_us, age_us);
         }
     }
+
     const int64_t left_us = drains_fixed_left_us(controller_drains(read->cluster->controller), silo->id);
     const size_t offset = encode_begin(encoder);
     encode_uint(encoder, PINNED_USERS_FIELD_TAKEN, is_taken);
@@ -86,8 +92,8 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
     encode_end(encoder, PROXIED_SILO_FIELD_PINNED_USERS, offset);
 }
 
-/* A proxy that may not report asks with GetProxies. If no proxy of the type has ever reported, the silo knows of no pins, and
- * would not wait until they end. */
+/* A proxy that may not report asks with GetProxies. If no proxy of the type has ever reported, the silo knows of no
+ * pins, and would not wait until they end. */
 static bool keeps_pins(const struct read *read, const struct registry_silo *silo, const char *actor_type)
 {
     const struct attendance *attendance = &controller_proxies(read->cluster->controller)->attendance;
@@ -112,18 +118,20 @@ static bool is_rolled_back(const struct registry *registry, const struct registr
            !placement_is(state->placement.target, version) && placement_was_rolled_back(&state->placement, version);
 }
 
-static void encode_silo(struct read *read, uint64_t incarnation, const char *actor_type, bool tells_use)
+static void encode_silo(struct read *read, uint64_t incarnation, const char *actor_type, bool shows_use)
 {
     struct encoder *encoder = &read->encoder;
     const struct registry_silo *silo = registry_silo_with(read->registry, incarnation);
     if (silo == NULL) {
         return;
     }
+
     const size_t offset = encode_begin(encoder);
     encode_uint(encoder, PROXIED_SILO_FIELD_INCARNATION, incarnation);
     encode_uint(encoder, PROXIED_SILO_FIELD_DRAINING, registry_silo_drains(silo));
     encode_uint(encoder, PROXIED_SILO_FIELD_ROLLED_BACK,
                 is_rolled_back(read->registry, silo, qvt_slice_text(actor_type)));
+
     const bool holds_moves = registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_MOVES));
     const bool holds_drain = registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_DRAIN));
     encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_MOVES, holds_moves);
@@ -133,11 +141,12 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
         encode_uint(encoder, PROXIED_SILO_FIELD_PEER_PORT, silo->peer_port);
         encode_bytes(encoder, PROXIED_SILO_FIELD_PEER_CERTIFICATE, info[SILO_INFO_FIELD_PEER_CERTIFICATE].bytes);
     }
-    if (tells_use) {
+
+    if (shows_use) {
         encode_use(read, actor_type, incarnation);
     }
     encode_uint(encoder, PROXIED_SILO_FIELD_KEEPS_PINS, keeps_pins(read, silo, actor_type));
-    if (tells_use && silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
+    if (shows_use && silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
         encode_pinned_users(read, actor_type, silo);
     }
     encode_end(encoder, ANSWER_BODY, offset);
@@ -145,7 +154,10 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
 
 static qvt_status check_count(size_t count, size_t most, const char *field, qvt_error *error)
 {
-    return count <= most ? QVT_OK : qvt_error_field(error, field, "%zu entries; at most %zu are allowed", count, most);
+    if (count > most) {
+        return qvt_error_field(error, field, "%zu entries; at most %zu are allowed", count, most);
+    }
+    return QVT_OK;
 }
 
 /* A newer proxy may send kinds that this tracker does not know. Such votes are only left out. */
@@ -154,6 +166,7 @@ static qvt_status check_votes(const Quark__Version__V1__EndpointCalls *calls, si
     char field[QVT_ERROR_FIELD_MAX];
     (void)utf8_format(field, sizeof field, "endpoints[%zu].endpoint", index);
     QVT_TRY(rollout_check_endpoint(calls->endpoint, field, error));
+
     (void)utf8_format(field, sizeof field, "endpoints[%zu].votes", index);
     for (size_t i = 0; i < calls->n_votes; i++) {
         if (calls->votes[i]->slot >= VOTES_SLOTS || calls->votes[i]->status > 999) {
@@ -172,10 +185,12 @@ static qvt_status check_report(const proxy_report *report, qvt_error *error)
         return qvt_error_field(error, "proxy_id", "proxy_id is missing: choose a random number for each process");
     }
     QVT_TRY(check_count(report->n_silos, PROXY_SILOS_MAX, "silos", error));
+
     QVT_TRY(check_count(report->n_endpoints, (size_t)2 * ENDPOINT_COUNT, "endpoints", error));
     for (size_t i = 0; i < report->n_endpoints; i++) {
         QVT_TRY(check_votes(report->endpoints[i], i, error));
     }
+
     QVT_TRY(check_count(report->n_quiet_moves, HOME_SLOTS, "quiet_moves", error));
     for (size_t i = 0; i < report->n_quiet_moves; i++) {
         if (report->quiet_moves[i]->slot >= HOME_SLOTS) {
@@ -190,6 +205,7 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
 {
     const proxy_report *report = message;
     QVT_TRY(check_report(report, error));
+
     if (proxies_of(read) != NULL) {
         QVT_TRY(proxies_note(proxies_of(read), report, error));
         struct calls *calls = controller_calls(read->cluster->controller);
@@ -200,6 +216,7 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
                         rollout->tolerate->endpoints[i]);
         }
     }
+
     for (size_t i = 0; i < report->n_silos; i++) {
         encode_silo(read, report->silos[i]->incarnation, report->actor_type, false);
     }
@@ -221,6 +238,7 @@ static void encode_quiet_moves(struct read *read, const char *actor_type)
             }
         }
     }
+
     encode_uint(encoder, GET_PROXIES_RESPONSE_FIELD_PROXIES, count);
     for (uint32_t slot = 0; slot < HOME_SLOTS && count > 0; slot++) {
         if (agreeing[slot] == count) {
@@ -240,6 +258,7 @@ static qvt_status get_proxies(struct read *read, const void *message, qvt_error 
     if (proxies_of(read) == NULL) {
         return QVT_OK;
     }
+
     const bool is_complete = proxies_refresh(proxies_of(read));
     for (size_t i = 0; i < request->n_incarnations; i++) {
         encode_silo(read, request->incarnations[i], request->actor_type, true);

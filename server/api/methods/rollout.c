@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
@@ -39,9 +40,13 @@ static void encode_packed(struct encoder *encoder, uint32_t field, const Protobu
 /* The suspicion, or else what stopped the rollout in this step; NULL: nothing speaks against the type. */
 static const comparison_message *find_finding(const rollout_message *rollout, const rollout_type_message *type)
 {
+    if (type->suspicion != NULL) {
+        return type->suspicion;
+    }
+
     const comparison_message *decision = rollout->decision;
     bool is_decided = decision != NULL && strcmp(decision->actor_type, type->actor_type) == 0;
-    return type->suspicion != NULL ? type->suspicion : is_decided ? decision : NULL;
+    return is_decided ? decision : NULL;
 }
 
 static void encode_share(struct encoder *encoder, uint32_t field, uint64_t target, uint64_t current)
@@ -62,13 +67,17 @@ static void encode_calls(struct encoder *encoder, const rollout_message *rollout
         const comparison_message *finding = find_finding(rollout, rollout->actor_types[i]);
         struct comparison shown = type->verdict.step;
         struct rollout_comparison room;
-        shown.verdict = finding != NULL ? (enum comparison_verdict)finding->verdict : shown.verdict;
+        if (finding != NULL) {
+            shown.verdict = (enum comparison_verdict)finding->verdict;
+        }
         comparison_message *message = rollout_comparison_make(&room, rollout->actor_types[i], &shown);
         message->votes = finding != NULL ? finding->votes : NULL;
         encode_packed(encoder, ROLLOUT_PROGRESS_FIELD_COMPARISONS, &message->base);
+
         comparison_join_sides(&sum, &type->calls);
         has_pins |= type->verdict.has_pins;
     }
+
     encode_share(encoder, ROLLOUT_PROGRESS_FIELD_CALLED_BASIS_POINTS,
                  comparison_count(&sum.target) + sum.target.left_out,
                  comparison_count(&sum.current) + sum.current.left_out);
@@ -91,12 +100,17 @@ static void encode_testers(struct read *read, const rollout_message *rollout)
     if (!is_shown || rollout->tester_token[0] == '\0') {
         return;
     }
-    if (has_only_homes || rollout_bars_target((enum proto_rollout_state)rollout->state, rollout->decision != NULL)) {
-        encode_text(encoder, ROLLOUT_PROGRESS_FIELD_NO_TESTERS_REASON,
-                    has_only_homes ? "all actor types of the service have homes"
-                                   : "the target must get no requests during this freeze");
+
+    if (has_only_homes) {
+        encode_text(encoder, ROLLOUT_PROGRESS_FIELD_NO_TESTERS_REASON, "all actor types of the service have homes");
         return;
     }
+    if (rollout_bars_target((enum proto_rollout_state)rollout->state, rollout->decision != NULL)) {
+        encode_text(encoder, ROLLOUT_PROGRESS_FIELD_NO_TESTERS_REASON,
+                    "the target must get no requests during this freeze");
+        return;
+    }
+
     char text[64];
     (void)utf8_format(text, sizeof text, "/?qvt-tester=%s", rollout->tester_token);
     encode_text(encoder, ROLLOUT_PROGRESS_FIELD_TESTER_LINK, text);
@@ -110,10 +124,11 @@ static void encode_progress(struct read *read, const rollout_message *rollout, c
     struct encoder *encoder = &read->encoder;
     size_t offset = encode_begin(encoder);
     rollout_wait_encode(encoder, read->cluster_name, rollout, view);
-    encode_time_us(encoder, ROLLOUT_PROGRESS_FIELD_STEP_LEFT, view->question.left_us > 0 ? view->question.left_us : 0);
+    encode_time_us(encoder, ROLLOUT_PROGRESS_FIELD_STEP_LEFT, longer_of(view->question.left_us, 0));
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS, view->plan.silos);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS_NEEDED, view->plan.needed);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_STALLED, status->is_stalled);
+
     encode_testers(read, rollout);
     encode_calls(encoder, rollout, view->evidence);
     for (size_t i = 0; i < view->evidence->votes.count; i++) {
@@ -127,6 +142,7 @@ static void warn_of_lacked(struct read *read, const rollout_message *rollout, qv
     const struct demand_caller *caller = cut_off_find_caller(finds_demand(read->cluster), actor_type);
     const struct advice versions = {"versions", .arguments = {actor_type}};
     struct encoder *encoder = &read->encoder;
+
     size_t offset = encode_begin(encoder);
     encode_note(
         encoder,
@@ -148,20 +164,22 @@ static qvt_status add_progress(struct read *read, const rollout_message *rollout
     if (result == QVT_OK && status.view.question.lacks_type) {
         warn_of_lacked(read, rollout, status.view.evidence->lacked_type);
     }
+
     rollout_view_deinit(&status.view);
     return result == QVT_NOT_FOUND ? QVT_OK : result;
 }
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
 
-/* Whether the rollout fits the owner, the number and the target that the request names. Beside a number, the name may be that of
- * the service or of any of its types. */
+/* Whether the rollout matches the owner, the number and the target that the request names. If the request has a number,
+ * the name may be that of the service or of any of its types. */
 static bool is_asked_for(const rollout_message *rollout, const get_request *request, struct owner owner)
 {
     const rollout_type_message *named = rollout_find_type(rollout, qvt_slice_text(request->actor_type));
-    const bool fits = owner.name.len == 0 || rollout_has_owner(rollout, owner) ||
-                      rollout_has_owner(rollout, owner_service(owner.name)) || (named != NULL && request->number != 0);
-    return fits && (request->number == 0 || request->number == rollout->number) &&
+    const bool matches_owner = owner.name.len == 0 || rollout_has_owner(rollout, owner) ||
+                               rollout_has_owner(rollout, owner_service(owner.name)) ||
+                               (named != NULL && request->number != 0);
+    return matches_owner && (request->number == 0 || request->number == rollout->number) &&
            (request->version[0] == '\0' || rollout_target_is(rollout, named != NULL ? named : rollout->actor_types[0],
                                                              qvt_slice_text(request->version)));
 }
@@ -181,7 +199,7 @@ static qvt_status refuse_missing(const get_request *request, struct owner owner,
     return owner_refuse_no_rollout(owner, error);
 }
 
-/* The newest rollout that fits everything that the request names. */
+/* The newest rollout that matches everything that the request names. */
 static qvt_status find_rollout(const struct registry *registry, const get_request *request, struct image **out,
                                qvt_error *error)
 {
@@ -189,17 +207,24 @@ static qvt_status find_rollout(const struct registry *registry, const get_reques
     if (request->number == 0 || request->actor_type[0] != '\0') {
         QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
     }
+
     const struct image *numbered = registry_rollout(registry, request->number);
     if (request->number == 0) {
         QVT_TRY(registry_resolve_owner(registry, owner.name, &owner, error));
     }
     QVT_TRY(owner_check_build_name(numbered != NULL ? rollout_owner(image_message(numbered), 0) : owner,
                                    request->version, "version", error));
+
     struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        *out = is_asked_for(image_message(image), request, owner) ? image : *out;
+        if (is_asked_for(image_message(image), request, owner)) {
+            *out = image;
+        }
     }
-    return *out != NULL ? QVT_OK : refuse_missing(request, owner, error);
+    if (*out == NULL) {
+        return refuse_missing(request, owner, error);
+    }
+    return QVT_OK;
 }
 
 static qvt_status get_rollout(struct read *read, const void *message, qvt_error *error)
@@ -207,9 +232,11 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
     const get_request *request = message;
     struct image *image = NULL;
     QVT_TRY(find_rollout(read->registry, request, &image, error));
+
     encode_message(&read->encoder, ANSWER_BODY, image_value(image));
     const struct loads_fields fields = {GET_ROLLOUT_RESPONSE_FIELD_LOADS, GET_ROLLOUT_RESPONSE_FIELD_EFFECT};
     loads_encode(&read->encoder, fields, read->cluster, image_message(image), NULL);
+
     rollout_warn_of_silos(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->cluster, image_message(image));
     struct problems problems = problems_as_warnings(read->cluster, &read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS);
     problems_of_held(&problems, image_message(image), true);
@@ -219,6 +246,7 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
                                    image_message(image));
     }
     rollout_warn_of_note(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry, image_message(image));
+
     if (request->timeline) {
         audit_encode_timeline(read, GET_ROLLOUT_RESPONSE_FIELD_TIMELINE, image);
     }
@@ -231,15 +259,17 @@ static qvt_status list_rollouts(struct read *read, const void *message, qvt_erro
     struct page page;
     uint64_t fingerprint = page_fingerprint(read, request->open_only ? PAGE_OPEN_ROLLOUTS : PAGE_ROLLOUTS);
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint, error));
+
     struct image *image = registry_record_after(read->registry, RECORD_KIND_ROLLOUT, page.after);
     for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
          image = registry_record_after(read->registry, RECORD_KIND_ROLLOUT, image_key(image))) {
         if (request->open_only && !rollout_is_open(rollout_state_of(image))) {
             continue;
         }
+
         size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, ANSWER_BODY, image_value(image));
-        if (!page_takes(&page, offset, image_key(image))) {
+        if (!page_keep_entry(&page, offset, image_key(image))) {
             break;
         }
     }
@@ -277,8 +307,8 @@ API_HANDLER(handle_start_rollout, StartRollout)
                             .unchanged_field = START_ROLLOUT_RESPONSE_FIELD_UNCHANGED));
 }
 
-/* Changes a copy of the rollout as server/propose/rollouts/rollout.c would, as far as the shares depend on it. Returns whether the action would
- * change anything. The action was not refused. */
+/* Changes a copy of the rollout as server/propose/rollouts/rollout.c would, as far as the shares depend on it. Returns
+ * whether the action would change anything. The action was not refused. */
 static bool apply_to_copy(rollout_message *copy, comparison_message *finding, int action, bool is_gradual)
 {
     enum proto_rollout_state state = (enum proto_rollout_state)copy->state;
@@ -288,14 +318,17 @@ static bool apply_to_copy(rollout_message *copy, comparison_message *finding, in
         copy->absolute = !is_gradual;
     } else if (action == ROLLOUT_ACTION_ADVANCE) {
         state = copy->step + 1 == copy->n_steps ? ROLLOUT_STATE_COMPLETED : ROLLOUT_STATE_RUNNING;
-        copy->step += state == ROLLOUT_STATE_RUNNING ? 1 : 0;
+        if (state == ROLLOUT_STATE_RUNNING) {
+            copy->step++;
+        }
     } else if (state == ROLLOUT_STATE_RUNNING || state == ROLLOUT_STATE_PAUSED) {
-        state = (int)copy->on_bad_version == BAD_VERSION_ACTION_ROLL_BACK ? ROLLOUT_STATE_ROLLED_BACK
-                                                                          : ROLLOUT_STATE_FROZEN;
+        const bool rolls_back = (int)copy->on_bad_version == BAD_VERSION_ACTION_ROLL_BACK;
+        state = rolls_back ? ROLLOUT_STATE_ROLLED_BACK : ROLLOUT_STATE_FROZEN;
         copy->decision = finding;
     } else {
         return false;
     }
+
     copy->state = (Quark__Version__V1__RolloutState)state;
     return true;
 }
@@ -303,13 +336,14 @@ static bool apply_to_copy(rollout_message *copy, comparison_message *finding, in
 static void warn_of_second_rollback(struct encoder *encoder, const rollout_message *rollout)
 {
     const struct rollout_words words = rollout_words(rollout, NULL);
+    const char *advice = "";
+    if (rollout_has_service(rollout)) {
+        advice = "; to leave another build, run `qvtctl rollout reject SERVICE BUILD --why TEXT`";
+    }
+
     size_t offset = encode_begin(encoder);
-    encode_note(encoder,
-                buf_printf(encoder->out, "nothing changed, because %s %s was rolled back already%s", words.noun,
-                           words.target,
-                           rollout_has_service(rollout)
-                               ? "; to leave another build, run `qvtctl rollout reject SERVICE BUILD --why TEXT`"
-                               : ""));
+    encode_note(encoder, buf_printf(encoder->out, "nothing changed, because %s %s was rolled back already%s",
+                                    words.noun, words.target, advice));
     encode_end(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, offset);
 }
 
@@ -321,20 +355,26 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     if (image == NULL) {
         return;
     }
+
     const rollout_message *rollout = image_message(image);
     rollout_message after = *rollout;
     comparison_message finding;
     quark__version__v1__comparison__init(&finding);
-    const bool changes =
-        action != asked && apply_to_copy(&after, &finding, action, command->control_rollout->gradually);
+    const bool is_preview = action != asked;
+    bool changes = false;
+    if (is_preview) {
+        changes = apply_to_copy(&after, &finding, action, command->control_rollout->gradually);
+    }
+
     encode_message(encoder, ANSWER_BODY, image_value(image));
     rollout_warn_of_control(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
                             &after, action, command->control_notes->ends_freeze);
-    if (action != asked) {
+    if (is_preview) {
         encode_uint(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_STATE_AFTER, after.state);
         loads_encode(encoder, fields, cluster, rollout, changes ? &after : rollout);
         return;
     }
+
     if (action == ROLLOUT_ACTION_ROLL_BACK && command->control_notes->changes_nothing) {
         warn_of_second_rollback(encoder, rollout);
     }
@@ -352,6 +392,7 @@ API_HANDLER(handle_control_rollout, ControlRollout)
         answer_fail_without_memory(unary);
         return;
     }
+
     *command.control_notes = (struct control_notes){false, false};
     write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_control));
 }

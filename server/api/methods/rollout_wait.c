@@ -22,10 +22,14 @@ static const rollout_type_message *find_flagged(const rollout_message *rollout, 
     return NULL;
 }
 
-/* Returns the first type whose current version cannot read what the target saves. NULL: there is none, or the rollout is one-way. */
+/* Returns the first type whose current version cannot read what the target saves. NULL: there is none, or the rollout
+ * is one-way. */
 static const rollout_type_message *find_unreadable(const rollout_message *rollout, const struct rollout_view *view)
 {
-    return rollout->one_way ? NULL : find_flagged(rollout, view, ROLLOUT_UNREADABLE);
+    if (rollout->one_way) {
+        return NULL;
+    }
+    return find_flagged(rollout, view, ROLLOUT_UNREADABLE);
 }
 
 /* The words for the type that the freeze is about. */
@@ -45,6 +49,7 @@ static void describe_frozen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
     const rollout_type_message *unreadable = find_unreadable(rollout, view);
     const rollout_type_message *lacking = find_flagged(rollout, view, ROLLOUT_LACKS_STATES);
     const struct rollout_words words = find_frozen_words(rollout, view);
+
     char why[ROLLOUT_WAIT_TEXT_MAX / 2] = "";
     if (rollout->reason[0] != '\0') {
         utf8_format(why, sizeof why, ": %s", rollout->reason);
@@ -66,6 +71,7 @@ static void describe_frozen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
         utf8_format(why, sizeof why, ", because %s %s of \"%s\" cannot read the states that %s %s saves", words.noun,
                     words.from, UTF8_SHORT_TEXT(unreadable->actor_type), words.noun, words.target);
     }
+
     utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "an operator: the rollout is frozen%s", why);
 }
 
@@ -80,6 +86,7 @@ static void describe_silos(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
     without_min_ready.min_ready = 0;
     bool is_for_min_ready = rollout_silos_needed(&without_min_ready, basis_points) < plan->needed;
     const uint32_t joining = view->types[plan->type].target.living - view->types[plan->type].target.offered;
+
     utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "silos: \"%s\" has %" PRIu32 " eligible %s at %s %s, and %s needs %" PRIu32,
                 UTF8_SHORT_TEXT(words.owner), plan->silos, plan->silos == 1 ? "silo" : "silos", words.noun,
                 words.target, has_passed ? "the next step" : "this step", plan->needed);
@@ -104,8 +111,11 @@ static void describe_suspicion(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_me
                     view->evidence->votes.tally->finding.text);
         return;
     }
-    int verdict = type->suspicion != NULL ? (int)type->suspicion->verdict
-                                          : (int)view->evidence->types[view->plan.type].verdict.reason.verdict;
+
+    int verdict = (int)view->evidence->types[view->plan.type].verdict.reason.verdict;
+    if (type->suspicion != NULL) {
+        verdict = (int)type->suspicion->verdict;
+    }
     utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh %s: %s of \"%s\" seem to %s at %s %s than before", calls, calls,
                 UTF8_SHORT_TEXT(type->actor_type), finding_kind_of(verdict)->calls_do,
                 rollout_words(rollout, type).noun, rollout_words(rollout, type).target);
@@ -123,12 +133,21 @@ static void describe_unseen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
                 "%s, for at most %" PRId64 " min. Each of these endpoints needs %d at build %s", voters,
                 (VOTES_WAIT_MAX_US + view->question.left_us + 59999999) / 60000000, VOTES_ENOUGH,
                 rollout_words(rollout, NULL).target);
+
     for (size_t i = 0; i < votes->count; i++) {
         if (votes->endpoints[i]->unseen) {
             (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, "%s %s", separator, votes->endpoints[i]->endpoint);
             separator = ",";
         }
     }
+}
+
+static const char *explain_silence(const rollout_message *rollout)
+{
+    if (rollout->proxied) {
+        return "Its requests hang, or no user reaches this build";
+    }
+    return "Its calls hang, or no caller gets this version, or its silos do not report their calls";
 }
 
 void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
@@ -138,6 +157,7 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
     const struct rollout_words words = rollout_words(rollout, rollout->actor_types[view->plan.type]);
     char target[ROLLOUT_WAIT_TEXT_MAX / 2];
     utf8_format(target, sizeof target, "%s %s", words.noun, words.target);
+
     switch (view->plan.waits_for) {
     case ROLLOUT_WAITS_FOR_NOTHING: utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "nothing: it goes on now"); break;
     case ROLLOUT_WAITS_FOR_TIME:
@@ -176,10 +196,7 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
         break;
     case ROLLOUT_WAITS_FOR_ANSWERS:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: \"%s\" is silent at %s, although %s were to be expected. %s",
-                    UTF8_SHORT_TEXT(actor_type), target, calls,
-                    rollout->proxied
-                        ? "Its requests hang, or no user reaches this build"
-                        : "Its calls hang, or no caller gets this version, or its silos do not report their calls");
+                    UTF8_SHORT_TEXT(actor_type), target, calls, explain_silence(rollout));
         break;
     case ROLLOUT_WAITS_FOR_CALLERS:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "callers: %s lacks \"%s\", which was called in the last 10 minutes",
@@ -206,11 +223,12 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
 }
 
 /* Appends the commands that end the wait. `rollout resume` is refused while a rollback would strand actors. */
-static void append_ways_on(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
-                           const struct rollout_view *view)
+static void append_commands(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+                            const struct rollout_view *view)
 {
     const struct rollout_words words = find_frozen_words(rollout, view);
     const qvt_slice owner = qvt_slice_text(words.owner);
+
     if (view->plan.waits_for == ROLLOUT_WAITS_FOR_CALLERS) {
         const struct advice advance = {"rollout advance", .arguments = {owner}};
         advice_append_within(encoder, "; ", &advance, cluster, " completes it all the same");
@@ -261,7 +279,7 @@ void rollout_wait_encode(struct encoder *encoder, const char *cluster, const rol
     size_t offset = encode_begin(encoder);
     rollout_wait_describe(text, rollout, view);
     encode_note(encoder, buf_append_text(encoder->out, text));
-    append_ways_on(encoder, cluster, rollout, view);
+    append_commands(encoder, cluster, rollout, view);
     encode_end(encoder, ROLLOUT_PROGRESS_FIELD_WAITS_FOR, offset);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_WAIT, find_kind(view->plan.waits_for));
 }

@@ -7,7 +7,7 @@
 
 enum { ROLLOUT_WAIT_TEXT_MAX = 1024 };
 
-/* Says it in words that may follow "it waits for". They have no command in them. */
+/* Describes the wait in words that may follow "it waits for". The text has no command in it. */
 void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
                            const struct rollout_view *view);
 

@@ -18,7 +18,8 @@
 #define CALLERS_NAMED 5u
 #define CALLERS_READ 256u
 
-/* An answer about a rollout warns of at most so many of its types, because the types of a build share their troubles. */
+/* An answer about a rollout warns of at most so many of its types, because the types of a build share their
+ * troubles. */
 #define ROLLOUT_TYPES_NAMED 5u
 
 /* A warning names at most so many types that a rollout leaves out. */
@@ -37,10 +38,15 @@ static void warn_of_each(struct encoder *encoder, uint32_t field, const struct r
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         size_t len = encoder->out->len;
         warn(encoder, field, registry, rollout, i, data);
-        if (encoder->out->len > len && ++count > ROLLOUT_TYPES_NAMED) {
+        if (encoder->out->len <= len) {
+            continue;
+        }
+        count++;
+        if (count > ROLLOUT_TYPES_NAMED) {
             encoder->out->len = len;
         }
     }
+
     if (count > ROLLOUT_TYPES_NAMED) {
         WARN(encoder, field, "more actor types with such warnings: %zu", count - ROLLOUT_TYPES_NAMED);
     }
@@ -68,17 +74,19 @@ static bool lets_through(const struct barrier *barrier, const struct semver *ask
     enum proto_empty_reason empty;
     uint32_t order;
     uint32_t chosen;
+
     if (barrier->rules.mode == COMPATIBILITY_MODE_RANGE) {
         if (range_parse(&range, barrier->rules.range, &why) != QVT_OK) {
             return true;
         }
         question.range = &range;
     }
+
     placement_answer(&question, &candidate, 1, &order, &drop, &chosen, &empty);
     return chosen > 0;
 }
 
-static bool follows_policy(const struct demand_question *question)
+static bool uses_policy(const struct demand_question *question)
 {
     return question->mode == COMPATIBILITY_MODE_UNSPECIFIED && question->range.len == 0;
 }
@@ -86,7 +94,7 @@ static bool follows_policy(const struct demand_question *question)
 static bool is_kept_out(const struct barrier *barrier, const struct demand_question *question)
 {
     struct semver asked;
-    return follows_policy(question) && semver_read(&asked, question->version) && !lets_through(barrier, &asked);
+    return uses_policy(question) && semver_read(&asked, question->version) && !lets_through(barrier, &asked);
 }
 
 /* The questions of the last 10 minutes. */
@@ -100,7 +108,7 @@ static bool is_policy_unused(const struct barrier *barrier, const struct demande
 {
     const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
     for (size_t i = 0; i < asked->count; i++) {
-        if (follows_policy(&asked->list[i]->question)) {
+        if (uses_policy(&asked->list[i]->question)) {
             return false;
         }
     }
@@ -114,15 +122,21 @@ static size_t read_callers(const struct barrier *barrier, const struct demanded 
     const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
     size_t count = 0;
     for (size_t i = 0; i < asked->count; i++) {
-        const struct demand_caller *caller =
-            is_kept_out(barrier, &asked->list[i]->question) ? asked->list[i]->callers : NULL;
+        if (!is_kept_out(barrier, &asked->list[i]->question)) {
+            continue;
+        }
+        const struct demand_caller *caller = asked->list[i]->callers;
         for (; caller != NULL && count < CALLERS_READ; caller = caller->next) {
-            uint64_t finds = caller->name.len == 0 ? 0 : demand_finds(caller, demanded->now_us);
+            if (caller->name.len == 0) {
+                continue;
+            }
+            uint64_t finds = demand_finds(caller, demanded->now_us);
             if (finds > 0) {
                 callers[count++] = (struct question_caller){.name = caller->name, .finds = finds};
             }
         }
     }
+
     return question_callers_rank(callers, question_callers_merge(callers, count));
 }
 
@@ -159,6 +173,7 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
         is_policy_unused(&barrier, demanded)) {
         return;
     }
+
     encode_note(
         encoder,
         buf_printf(&text,
@@ -176,8 +191,11 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
 static void warn_of_owner(struct encoder *encoder, uint32_t field, const struct registry *registry,
                           const rollout_message *rollout, size_t index, const void *cluster)
 {
-    const struct image *record =
-        index < rollout_owner_count(rollout) ? registry_owner_record(registry, rollout_owner(rollout, index)) : NULL;
+    if (index >= rollout_owner_count(rollout)) {
+        return;
+    }
+
+    const struct image *record = registry_owner_record(registry, rollout_owner(rollout, index));
     if (record != NULL) {
         struct problems problems = problems_as_warnings(cluster, encoder, field);
         problems_of_lineup(&problems, record);
@@ -197,6 +215,7 @@ static void warn_of_target(struct encoder *encoder, uint32_t field, const struct
     const struct rollout_words words = rollout_words(rollout, type);
     const struct rollout_plan_type silos = ((const struct rollout_view *)view)->types[index];
     (void)registry;
+
     uint32_t needed = rollout_silos_needed(&silos, rollout_basis_points(rollout));
     if (rollout_silos_counted(&silos) < needed) {
         WARN(encoder, field, "%s %s of \"%s\" has %" PRIu32 " of the %" PRIu32 " silos that %g%% of the actors need",
@@ -207,7 +226,7 @@ static void warn_of_target(struct encoder *encoder, uint32_t field, const struct
 
 /* ---- interfaces ---- */
 
-/* False if no living silo tells the contract fingerprint of this version. */
+/* Returns false if no living silo declares the contract fingerprint of this version. */
 static bool find_fingerprint(const struct registry *registry, qvt_slice actor_type, const char *version,
                              uint64_t *fingerprint)
 {
@@ -218,6 +237,7 @@ static bool find_fingerprint(const struct registry *registry, qvt_slice actor_ty
     if (!semver_read(&wanted, qvt_slice_text(version))) {
         return false;
     }
+
     while ((silo = registry_next_build(registry, actor_type, &cursor)) != NULL) {
         if (registry_candidate(registry, silo, actor_type, &offer) != NULL && offer.has_fingerprint &&
             semver_compare(offer.version, &wanted) == 0) {
@@ -235,6 +255,7 @@ static void warn_of_interface(struct encoder *encoder, uint32_t field, const str
     qvt_slice name = qvt_slice_text(type->actor_type);
     uint64_t before, after;
     (void)data;
+
     if (find_fingerprint(registry, name, type->from_version, &before) &&
         find_fingerprint(registry, name, rollout_target(rollout, type), &after) && before != after) {
         WARN(encoder, field,
@@ -279,11 +300,16 @@ static size_t list_others(struct encoder *encoder, const struct registry *regist
     struct silo_view_version offer;
     size_t count = 0;
     while (silo_view_next_version(&versions, &offer)) {
-        if (rollout_find_type(rollout, offer.actor_type) == NULL &&
-            (!is_target || is_left_out(registry, rollout, &offer)) && ++count <= LEFT_OUT_NAMED) {
+        if (rollout_find_type(rollout, offer.actor_type) != NULL ||
+            (is_target && !is_left_out(registry, rollout, &offer))) {
+            continue;
+        }
+        count++;
+        if (count <= LEFT_OUT_NAMED) {
             encode_note(encoder, buf_printf(names, "%s\"%s\"", count == 1 ? "" : ", ", UTF8_SHORT(offer.actor_type)));
         }
     }
+
     if (count > LEFT_OUT_NAMED) {
         encode_note(encoder, buf_printf(names, " and %zu more", count - LEFT_OUT_NAMED));
     }
@@ -304,6 +330,7 @@ static bool warn_of_left_out(struct encoder *encoder, uint32_t field, const stru
             count = list_others(encoder, registry, rollout, silo, &names);
         }
     }
+
     if (count > 0) {
         WARN(
             encoder, field,
@@ -311,11 +338,12 @@ static bool warn_of_left_out(struct encoder *encoder, uint32_t field, const stru
             "judges them nor rolls them back; --whole-build takes them along",
             rollout->target_version, (int)names.len, (const char *)names.data);
     }
+
     buf_deinit(&names);
     return has_silos;
 }
 
-/* Before the first silo of the target has registered, only the silos of before tell what else the build may have. */
+/* Until the first silo of the target has registered, only the old silos show which other types the build may have. */
 static void warn_of_companions(struct encoder *encoder, uint32_t field, const struct registry *registry,
                                const rollout_message *rollout)
 {
@@ -326,6 +354,7 @@ static void warn_of_companions(struct encoder *encoder, uint32_t field, const st
     while (count == 0 && (silo = registry_next_build(registry, qvt_slice_text(actor_type), &cursor)) != NULL) {
         count = list_others(encoder, registry, rollout, silo, &names);
     }
+
     if (count > 0) {
         WARN(encoder, field,
              "the silos of \"%s\" also have %.*s. The rollout leaves these types out, so it does not judge new "
@@ -349,18 +378,21 @@ static void warn_of_type_start(struct encoder *encoder, uint32_t field, const st
 {
     const type_message *type = rollout->actor_types[index];
     warn_of_policy(encoder, field, registry, demanded, rollout, type);
+
     if (rollout_lacks_control(rollout, type)) {
         WARN(encoder, field,
              "the calls of \"%s\" cannot be compared: a single step of 100%% leaves version %s no calls, and it "
              "has reported fewer than %u in the last 10 minutes",
              UTF8_SHORT_TEXT(type->actor_type), type->from_version, COMPARISON_CALLS_MIN);
     }
+
     if (!rollout_type_is_new(type) && !is_offered(registry, type)) {
         WARN(encoder, field,
              "no silo offers version %s of \"%s\", so its actors go to other versions, and a rollback has nowhere "
              "to go",
              type->from_version, UTF8_SHORT_TEXT(type->actor_type));
     }
+
     if (registry_candidate_count(registry, qvt_slice_text(type->actor_type)) == 0 && rollout_type_is_new(type)) {
         WARN(encoder, field,
              "no silo has the actor type \"%s\", so it counts as new. The rollout waits for a silo with it",
@@ -396,15 +428,21 @@ void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct
     if (rollout == NULL || !rollout_is_open((enum proto_rollout_state)rollout->state)) {
         return;
     }
+
     if (asks_for_more(asked, rollout)) {
         WARN(encoder, field,
              "rollout %" PRIu64 " is open already and keeps its own steps and options; to change them, roll it back "
              "and start again",
              rollout->number);
     }
-    if (!rollout->whole_build && !warn_of_left_out(encoder, field, registry, rollout)) {
-        warn_of_companions(encoder, field, registry, rollout);
+
+    if (!rollout->whole_build) {
+        bool target_has_silos = warn_of_left_out(encoder, field, registry, rollout);
+        if (!target_has_silos) {
+            warn_of_companions(encoder, field, registry, rollout);
+        }
     }
+
     warn_of_each(encoder, field, registry, rollout, warn_of_type_start, &demanded);
     rollout_warn_of_interfaces(encoder, field, registry, rollout);
 }
@@ -417,10 +455,12 @@ void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const stru
              rollout_words(rollout, rollout->actor_types[0]).noun,
              rollout_words(rollout, rollout->actor_types[0]).target);
     }
+
     if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_APPROVE &&
         !rollout->steps[rollout->step]->approval) {
         WARN(encoder, field, "nothing changed, because the step that needed an approval has ended already");
     }
+
     if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE &&
         rollout_is_open((enum proto_rollout_state)rollout->state)) {
         struct rollout_view view;
@@ -430,6 +470,7 @@ void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const stru
         }
         rollout_view_deinit(&view);
     }
+
     if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK && !rollout->whole_build) {
         (void)warn_of_left_out(encoder, field, registry, rollout);
     }

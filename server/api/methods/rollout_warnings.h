@@ -21,8 +21,8 @@ void rollout_warn_of_note(struct encoder *encoder, uint32_t field, const struct 
                           const rollout_message *rollout);
 
 /* Warns if the previous version has no silos, if calls cannot be compared, if an interface changes, and if a policy
- * keeps callers of the previous version from the target. Names the types that the rollout leaves out. asked: that of
- * the request. rollout NULL: no type needs one. */
+ * keeps callers of the previous version from the target. Names the types that the rollout leaves out. `asked` is the
+ * rollout of the request. `rollout` is NULL if no type needs one. */
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
                            struct demand *demand, const rollout_message *asked, const rollout_message *rollout);
 

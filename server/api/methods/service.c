@@ -1,4 +1,5 @@
-/* The methods about services. ListServices fails for a bad name or page token. server/propose makes all refusals of writes. */
+/* The methods about services. ListServices fails for a bad name or page token. server/propose makes all refusals of
+ * writes. */
 #include "base/check.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/rollouts/service.h"
@@ -20,18 +21,27 @@ static qvt_status list_services(struct read *read, const void *message, qvt_erro
     if (read->cluster == NULL) {
         return QVT_OK;
     }
+
     struct problems problems =
         problems_as_warnings(read->cluster, &read->encoder, LIST_SERVICES_RESPONSE_FIELD_WARNINGS);
-    const struct registry_service *service =
-        only.len > 0 ? registry_service(read->registry, only) : registry_service_after(read->registry, page.after);
-    for (; service != NULL; service = only.len > 0 ? NULL : registry_service_after(read->registry, service->name)) {
+    const struct registry_service *service;
+    if (only.len > 0) {
+        service = registry_service(read->registry, only);
+    } else {
+        service = registry_service_after(read->registry, page.after);
+    }
+    for (; service != NULL; service = registry_service_after(read->registry, service->name)) {
         size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, ANSWER_BODY, image_value(service->image));
-        if (!page_takes(&page, offset, service->name)) {
+        if (!page_keep_entry(&page, offset, service->name)) {
             break;
         }
         problems_of_lineup(&problems, service->image);
+        if (only.len > 0) {
+            break;
+        }
     }
+
     problems_of_format(&problems);
     return QVT_OK;
 }
@@ -53,6 +63,7 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     if (service == NULL) {
         return;
     }
+
     const struct image *open = registry_rollout(registry, service->message->rollout);
     encode_message(encoder, ANSWER_BODY, image_value(service->image));
     problems_of_lineup(&problems, service->image);

@@ -1,8 +1,16 @@
-/* The methods about silos: get, list, register, update, unregister, and CheckSiloReady.
+/* The methods about silos: register, update, unregister, get and list.
  *
- * A read sends the stored record, and adds what changes with heartbeats. ListSilos filters the silos in the order of
- * their ids. If there are many, it goes on in later turns. CheckSiloReady is a write until the silo was ready once,
- * and a read from then on.
+ * The handler of a write wraps its request in a command, and passes it to write_serve. The next hops are:
+ * 1. server/api/write.c submits the command to the replica of its cluster.
+ * 2. server/replica/commit.c lets server/propose validate the command and make a change of it. That is propose_register
+ *    in server/propose/register.c, or propose_update or propose_unregister in server/propose/silo.c.
+ * 3. The replica appends the change to the store and applies it to the mirror (server/mirror/apply.c). From then on,
+ *    reads and finds (server/api/find/find.c) see the change.
+ * 4. server/api/write.c answers with the silo's record.
+ *
+ * A handler that reads calls read_serve (server/api/read.c), which calls back with the cluster's mirror. The answer has
+ * the stored record, and the fields that change with heartbeats. ListSilos filters the silos in the order of their ids.
+ * If there are many, it continues in later turns.
  *
  * A read fails for a bad id, filter or page token, and GetSilo for an unknown silo. server/propose decides whether a
  * write is refused. */
@@ -16,10 +24,58 @@
 #include "rules/range.h"
 #include "server/mirror/rollouts/claim.h"
 #include "server/mirror/many.h"
-#include "server/mirror/rollouts/ready.h"
 #include "server/api/handlers.h"
 #include "server/api/page.h"
 #include "server/api/write.h"
+
+/* ---- writes ---- */
+
+/* A silo whose incarnation is refused cannot register, so its operators look for the reason in the log. */
+static void log_refused_incarnation(const struct api *api, const struct command *command, const qvt_error *error)
+{
+    const Quark__Version__V1__RegisterSiloRequest *request = command->register_silo;
+    if (strcmp(error->field, "held.incarnation") == 0) {
+        log_write(api->options.log, LOG_WARN, "incarnation refused",
+                  log_text("cluster", request->cluster[0] == '\0' ? "default" : request->cluster),
+                  log_text("silo_id", request->silo->silo_id), log_text("why", error->message));
+    }
+}
+
+/* Encodes the silo's record. A silo of a service also gets its claim: what was decided about the service's builds. */
+static void encode_registered(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
+                              const struct image *record)
+{
+    if (record == NULL) {
+        return;
+    }
+
+    encode_message(encoder, ANSWER_BODY, image_value(record));
+    if (command->register_silo->silo->service[0] != '\0') {
+        const struct registry *registry = replica_registry(cluster->replica);
+        registry_encode_claim(registry, registry_silo(registry, image_key(record)), encoder,
+                              REGISTER_SILO_RESPONSE_FIELD_CLAIM);
+    }
+}
+
+API_HANDLER(handle_register_silo, RegisterSilo)
+{
+    const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
+    write_serve(
+        self, unary,
+        &WRITE_PLAN(request, .command = command, .answer = encode_registered, .on_refused = log_refused_incarnation));
+}
+
+API_HANDLER(handle_update_silo, UpdateSilo)
+{
+    const struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
+
+API_HANDLER(handle_unregister_silo, UnregisterSilo)
+{
+    const struct command command = {.kind = COMMAND_UNREGISTER_SILO, .unregister_silo = request};
+    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
+}
 
 /* ---- reads ---- */
 
@@ -38,10 +94,12 @@ static qvt_status get_silo(struct read *read, const void *message, qvt_error *er
     const Quark__Version__V1__GetSiloRequest *request = message;
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(validate_silo_id(silo_id, "silo_id", error));
+
     const struct registry_silo *silo = registry_silo(read->registry, silo_id);
     if (silo == NULL) {
         return incarnation_refuse_unknown(silo_id, error);
     }
+
     encode_silo(read, silo);
     return QVT_OK;
 }
@@ -51,7 +109,7 @@ struct silo_filter {
     const Quark__Version__V1__ListSilosRequest *request;
     struct range range;
     bool has_range;
-    unsigned statuses; /* a bit a status; 0: all */
+    unsigned statuses; /* one bit for each wanted status; 0: all */
 };
 
 static qvt_status read_statuses(struct silo_filter *filter, qvt_error *error)
@@ -86,11 +144,13 @@ static qvt_status read_filter(struct silo_filter *filter, const Quark__Version__
     filter->request = request;
     filter->statuses = 0;
     filter->has_range = request->version_range[0] != '\0';
+
     QVT_TRY(read_statuses(filter, error));
     QVT_TRY(check_labels(request, error));
     if (request->actor_type[0] != '\0') {
         QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
     }
+
     if (filter->has_range && request->actor_type[0] == '\0') {
         return qvt_error_field(error, "actor_type", "version_range needs actor_type, which is missing");
     }
@@ -109,7 +169,8 @@ static bool matches_type(const struct silo_filter *filter, const struct registry
                                    (!filter->has_range || range_contains(&filter->range, &version)));
 }
 
-static bool matches(const struct silo_filter *filter, const struct registry *registry, const struct registry_silo *silo)
+static bool matches_filter(const struct silo_filter *filter, const struct registry *registry,
+                           const struct registry_silo *silo)
 {
     const Quark__Version__V1__ListSilosRequest *request = filter->request;
     if (filter->statuses != 0 && (filter->statuses >> silo->status & 1u) == 0) {
@@ -118,6 +179,7 @@ static bool matches(const struct silo_filter *filter, const struct registry *reg
     if (request->zone_id[0] != '\0' && !qvt_slice_equal(silo->zone_id, qvt_slice_text(request->zone_id))) {
         return false;
     }
+
     for (size_t i = 0; i < request->n_labels; i++) {
         if (!registry_silo_has_label(silo, qvt_slice_text(request->labels[i]))) {
             return false;
@@ -126,23 +188,23 @@ static bool matches(const struct silo_filter *filter, const struct registry *reg
     return matches_type(filter, registry, silo);
 }
 
-static uint64_t mix(uint64_t hash, const char *text)
+static uint64_t hash_text(uint64_t hash, const char *text)
 {
     return XXH3_64bits_withSeed(text, strlen(text), hash);
 }
 
-static uint64_t fingerprint(const struct read *read, const struct silo_filter *filter)
+static uint64_t fingerprint_filter(const struct read *read, const struct silo_filter *filter)
 {
     const Quark__Version__V1__ListSilosRequest *request = filter->request;
     uint64_t hash = page_fingerprint(read, filter->statuses);
-    hash = mix(mix(mix(hash, request->actor_type), request->version_range), request->zone_id);
+    hash = hash_text(hash_text(hash_text(hash, request->actor_type), request->version_range), request->zone_id);
     for (size_t i = 0; i < request->n_labels; i++) {
-        hash = mix(hash, request->labels[i]);
+        hash = hash_text(hash, request->labels[i]);
     }
     return hash;
 }
 
-/* A list that has looked at many silos, and goes on in later turns. */
+/* A list that has looked at many silos, and continues in later turns. */
 struct listing {
     struct read_rest rest;
     struct silo_filter filter;
@@ -152,20 +214,21 @@ struct listing {
     size_t next;
 };
 
-/* False: the page is full. */
+/* Adds the silo to the page if it matches the filter. Returns false if the page is full. */
 static bool list_silo(struct read *read, const struct silo_filter *filter, struct page *page,
                       const struct registry_silo *silo)
 {
-    if (!matches(filter, read->registry, silo)) {
+    if (!matches_filter(filter, read->registry, silo)) {
         return true;
     }
+
     size_t offset = encode_begin(&read->encoder);
     encode_silo(read, silo);
-    return page_takes(page, offset, silo->id);
+    return page_keep_entry(page, offset, silo->id);
 }
 
-/* Whether other requests are due, after a turn has looked at so many silos and has encoded from `offset` on. Silos with
- * many actor types end a turn by their bytes. */
+/* Whether the list must yield to other requests. This turn has looked at `silos` silos, and has encoded from `offset`
+ * on. The bytes count too, because a silo may have many actor types. */
 static bool is_turn_over(const struct read *read, uint32_t silos, size_t offset)
 {
     enum { BYTES_A_TURN = 512 * 1024 };
@@ -177,10 +240,14 @@ static qvt_status list_some(struct read_rest *rest, struct read *read, bool *is_
     struct listing *listing = (struct listing *)rest;
     (void)error;
     listing->page.encoder = &read->encoder;
+
     const size_t offset = read->encoder.out->len;
     for (uint32_t i = 0; !*is_done && !is_turn_over(read, i, offset); i++) {
-        *is_done = listing->next == listing->count ||
-                   !list_silo(read, &listing->filter, &listing->page, listing->silos[listing->next++]);
+        if (listing->next == listing->count) {
+            *is_done = true;
+        } else {
+            *is_done = !list_silo(read, &listing->filter, &listing->page, listing->silos[listing->next++]);
+        }
     }
     return QVT_OK;
 }
@@ -192,22 +259,24 @@ static void free_listing(struct read_rest *rest)
     free(listing);
 }
 
-/* Goes on with the list in later turns. It copies page->after, which may lie in a buffer of the API that the
+/* Continues the list in later turns. It copies page->after, which may lie in a buffer of the API that the
  * next list overwrites. */
-static qvt_status list_on(struct read *read, const struct silo_filter *filter, const struct page *page, qvt_slice after,
-                          qvt_error *error)
+static qvt_status continue_listing(struct read *read, const struct silo_filter *filter, const struct page *page,
+                                   qvt_slice after, qvt_error *error)
 {
     struct listing *listing = calloc(1, sizeof(*listing) + page->after.len);
     if (listing == NULL || registry_all_silos(read->registry, after, &listing->silos, &listing->count) != QVT_OK) {
         free(listing);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
     }
+
     listing->rest = (struct read_rest){list_some, free_listing};
     listing->filter = *filter;
     listing->page = *page;
     if (page->after.len > 0) {
         listing->page.after = qvt_slice_make(memcpy(listing + 1, page->after.data, page->after.len), page->after.len);
     }
+
     return read_in_turns(read, &listing->rest, error);
 }
 
@@ -217,14 +286,15 @@ static qvt_status list_silos(struct read *read, const void *message, qvt_error *
     struct silo_filter filter;
     struct page page;
     QVT_TRY(read_filter(&filter, request, error));
-    QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint(read, &filter), error));
+    QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint_filter(read, &filter), error));
+
     const struct registry_silo *silo = registry_silo_after(read->registry, page.after);
     for (uint32_t i = 0; silo != NULL; silo = registry_silo_next(silo)) {
         if (!list_silo(read, &filter, &page, silo)) {
             return QVT_OK;
         }
         if (is_turn_over(read, ++i, 0)) {
-            return list_on(read, &filter, &page, silo->id, error);
+            return continue_listing(read, &filter, &page, silo->id, error);
         }
     }
     return QVT_OK;
@@ -238,82 +308,4 @@ API_HANDLER(handle_get_silo, GetSilo)
 API_HANDLER(handle_list_silos, ListSilos)
 {
     read_serve(self, unary, &READ_PLAN(request, list_silos));
-}
-
-/* ---- writes ---- */
-
-/* A silo whose incarnation is refused cannot register, so its operators look for the reason in the log. */
-static void log_refused_incarnation(const struct api *api, const struct command *command, const qvt_error *error)
-{
-    const Quark__Version__V1__RegisterSiloRequest *request = command->register_silo;
-    if (strcmp(error->field, "held.incarnation") == 0) {
-        log_write(api->options.log, LOG_WARN, "incarnation refused",
-                  log_text("cluster", request->cluster[0] == '\0' ? "default" : request->cluster),
-                  log_text("silo_id", request->silo->silo_id), log_text("why", error->message));
-    }
-}
-
-static void encode_registered(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
-                              const struct image *record)
-{
-    if (record != NULL) {
-        encode_message(encoder, ANSWER_BODY, image_value(record));
-    }
-    if (record != NULL && command->register_silo->silo->service[0] != '\0') {
-        const struct registry *registry = replica_registry(cluster->replica);
-        registry_encode_claim(registry, registry_silo(registry, image_key(record)), encoder,
-                              REGISTER_SILO_RESPONSE_FIELD_CLAIM);
-    }
-}
-
-API_HANDLER(handle_register_silo, RegisterSilo)
-{
-    const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
-    write_serve(
-        self, unary,
-        &WRITE_PLAN(request, .command = command, .answer = encode_registered, .on_refused = log_refused_incarnation));
-}
-
-API_HANDLER(handle_update_silo, UpdateSilo)
-{
-    const struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = request};
-    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
-}
-
-API_HANDLER(handle_unregister_silo, UnregisterSilo)
-{
-    const struct command command = {.kind = COMMAND_UNREGISTER_SILO, .unregister_silo = request};
-    write_serve(self, unary, &WRITE_PLAN(request, .command = command));
-}
-
-/* ---- readiness ---- */
-
-static qvt_status check_ready_before(struct read *read, const void *message, qvt_error *error)
-{
-    const Quark__Version__V1__CheckSiloReadyRequest *request = message;
-    const struct registry_silo *silo = registry_silo(read->registry, qvt_slice_text(request->silo_id));
-    const struct rollout_witness *witness =
-        read->cluster == NULL ? NULL : &controller_rollouts(read->cluster->controller)->witness;
-    struct ready_admission admission;
-    return silo == NULL ? QVT_OK : registry_check_ready(read->registry, silo, witness, &admission, error);
-}
-
-/* If a silo was ready before, the mirror alone can answer. So its probes also succeed while the store is out of
- * reach. */
-static bool was_ready(const struct api *api, const Quark__Version__V1__CheckSiloReadyRequest *request)
-{
-    const struct registry_silo *silo = cluster_peek_silo(api, request->cluster, request->silo_id);
-    return silo != NULL && registry_silo_was_ready(silo);
-}
-
-API_HANDLER(handle_check_silo_ready, CheckSiloReady)
-{
-    if (was_ready(self, request)) {
-        read_serve(self, unary,
-                   &(struct read_plan){.cluster = request->cluster, .request = request, .answer = check_ready_before});
-    } else {
-        const struct command command = {.kind = COMMAND_NOTE_READY, .note_ready = request};
-        write_serve(self, unary,
-                    &(struct write_plan){.cluster = request->cluster, .request_id = "", .command = command});
-    }
 }

@@ -39,14 +39,14 @@ static bool silo_reasons_concern(const struct registry_silo *silo)
     return drains || silo->operator_scheduling != SCHEDULING_UNSPECIFIED;
 }
 
-static bool is_of(const void *item, const void *key)
+static bool is_reason_of(const void *item, const void *key)
 {
     return qvt_slice_equal(((const struct reason *)item)->silo->id, *(const qvt_slice *)key);
 }
 
 static struct reason *find_reason(const struct table *reasons, qvt_slice silo_id)
 {
-    return table_find(reasons, table_hash(silo_id, 0), is_of, &silo_id);
+    return table_find(reasons, table_hash(silo_id, 0), is_reason_of, &silo_id);
 }
 
 /* Asks for the reason of the silo, which must stay in memory as long as the table. NO_MEMORY. */
@@ -57,18 +57,19 @@ static qvt_status silo_reasons_add(struct table *reasons, const struct registry_
     if (reason == NULL) {
         return QVT_NO_MEMORY;
     }
+
     *reason = (struct reason){silo, NULL};
     table_add(reasons, table_hash(silo->id, 0), reason);
     return QVT_OK;
 }
 
 /* Whether an operator made the change. Registrations and changes of the tracker itself keep what operators set. */
-static bool is_operators(const struct change *change)
+static bool is_by_operator(const struct change *change)
 {
     return change->event == CHANGE_EVENT_SILO_UPDATED || change->event == CHANGE_EVENT_SNAPSHOT_RESTORED;
 }
 
-static qvt_status note_put(struct table *reasons, struct change *change, struct image *image)
+static qvt_status update_reason(struct table *reasons, struct change *change, struct image *image)
 {
     struct reason *reason = find_reason(reasons, image_key(image));
     if (reason == NULL) {
@@ -78,11 +79,12 @@ static qvt_status note_put(struct table *reasons, struct change *change, struct 
     if (then == NULL) {
         return QVT_DATA_LOSS;
     }
+
     if (then->scheduling != reason->silo->scheduling ||
         then->operator_scheduling != reason->silo->operator_scheduling) {
         change_unref(reason->change);
         reason->change = NULL;
-    } else if (reason->change == NULL && is_operators(change)) {
+    } else if (reason->change == NULL && is_by_operator(change)) {
         reason->change = change_ref(change);
     }
     return QVT_OK;
@@ -91,12 +93,15 @@ static qvt_status note_put(struct table *reasons, struct change *change, struct 
 /* Reads the history once, up to the change with the revision `last`. DATA_LOSS. */
 static qvt_status silo_reasons_read(struct table *reasons, const struct registry *registry, uint64_t last)
 {
-    uint64_t revision = reasons->count == 0 ? last + 1 : registry_history_first(registry);
-    for (; revision <= last; revision++) {
+    if (reasons->count == 0) {
+        return QVT_OK;
+    }
+
+    for (uint64_t revision = registry_history_first(registry); revision <= last; revision++) {
         struct change *change = registry_change(registry, revision);
         for (size_t i = 0; change != NULL && i < change->put_count; i++) {
             if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
-                QVT_TRY(note_put(reasons, change, change->puts[i]));
+                QVT_TRY(update_reason(reasons, change, change->puts[i]));
             }
         }
     }
@@ -123,6 +128,7 @@ static void encode_silo(struct encoder *encoder, const struct registry_silo *sil
 {
     encode_uint(encoder, RECORD_FIELD_KIND, RECORD_KIND_SILO);
     encode_bytes(encoder, RECORD_FIELD_KEY, silo->id);
+
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, SILO_INFO_FIELD_SILO_ID, silo->id);
     encode_uint(encoder, SILO_INFO_FIELD_INCARNATION, silo->incarnation);
@@ -132,11 +138,13 @@ static void encode_silo(struct encoder *encoder, const struct registry_silo *sil
     encode_end(encoder, RECORD_FIELD_SILO, offset);
 }
 
-/* Leaves out the fields of an open rollout and of an overflow, because they are true only for the silos that run now. */
+/* Leaves out the fields of an open rollout and of an overflow, because they are true only for the silos that run
+ * now. */
 static void encode_type(struct encoder *encoder, const struct image *image)
 {
     encode_uint(encoder, RECORD_FIELD_KIND, RECORD_KIND_ACTOR_TYPE);
     encode_bytes(encoder, RECORD_FIELD_KEY, image_key(image));
+
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, ACTOR_TYPE_STATE_FIELD_ACTOR_TYPE, image_key(image));
     encode_text(encoder, ACTOR_TYPE_STATE_FIELD_CURRENT_VERSION, type_state_current(image_message(image)));
@@ -150,7 +158,7 @@ static void encode_type(struct encoder *encoder, const struct image *image)
 /* A snapshot keeps all fields of a service from this number on. */
 enum { ALWAYS_COPIED_FROM = 64 };
 
-/* Has only what lasts longer than the silos and the open rollout. */
+/* Encodes only what lasts longer than the silos and the open rollout. */
 static void encode_service(struct encoder *encoder, const struct registry *registry, const struct image *image)
 {
     const service_message *service = image_message(image);
@@ -158,6 +166,7 @@ static void encode_service(struct encoder *encoder, const struct registry *regis
     struct wire_field field;
     encode_uint(encoder, RECORD_FIELD_KIND, RECORD_KIND_SERVICE);
     encode_bytes(encoder, RECORD_FIELD_KEY, image_key(image));
+
     size_t offset = encode_begin(encoder);
     for (qvt_slice all = rest; wire_next(&all, &field);) {
         if (field.number == SERVICE_FIELD_NAME || field.number == SERVICE_FIELD_TEAM ||
@@ -165,6 +174,7 @@ static void encode_service(struct encoder *encoder, const struct registry *regis
             encode_raw(encoder, field.raw);
         }
     }
+
     for (size_t i = 0; wire_next(&rest, &field);) {
         if (field.number == SERVICE_FIELD_BUILDS) {
             size_t build = encode_begin(encoder);
@@ -178,7 +188,7 @@ static void encode_service(struct encoder *encoder, const struct registry *regis
     encode_end(encoder, RECORD_FIELD_SERVICE, offset);
 }
 
-/* change: the last one of the record; NULL: it is not known. */
+/* `change` is the last change of the record, or NULL if that is not known. */
 static void end_item(struct encoder *encoder, size_t offset, const struct change *change)
 {
     if (change != NULL) {
@@ -213,6 +223,7 @@ static void encode_item(struct encoder *encoder, const struct registry *registry
         encode_note(encoder, change_encode_record(image, encoder->out));
     }
     encode_end(encoder, SNAPSHOT_RECORD_FIELD_RECORD, offset);
+
     encode_time_us(encoder, SNAPSHOT_RECORD_FIELD_TIME, image_origin(image).time_us);
     end_item(encoder, item, registry_change(registry, image_origin(image).revision));
 }
@@ -223,6 +234,7 @@ static void encode_others(struct encoder *encoder, const struct registry *regist
 {
     static const uint32_t KINDS[] = {RECORD_KIND_POLICY, RECORD_KIND_SETTING, RECORD_KIND_ACTOR_TYPE,
                                      RECORD_KIND_SERVICE};
+
     for (size_t i = 0; i < sizeof KINDS / sizeof KINDS[0]; i++) {
         const struct image *image = registry_first_of_kind(registry, KINDS[i]);
         for (; image != NULL; image = registry_next_of_kind(registry, image)) {
@@ -271,7 +283,7 @@ static qvt_status begin_encoding(struct snapshot *snapshot, const struct registr
     return silo_reasons_read(&snapshot->reasons, registry, snapshot->revision);
 }
 
-static qvt_status take_silo(struct snapshot *snapshot, struct encoder *encoder)
+static qvt_status process_silo(struct snapshot *snapshot, struct encoder *encoder)
 {
     const struct registry_silo *silo = snapshot->silos[snapshot->next++];
     if (snapshot->is_encoding) {
@@ -288,11 +300,14 @@ static bool is_complete(const struct snapshot *snapshot)
     return snapshot->is_encoding && snapshot->next == snapshot->count;
 }
 
-static qvt_status take_silos(struct snapshot *snapshot, struct read *read)
+static qvt_status process_silos(struct snapshot *snapshot, struct read *read)
 {
     for (uint32_t i = 0; i < read->api->silos_a_turn && !is_complete(snapshot); i++) {
-        bool is_left = snapshot->next < snapshot->count;
-        QVT_TRY(is_left ? take_silo(snapshot, &read->encoder) : begin_encoding(snapshot, read->registry));
+        if (snapshot->next < snapshot->count) {
+            QVT_TRY(process_silo(snapshot, &read->encoder));
+        } else {
+            QVT_TRY(begin_encoding(snapshot, read->registry));
+        }
     }
     return QVT_OK;
 }
@@ -300,14 +315,16 @@ static qvt_status take_silos(struct snapshot *snapshot, struct read *read)
 static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
 {
     struct snapshot *snapshot = (struct snapshot *)rest;
-    qvt_status status = take_silos(snapshot, read);
+    qvt_status status = process_silos(snapshot, read);
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "the snapshot cannot be made: %s", qvt_status_text(status));
     }
+
     *is_done = is_complete(snapshot);
     if (!*is_done) {
         return QVT_OK;
     }
+
     encode_raw(&read->encoder, buf_slice(&snapshot->others));
     encode_end(&read->encoder, GET_SNAPSHOT_RESPONSE_FIELD_SNAPSHOT, snapshot->offset);
     return check_size(read, error);
@@ -339,13 +356,16 @@ static qvt_status get_snapshot(struct read *read, const void *message, qvt_error
         free(snapshot);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the snapshot");
     }
+
     snapshot->rest = (struct read_rest){encode_some, free_snapshot};
     snapshot->revision = registry_head(read->registry)->revision;
     snapshot->offset = encode_begin(&read->encoder);
     encode_head(read);
+
     struct encoder others = {.out = &snapshot->others};
     encode_others(&others, read->registry);
     encode_note(&read->encoder, others.status);
+
     return read_in_turns(read, &snapshot->rest, error);
 }
 

@@ -1,7 +1,7 @@
 /* CheckStop, and the parts of the stop check that DrainSilo uses too.
  *
  * The tracker first asks the other trackers for the callers that they know. It then reads the request into a plan,
- * lets server/control/stop_check judge the plan, and encodes the rows.
+ * lets server/control/drains/stop_check.c judge the plan, and encodes the rows.
  *
  * If the other trackers cannot be asked, SAFE becomes DEGRADED, with a warning. The call fails for an unknown silo
  * or a malformed plan, without memory, and if the tracker stops while it waits. */
@@ -29,12 +29,13 @@ struct waiting_request {
     stop_go_on go_on;
 };
 
-static void on_heard(void *data, qvt_status status)
+static void on_others_answered(void *data, qvt_status status)
 {
     const struct waiting_request *waiting = data;
     struct api *api = waiting->cluster->api;
     qvt_error error;
     waiting->cluster->reading--;
+
     if (api->on_closed != NULL) {
         (void)api_refuse_stopping(&error);
         answer_fail(waiting->unary, &error);
@@ -57,6 +58,7 @@ void stop_ask_others(struct api *api, qvt_rpc_unary *unary, const char *cluster_
         go_on(api, unary, request, true);
         return;
     }
+
     struct waiting_request *waiting = qvt_rpc_unary_alloc(unary, sizeof *waiting);
     if (waiting == NULL) {
         answer_fail_without_memory(unary);
@@ -64,7 +66,7 @@ void stop_ask_others(struct api *api, qvt_rpc_unary *unary, const char *cluster_
     }
     *waiting = (struct waiting_request){cluster, unary, request, go_on};
     cluster->reading++;
-    exchange_ask(&finds_demand(cluster)->exchange, on_heard, waiting);
+    exchange_ask(&finds_demand(cluster)->exchange, on_others_answered, waiting);
 }
 
 /* ---- the check, and its parts in answers ---- */
@@ -77,8 +79,12 @@ qvt_status stop_judge(struct stop_check *out, const struct cluster *cluster, str
     struct demand *demand = finds_demand(cluster);
     plan->wall_us = demand_now_us(demand);
     plan->demand = demand;
+
     qvt_status status = stop_check(out, plan);
-    return status == QVT_OK ? status : qvt_error_set(error, status, NULL, "out of memory for the stop check");
+    if (status != QVT_OK) {
+        return qvt_error_set(error, status, NULL, "out of memory for the stop check");
+    }
+    return QVT_OK;
 }
 
 void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct question_caller *caller)
@@ -124,6 +130,7 @@ static void encode_row(struct encoder *encoder, const struct stop_check *check, 
     for (size_t i = 0; i < row->caller_count; i++) {
         stop_encode_caller(encoder, STOP_CHECK_ROW_FIELD_CALLERS, &check->callers[row->first_caller + i]);
     }
+
     encode_uint(encoder, STOP_CHECK_ROW_FIELD_SILOS_BEFORE, row->silos_before);
     encode_uint(encoder, STOP_CHECK_ROW_FIELD_SILOS_LEFT, row->silos_left);
     encode_uint(encoder, STOP_CHECK_ROW_FIELD_ASSUMED, row->assumed);
@@ -134,7 +141,7 @@ static void encode_row(struct encoder *encoder, const struct stop_check *check, 
     }
 }
 
-/* Clients take answers of a limited size. The worst rows come first. */
+/* Clients accept answers of a limited size. The worst rows come first. */
 static size_t count_rows_shown(const struct stop_check *check)
 {
     size_t shown = 0;
@@ -166,6 +173,7 @@ void stop_encode_warnings(struct encoder *encoder, uint32_t field, const struct 
         encode_note(encoder, buf_printf(encoder->out, "%zu more rows are left out; none of them is worse", left_out));
         encode_end(encoder, field, offset);
     }
+
     for (size_t i = 0; i < check->rolled_back_count; i++) {
         size_t offset = encode_begin(encoder);
         encode_note(
@@ -181,7 +189,8 @@ typedef Quark__Version__V1__CheckStopRequest stop_request;
 
 /* ---- CheckStop: the request ---- */
 
-/* A plan may assume so many silos, policies and shares of each. All are tried with every type or question. */
+/* The limit for each of a plan's lists: silos, policies and shares. The check tries each entry with every type or
+ * question. */
 enum { ASSUMED_MAX = 1000 };
 
 /* The arrays of a plan. */
@@ -189,7 +198,7 @@ struct asked_plan {
     struct stop_plan plan;
     qvt_slice *silo_ids;
     struct stop_added *added;
-    struct semver *versions; /* of the added silos */
+    struct semver *versions; /* the versions of the added silos */
     struct stop_policy *policies;
     struct stop_share *shares;
 };
@@ -220,13 +229,18 @@ static qvt_status make_plan(struct asked_plan *asked, const stop_request *reques
     asked->versions = calloc(added + 1, sizeof(*asked->versions));
     asked->policies = calloc(request->n_policies + 1, sizeof(*asked->policies));
     asked->shares = calloc(request->n_shares + 1, sizeof(*asked->shares));
+
     asked->plan.silo_ids = asked->silo_ids;
     asked->plan.added = asked->added;
     asked->plan.policies = asked->policies;
     asked->plan.shares = asked->shares;
+
     bool has_memory = asked->silo_ids != NULL && asked->added != NULL && asked->versions != NULL &&
                       asked->policies != NULL && asked->shares != NULL;
-    return has_memory ? QVT_OK : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the stop check");
+    if (!has_memory) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the stop check");
+    }
+    return QVT_OK;
 }
 
 static qvt_status read_silo_ids(struct asked_plan *asked, const stop_request *request, qvt_error *error)
@@ -258,6 +272,7 @@ static struct placement_candidate make_candidate(const Quark__Version__V1__SiloI
             (int)silo->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : (enum proto_silo_status)silo->status,
         .scheduling = (enum proto_scheduling)silo->scheduling,
     };
+
     if (info->state_schema != NULL) {
         candidate.schema = (struct state_schema){info->state_schema->reads_min, info->state_schema->reads_max,
                                                  info->state_schema->writes};
@@ -269,6 +284,7 @@ static qvt_status read_added_silo(struct asked_plan *asked, const Quark__Version
 {
     QVT_TRY(validate_status((int)silo->status, true, "added_silos.status", error));
     QVT_TRY(validate_scheduling((int)silo->scheduling, true, "added_silos.scheduling", error));
+
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
         const Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *entry = silo->actor_type_versions[i];
         qvt_slice text = qvt_slice_text(entry->value == NULL ? "" : entry->value->version);
@@ -285,6 +301,7 @@ static qvt_status read_added_silo(struct asked_plan *asked, const Quark__Version
 static qvt_status read_policy(struct asked_plan *asked, const Quark__Version__V1__Policy *policy, qvt_error *error)
 {
     QVT_TRY(policy_check(policy, error));
+
     struct stop_policy *out = &asked->policies[asked->plan.policy_count++];
     out->actor_type = qvt_slice_text(policy->actor_type);
     out->rules = (struct placement_rules){
@@ -298,7 +315,11 @@ static qvt_status read_policy(struct asked_plan *asked, const Quark__Version__V1
         .has_no_older = policy->_no_older_case != QUARK__VERSION__V1__POLICY___NO_OLDER__NOT_SET,
         .no_older = policy->no_older,
     };
-    return out->actor_type.len == 0 ? QVT_OK : validate_actor_type(out->actor_type, "policies.actor_type", error);
+
+    if (out->actor_type.len == 0) {
+        return QVT_OK;
+    }
+    return validate_actor_type(out->actor_type, "policies.actor_type", error);
 }
 
 static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1__AssumedShare *share, qvt_error *error)
@@ -313,15 +334,17 @@ static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1_
         return qvt_error_field(error, "shares.actor_type", "\"%s\" has no open rollout",
                                UTF8_SHORT_TEXT(share->actor_type));
     }
+
     asked->shares[asked->plan.share_count++] = (struct stop_share){actor_type, share->basis_points};
     return QVT_OK;
 }
 
 static qvt_status check_assumed(size_t count, const char *field, qvt_error *error)
 {
-    return count <= ASSUMED_MAX
-               ? QVT_OK
-               : qvt_error_field(error, field, "%s: %zu entries, at most %d", field, count, ASSUMED_MAX);
+    if (count > ASSUMED_MAX) {
+        return qvt_error_field(error, field, "%s: %zu entries, at most %d", field, count, ASSUMED_MAX);
+    }
+    return QVT_OK;
 }
 
 static qvt_status read_plan(struct asked_plan *asked, const stop_request *request, qvt_error *error)
@@ -332,6 +355,7 @@ static qvt_status read_plan(struct asked_plan *asked, const stop_request *reques
     QVT_TRY(check_assumed(request->n_added_silos, "added_silos", error));
     QVT_TRY(check_assumed(request->n_policies, "policies", error));
     QVT_TRY(check_assumed(request->n_shares, "shares", error));
+
     QVT_TRY(make_plan(asked, request, error));
     QVT_TRY(read_silo_ids(asked, request, error));
     for (size_t i = 0; i < request->n_added_silos; i++) {
@@ -348,7 +372,7 @@ static qvt_status read_plan(struct asked_plan *asked, const stop_request *reques
 
 /* ---- CheckStop: the answer ---- */
 
-static qvt_status judge(struct read *read, struct stop_plan *plan, bool has_heard, qvt_error *error)
+static qvt_status answer_check(struct read *read, struct stop_plan *plan, bool knows_all_callers, qvt_error *error)
 {
     struct stop_check check;
     struct encoder *encoder = &read->encoder;
@@ -356,25 +380,29 @@ static qvt_status judge(struct read *read, struct stop_plan *plan, bool has_hear
         encode_uint(encoder, CHECK_STOP_RESPONSE_FIELD_RESULT, STOP_SAFE);
         return QVT_OK;
     }
+
     QVT_TRY(stop_judge(&check, read->cluster, plan, error));
     encode_uint(encoder, CHECK_STOP_RESPONSE_FIELD_RESULT,
-                check.result == STOP_SAFE && !has_heard ? STOP_DEGRADED : check.result);
+                check.result == STOP_SAFE && !knows_all_callers ? STOP_DEGRADED : check.result);
     stop_encode_rows(encoder, CHECK_STOP_RESPONSE_FIELD_ROWS, &check);
     encode_time_us(encoder, CHECK_STOP_RESPONSE_FIELD_COUNTED_SINCE, check.counted_since_us);
     stop_encode_warnings(encoder, CHECK_STOP_RESPONSE_FIELD_WARNINGS, &check);
-    if (!has_heard) {
+    if (!knows_all_callers) {
         encode_bytes(encoder, CHECK_STOP_RESPONSE_FIELD_WARNINGS,
                      qvt_slice_text("the store does not answer, so the callers of other trackers may be missing"));
     }
+
     stop_check_deinit(&check);
     return QVT_OK;
 }
 
-static qvt_status check_stop(struct read *read, const stop_request *request, bool has_heard, qvt_error *error)
+static qvt_status check_stop(struct read *read, const stop_request *request, bool knows_all_callers, qvt_error *error)
 {
     struct asked_plan asked = {.plan = {.registry = read->registry}};
     qvt_status status = read_plan(&asked, request, error);
-    status = status == QVT_OK ? judge(read, &asked.plan, has_heard, error) : status;
+    if (status == QVT_OK) {
+        status = answer_check(read, &asked.plan, knows_all_callers, error);
+    }
     free_plan(&asked);
     return status;
 }
@@ -389,13 +417,13 @@ static qvt_status check_alone(struct read *read, const void *message, qvt_error 
     return check_stop(read, message, false, error);
 }
 
-static void serve(struct api *api, qvt_rpc_unary *unary, const void *message, bool has_heard)
+static void serve_check(struct api *api, qvt_rpc_unary *unary, const void *message, bool knows_all_callers)
 {
     const stop_request *request = message;
-    read_serve(api, unary, &READ_PLAN(request, has_heard ? check_with_others : check_alone));
+    read_serve(api, unary, &READ_PLAN(request, knows_all_callers ? check_with_others : check_alone));
 }
 
 API_HANDLER(handle_check_stop, CheckStop)
 {
-    stop_ask_others(self, unary, request->cluster, request, serve);
+    stop_ask_others(self, unary, request->cluster, request, serve_check);
 }

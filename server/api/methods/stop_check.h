@@ -5,11 +5,11 @@
 #include "server/api/api_impl.h"
 #include "server/control/drains/stop_check.h"
 
-/* Goes on with a request. has_heard is false if other trackers may know callers that this one does not. */
-typedef void (*stop_go_on)(struct api *api, qvt_rpc_unary *unary, const void *request, bool has_heard);
+/* Goes on with a request. knows_all_callers is false if other trackers may know callers that this one does not. */
+typedef void (*stop_go_on)(struct api *api, qvt_rpc_unary *unary, const void *request, bool knows_all_callers);
 
-/* Asks the other trackers for the callers of the cluster, and then goes on, maybe before this returns. If the tracker stops
- * meanwhile or has no memory, the call is refused instead. */
+/* Asks the other trackers for the callers of the cluster, and then goes on, maybe before this returns. If the tracker
+ * stops meanwhile or has no memory, the call is refused instead. */
 void stop_ask_others(struct api *api, qvt_rpc_unary *unary, const char *cluster_requested, const void *request,
                      stop_go_on go_on);
 
@@ -24,10 +24,10 @@ QVT_MUST_CHECK qvt_status stop_judge(struct stop_check *out, const struct cluste
 /* Appends each row as a StopCheckRow. */
 void stop_encode_rows(struct encoder *encoder, uint32_t field, const struct stop_check *check);
 
-/* A Caller. */
+/* Appends a Caller message. */
 void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct question_caller *caller);
 
-/* One text for each of check->rolled_back. */
+/* Appends one text for each of check->rolled_back. */
 void stop_encode_warnings(struct encoder *encoder, uint32_t field, const struct stop_check *check);
 
 #endif

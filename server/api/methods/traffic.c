@@ -1,8 +1,10 @@
-/* GetTraffic: the calls of an actor type or of a rollout over time. It fails for a bad request, and if there is no such rollout. */
+/* GetTraffic: the calls of an actor type or of a rollout over time. It fails for a bad request, and if there is no such
+ * rollout. */
 #include <inttypes.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/api/handlers.h"
@@ -26,9 +28,10 @@ static void encode_series(struct encoder *encoder, const char *version, const st
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, TRAFFIC_SERIES_FIELD_VERSION, qvt_slice_text(version));
+
     const struct series_point *point = series->points;
     for (int64_t left_us = end_us - series->start_us; left_us > 0; left_us -= series->interval_us, point++) {
-        double seconds = (double)(left_us < series->interval_us ? left_us : series->interval_us) / 1e6;
+        double seconds = (double)shorter_of(left_us, series->interval_us) / 1e6;
         size_t point_offset = encode_begin(encoder);
         encode_number(encoder, TRAFFIC_POINT_FIELD_CALLS_PER_SECOND, (double)point->calls / seconds);
         encode_number(encoder, TRAFFIC_POINT_FIELD_FAILED_PERCENT,
@@ -42,7 +45,8 @@ static void encode_series(struct encoder *encoder, const char *version, const st
 
 /* ---- an actor type ---- */
 
-/* The highest versions of the type that were called since then, the highest first. Returns how many there are in all. */
+/* The highest versions of the type that were called after since_us, the highest first. Returns how many there are in
+ * all. */
 static size_t find_versions(const struct traffic *traffic, const char *actor_type, int64_t since_us,
                             const struct traffic_entry *out[VERSIONS_MAX + 1])
 {
@@ -50,7 +54,7 @@ static size_t find_versions(const struct traffic *traffic, const char *actor_typ
     size_t count = 0;
     for (size_t cursor = 0; (version = traffic_next(traffic, &cursor)) != NULL;) {
         if (version->called_us >= since_us && strcmp(version->actor_type, actor_type) == 0) {
-            size_t place = count < VERSIONS_MAX ? count : VERSIONS_MAX;
+            size_t place = min_size(count, VERSIONS_MAX);
             for (; place > 0 && version_order(qvt_slice_text(version->version), out[place - 1]->version) > 0; place--) {
                 out[place] = out[place - 1];
             }
@@ -68,6 +72,7 @@ static void encode_type(struct encoder *encoder, const struct traffic *traffic, 
     size_t count = find_versions(traffic, actor_type, period.start_us, versions);
     encode_period(encoder, traffic, period, SERIES_INTERVAL_US,
                   count > VERSIONS_MAX || traffic->lost_us >= period.start_us);
+
     for (size_t i = 0; i < count && i < VERSIONS_MAX; i++) {
         struct series series;
         series_init(&series, period.start_us);
@@ -79,21 +84,31 @@ static void encode_type(struct encoder *encoder, const struct traffic *traffic, 
 
 /* ---- a rollout ---- */
 
+static enum recording_kind recording_kind_of(int period)
+{
+    switch (period) {
+    case TRAFFIC_PERIOD_STOP: return RECORDING_STOP;
+    case TRAFFIC_PERIOD_RECENT: return RECORDING_RECENT;
+    default: return RECORDING_WHOLE;
+    }
+}
+
 static qvt_status encode_rollout(struct read *read, const get_request *request, qvt_error *error)
 {
     const struct image *image = registry_rollout(read->registry, request->rollout);
     const rollout_message *rollout = image == NULL ? NULL : image_message(image);
     bool has_type = request->actor_type[0] != '\0';
-    const rollout_type_message *type =
-        rollout != NULL && has_type ? rollout_find_type(rollout, qvt_slice_text(request->actor_type)) : NULL;
+    const rollout_type_message *type = NULL;
+    if (rollout != NULL && has_type) {
+        type = rollout_find_type(rollout, qvt_slice_text(request->actor_type));
+    }
     if (rollout == NULL || (has_type && type == NULL)) {
         return qvt_error_set(error, QVT_NOT_FOUND, "ROLLOUT_NOT_FOUND", "there is no rollout %" PRIu64 "%s",
                              request->rollout, rollout == NULL ? "" : " with this actor type");
     }
+
     const struct recordings *recordings = controller_recordings(read->cluster->controller);
-    enum recording_kind kind = (int)request->period == TRAFFIC_PERIOD_STOP     ? RECORDING_STOP
-                               : (int)request->period == TRAFFIC_PERIOD_RECENT ? RECORDING_RECENT
-                                                                               : RECORDING_WHOLE;
+    enum recording_kind kind = recording_kind_of((int)request->period);
     struct recorded_calls calls;
     if (recordings_read(recordings, rollout, type, kind, &calls)) {
         struct encoder *encoder = &read->encoder;
@@ -115,9 +130,11 @@ static qvt_status get_traffic(struct read *read, const void *message, qvt_error 
     if (period < TRAFFIC_PERIOD_UNSPECIFIED || period > TRAFFIC_PERIOD_STOP) {
         return qvt_error_field(error, "period", "%d is no period", period);
     }
+
     if (request->rollout != 0) {
         return encode_rollout(read, request, error);
     }
+
     if (period == TRAFFIC_PERIOD_STOP) {
         return qvt_error_field(error, "period", "STOP needs the number of a rollout");
     }

@@ -1,7 +1,8 @@
-/* The problems with the builds of a service, or with the versions of an actor type: actors on builds that are not proven, builds with
- * too few silos, and silos that should not run. */
+/* The problems with the builds of a service, or with the versions of an actor type: actors on builds that are not
+ * proven, builds with too few silos, and silos that should not run. */
 #include <inttypes.h>
 
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/type_state.h"
@@ -87,7 +88,9 @@ static const struct build *find_worst(const struct lineup *lineup)
     const struct build *worst = NULL;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         const uint32_t allowed = lineup_is_target(lineup, build) ? lineup->rollout.basis_points : 0;
-        worst = build->standing != STANDING_PROVEN && build->basis_points > allowed ? build : worst;
+        if (build->standing != STANDING_PROVEN && build->basis_points > allowed) {
+            worst = build;
+        }
     }
     return worst;
 }
@@ -103,12 +106,14 @@ static void find_unproven(const struct subject *subject)
         !(worst->standing == STANDING_REJECTED || subject->kind->is_guarded(registry, subject->name, lineup))) {
         return;
     }
+
     const uint32_t missing = shares_silos_missing(lineup), share = shares_unproven(lineup);
     struct problem problem = begin_problem(subject, PROBLEM_KIND_UNPROVEN_BUILD_SERVES, SEVERITY_CRITICAL);
     struct census census = {.subject = subject};
     char others[64] = "", actors[96];
     subject->kind->visit_silos(registry, subject->name, worst, count_silo, &census);
     problem.silos = census.silos;
+
     if (share > worst->basis_points) {
         (void)utf8_format(others, sizeof others, "%ss that are not proven, such as ", noun);
     }
@@ -116,10 +121,10 @@ static void find_unproven(const struct subject *subject)
     problems_add(subject->problems, &problem,
                  "%g%% of the %s of \"%s\" stay on %sthe %s %s %s%s, because proven %ss have too few silos: "
                  "start %" PRIu32 " more of %s %s, and the tracker gives it these %s by itself",
-                 (share > worst->basis_points ? share : worst->basis_points) / 100.0, words.actors,
-                 UTF8_SHORT(subject->name), others, worst->standing == STANDING_REJECTED ? "rejected" : "untried", noun,
+                 max_u32(share, worst->basis_points) / 100.0, words.actors, UTF8_SHORT(subject->name), others,
+                 worst->standing == STANDING_REJECTED ? "rejected" : "untried", noun,
                  UTF8_SHORT(subject->kind->build_name(worst)), describe_actors(actors, sizeof actors, &census), noun,
-                 missing > 0 ? missing : 1, noun, UTF8_SHORT(subject->kind->build_name(lineup->builds)), words.actors);
+                 max_u32(missing, 1), noun, UTF8_SHORT(subject->kind->build_name(lineup->builds)), words.actors);
 }
 
 /* While a rejected build has a share, the actors need its silos, so nobody should drain them. */
@@ -130,10 +135,12 @@ static void find_rejected_silos(const struct subject *subject, const struct buil
     if (build->standing != STANDING_REJECTED || build->basis_points > 0) {
         return;
     }
+
     subject->kind->visit_silos(subject->problems->registry, subject->name, build, count_silo_to_drain, &census);
     if (census.silos.count == 0) {
         return;
     }
+
     struct problem problem = begin_problem(subject, PROBLEM_KIND_REJECTED_BUILD_RUNS,
                                            census.actors > 0 ? SEVERITY_WARNING : SEVERITY_NOTICE);
     problem.silos = census.silos;
@@ -146,7 +153,8 @@ static void find_rejected_silos(const struct subject *subject, const struct buil
                  words.actors, describe_actors(actors, sizeof actors, &census), words.actors);
 }
 
-/* Whether silos of the build are held, and nothing will let them in. Other untried versions of a type may be another deployment. */
+/* Whether silos of the build are held, and nothing will let them in. Other untried versions of a type may be another
+ * deployment. */
 static bool is_left_held(const struct lineup *lineup, const struct build *build, struct owner owner)
 {
     if (build->standing == STANDING_PROVEN || lineup_is_target(lineup, build) ||
@@ -156,10 +164,12 @@ static bool is_left_held(const struct lineup *lineup, const struct build *build,
     if (build->standing == STANDING_REJECTED) {
         return true;
     }
+
     const bool is_irreplaceable = lineup->rollout.state == ROLLOUT_STATE_PAUSED || lineup->rollout.is_one_way;
-    return lineup_is_open(lineup)
-               ? build->left_us == 0 && is_irreplaceable
-               : !build_starts(build, lineup) && (owner.kind == &OWNER_SERVICE || build_was_given_up(build));
+    if (lineup_is_open(lineup)) {
+        return build->left_us == 0 && is_irreplaceable;
+    }
+    return !build_starts(build, lineup) && (owner.kind == &OWNER_SERVICE || build_was_given_up(build));
 }
 
 void problems_of_held(struct problems *problems, const rollout_message *rollout, bool counts_rejected)
@@ -171,6 +181,7 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
         !registry_owner_lineup(&lineup, problems->registry, owner)) {
         return;
     }
+
     for (const struct build *build = lineup.builds; build < lineup.builds + lineup.count; build++) {
         if ((counts_rejected || build->standing != STANDING_REJECTED) && is_left_held(&lineup, build, owner) &&
             (held == NULL || build->started_us > held->started_us)) {
@@ -180,6 +191,7 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
     if (held == NULL) {
         return;
     }
+
     const qvt_slice name = owner.kind->build_name(held);
     struct problem problem = {.kind = PROBLEM_KIND_BUILD_HELD, .severity = SEVERITY_WARNING, .subject = owner.name};
     const bool is_rejected = held->standing == STANDING_REJECTED;
@@ -187,11 +199,15 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
     if (held->lacks_states) {
         way_out = "replace them, because they cannot read the saved states";
     } else if (!lineup.rollout.is_one_way) {
-        way_out = is_rejected ? "replace them, or start a rollout only if it was good after all"
-                              : "a rollout would let them in";
+        if (is_rejected) {
+            way_out = "replace them, or start a rollout only if it was good after all";
+        } else {
+            way_out = "a rollout would let them in";
+        }
         problem.command = (struct advice){"rollout start", .arguments = {owner.name, name},
                                           .flag = lineup_is_open(&lineup) ? "--replace" : NULL};
     }
+
     problems_add(problems, &problem, "silos of the %s %s %s of \"%s\" fail the readiness check; %s",
                  is_rejected ? "rejected" : "untried", owner.kind->build_noun, UTF8_SHORT(name), UTF8_SHORT(owner.name),
                  way_out);
@@ -220,12 +236,14 @@ static void find_damping(const struct subject *subject)
     if (left_us <= 0) {
         return;
     }
+
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         if (build->standing == STANDING_UNTRIED && !lineup_is_target(lineup, build) && build->silos.living > 0 &&
             (newest == NULL || build->started_us > newest->started_us)) {
             newest = build;
         }
     }
+
     struct problem problem = begin_problem(subject, PROBLEM_KIND_TOO_MANY_BUILDS, SEVERITY_WARNING);
     if (newest != NULL) {
         problem.command = (struct advice){"rollout start", .arguments = {subject->name, service_build_name(newest)},
@@ -244,6 +262,7 @@ static void find_skips(const struct subject *subject)
     const rollout_message *open = registry_open_rollout(problems->registry, subject->record);
     struct problem problem = begin_problem(subject, PROBLEM_KIND_SKIP_ORDERED, SEVERITY_WARNING);
     problem.command = (struct advice){"rollout skip", .arguments = {subject->name}, .flag = "--withdraw"};
+
     if (skip != NULL) {
         const int64_t minutes = (timestamp_us(skip->ends_at) - problems->wall_us - 1) / 60000000 + 1;
         problems_add(problems, &problem,
@@ -268,6 +287,7 @@ static void find_left_over(const struct subject *subject)
         subject->problems->wall_us - current->left_us < LEFT_OVER_US) {
         return;
     }
+
     for (const struct build *build = current + 1; build < lineup->builds + lineup->count; build++) {
         if (build->silos.living > 0 && build->standing != STANDING_REJECTED) {
             const struct problem problem = begin_problem(subject, PROBLEM_KIND_BUILD_LEFT_OVER, SEVERITY_WARNING);
@@ -281,13 +301,16 @@ static void find_left_over(const struct subject *subject)
     }
 }
 
-/* `qvtctl store upgrade` talks to Redis itself, and the tracker must not tell its address. So the text only names the command. */
+/* `qvtctl store upgrade` talks to Redis itself, and the tracker must not reveal the address of Redis. So the text only
+ * names the command. */
 void problems_of_format(struct problems *problems)
 {
+    if (replica_format(problems->cluster->replica) >= RECORD_FORMAT_SERVICES) {
+        return;
+    }
+
     size_t cursor = 0;
-    const struct registry_silo *silo = replica_format(problems->cluster->replica) >= RECORD_FORMAT_SERVICES
-                                           ? NULL
-                                           : registry_next_unrecorded(problems->registry, &cursor);
+    const struct registry_silo *silo = registry_next_unrecorded(problems->registry, &cursor);
     if (silo != NULL) {
         const struct problem problem = {.kind = PROBLEM_KIND_SERVICE_UNGUARDED,
                                         .severity = SEVERITY_WARNING,
@@ -325,6 +348,7 @@ static void find_short_version(const struct subject *subject)
     if (placement->current == NULL) {
         return;
     }
+
     const struct type_need need = type_need_of_current(problems->registry, state);
     const struct problem problem = begin_problem(subject, PROBLEM_KIND_BUILD_LACKS_SILOS, SEVERITY_WARNING);
     bool has_actors = !placement_has_rollout(placement) || placement->basis_points < ROLLOUT_BASIS_POINTS_ALL;
@@ -358,6 +382,7 @@ static void search_lineup(struct problems *problems, const struct image *record,
     subject.name = image_key(record);
     subject.kind = owner_of_record(record).kind;
     loads_read_lineup(&subject.lineup, problems->cluster, record);
+
     find_unproven(&subject);
     for (uint32_t i = 0; i < subject.lineup.count; i++) {
         find_rejected_silos(&subject, &subject.lineup.builds[i]);
@@ -365,6 +390,7 @@ static void search_lineup(struct problems *problems, const struct image *record,
             find_overload(&subject, &subject.lineup.builds[i]);
         }
     }
+
     if (subject.kind == &OWNER_SERVICE) {
         problems_of_service_calls(problems, subject.name, lineup_current(&subject.lineup));
         find_damping(&subject);

@@ -51,6 +51,7 @@ void problems_of_service_calls(struct problems *problems, qvt_slice service, con
     if (current == NULL || current->sample == NULL || current->silos.running == 0) {
         return;
     }
+
     const struct traffic *traffic = traffic_of(problems);
     const qvt_slice build = service_build_name(current);
     qvt_slice versions = ((const struct registry_silo *)current->sample)->versions, actor_type;
@@ -58,6 +59,7 @@ void problems_of_service_calls(struct problems *problems, qvt_slice service, con
     while (silo_view_next_type(&versions, &actor_type)) {
         add_calls(&sum, traffic, traffic_find(traffic, traffic_key_of_build(actor_type, service, build)));
     }
+
     judge_calls(problems, owner_service(service), build, &sum);
 }
 

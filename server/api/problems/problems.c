@@ -101,6 +101,7 @@ static void encode_warning(const struct problems *problems, const struct problem
     const bool has_details = WARNINGS[problem->kind] == WARNING_WITH_DETAILS;
     const struct advice *advice = has_details ? &problem->details : &problem->command;
     struct encoder *encoder = problems->encoder;
+
     size_t offset = encode_begin(encoder);
     encode_note(encoder, buf_append_text(encoder->out, text));
     if (advice->words != NULL) {
@@ -115,14 +116,19 @@ void problems_add(struct problems *problems, const struct problem *problem, cons
     const uint32_t count = ++problems->counts[problem->severity][problem->kind];
     const bool warns = problems->warnings_field != 0 && WARNINGS[problem->kind] != NO_WARNING;
     struct encoder list = {.out = problems->lists == NULL ? NULL : &problems->lists[problem->severity][problem->kind]};
-    if (list.out == NULL ? !warns : count > LISTED_MAX || list.out->len >= LISTED_BYTES_MAX) {
+    if (list.out == NULL && !warns) {
         return;
     }
+    if (list.out != NULL && (count > LISTED_MAX || list.out->len >= LISTED_BYTES_MAX)) {
+        return;
+    }
+
     char text[TEXT_MAX];
     va_list arguments;
     va_start(arguments, format);
     (void)utf8_vformat(text, sizeof text, format, arguments);
     va_end(arguments);
+
     if (warns) {
         encode_warning(problems, problem, text);
     }
@@ -147,21 +153,25 @@ static void find_silent_store(struct problems *problems)
 {
     const struct replica *replica = problems->cluster->replica;
     const bool is_silent = replica_expiry_delay(replica).reason == EXPIRY_DELAY_STORE_SILENT;
-    if (is_silent || replica_age_ms(replica) > 0) {
-        const struct problem problem = {.kind = PROBLEM_KIND_STORE_SILENT,
-                                        .severity = is_silent ? SEVERITY_CRITICAL : SEVERITY_WARNING,
-                                        .subject = qvt_slice_text(problems->cluster->name)};
-        problems_add(
-            problems, &problem, "%s",
-            is_silent
-                ? "the store is out of reach or takes no writes, so finds go on and no silo expires, but nothing can "
-                  "be changed: read the log of qvtd, and repair the store or the way to it"
-                : "the store has lost data, so finds use the last known silos until these have registered again");
+    if (!is_silent && replica_age_ms(replica) == 0) {
+        return;
+    }
+
+    const struct problem problem = {.kind = PROBLEM_KIND_STORE_SILENT,
+                                    .severity = is_silent ? SEVERITY_CRITICAL : SEVERITY_WARNING,
+                                    .subject = qvt_slice_text(problems->cluster->name)};
+    if (is_silent) {
+        problems_add(problems, &problem,
+                     "the store is out of reach or takes no writes, so finds go on and no silo expires, but nothing "
+                     "can be changed: read the log of qvtd, and repair the store or the way to it");
+    } else {
+        problems_add(problems, &problem,
+                     "the store has lost data, so finds use the last known silos until these have registered again");
     }
 }
 
-/* Only a write shows that a disk works again. A shared store is checked all the time, so find_silent_store names a refusal
- * that lasts. The error of a shared store may have its address, which readers must not learn. */
+/* Only a write shows that a disk works again. A shared store is checked all the time, so find_silent_store names a
+ * refusal that lasts. The error of a shared store may have its address, which readers must not learn. */
 static void find_refused_writes(struct problems *problems)
 {
     const struct store *store = problems->cluster->api->options.store;
@@ -185,6 +195,7 @@ static void find_silent_proxies(struct problems *problems)
     const int64_t now_us = store_monotonic_us(problems->cluster->api->options.store);
     proxies_turn(proxies); /* after a pause, this request may come before the next turn */
     const size_t count = attendance_missing(&proxies->attendance, now_us, missing);
+
     for (size_t i = 0; i < count; i++) {
         const struct problem problem = {.kind = PROBLEM_KIND_PROXY_SILENT,
                                         .severity = SEVERITY_WARNING,
@@ -237,6 +248,7 @@ void problems_encode_status(struct encoder *encoder, const struct cluster *clust
     struct problems problems = problems_as_warnings(cluster, encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS);
     problems.lists = lists;
     find_all(&problems);
+
     for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {
         encode_lists(&problems, severity, true);
         encode_lists(&problems, severity, false);
@@ -261,6 +273,7 @@ qvt_status problem_counts_each(const struct api *api, void (*visit)(void *data, 
         if (replica_ready(cluster->replica, NULL) == QVT_OK) {
             find_all(&problems);
         }
+
         for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {
             for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
                 const uint32_t count = problems.counts[severity][kind];

@@ -1,7 +1,7 @@
 /* The problems of a cluster: what an operator should know, and the command that ends it.
  *
- * Nothing is stored. The other files of this folder read the mirror, and call problems_add for each problem that they find. The status
- * lists the problems, /metrics counts them, and other answers have some of them as warnings. */
+ * Nothing is stored. The other files of this folder read the mirror, and call problems_add for each problem that they
+ * find. The status lists the problems, /metrics counts them, and other answers have some of them as warnings. */
 #ifndef QVT_SERVER_API_PROBLEMS_PROBLEMS_H
 #define QVT_SERVER_API_PROBLEMS_PROBLEMS_H
 
@@ -17,7 +17,7 @@ enum { PROBLEM_KINDS = PROBLEM_KIND_ARRAY_SIZE, PROBLEM_SEVERITIES = SEVERITY_AR
 /* Some silos. Start from all zero. */
 struct problem_silos {
     uint32_t count;
-    qvt_slice ids[ADVICE_ARGUMENTS_MAX]; /* of the first ones */
+    qvt_slice ids[ADVICE_ARGUMENTS_MAX]; /* the ids of the first silos */
 };
 
 void problem_silos_add(struct problem_silos *silos, const struct registry_silo *silo);

@@ -1,4 +1,5 @@
-/* The problems of rollouts: those that stand still, those with a finding or a crash, and those that were just rolled back. */
+/* The problems of rollouts: those that stand still, those with a finding or a crash, and those that were just rolled
+ * back. */
 #include <inttypes.h>
 
 #include "base/utf8.h"
@@ -39,9 +40,10 @@ static struct advice advise_control(const struct subject *subject, const char *w
 
 static double percent_of(const Quark__Version__V1__ComparedCalls *calls, const struct finding_kind *kind)
 {
-    return calls == NULL || calls->calls == 0
-               ? 0
-               : 100.0 * (double)finding_bad_calls(kind, calls->failed, calls->slow) / (double)calls->calls;
+    if (calls == NULL || calls->calls == 0) {
+        return 0;
+    }
+    return 100.0 * (double)finding_bad_calls(kind, calls->failed, calls->slow) / (double)calls->calls;
 }
 
 static void describe_calls(char out[PART_MAX], const rollout_message *rollout, const char *actor_type,
@@ -53,6 +55,7 @@ static void describe_calls(char out[PART_MAX], const rollout_message *rollout, c
         (void)utf8_append(out, PART_MAX, "%s", finding->votes->text);
         return;
     }
+
     if (finding->votes != NULL) {
         (void)utf8_append(out, PART_MAX, "%s; ", finding->votes->text);
     }
@@ -61,6 +64,7 @@ static void describe_calls(char out[PART_MAX], const rollout_message *rollout, c
                           kind->calls_do);
         return;
     }
+
     char what[48] = "failed";
     if (kind->basis == FINDING_BY_SLOW_CALLS) {
         (void)utf8_format(what, sizeof what, "took over %" PRIu64 " ms", finding->slow_above_ms);
@@ -75,6 +79,7 @@ static const char *describe_decision(char out[PART_MAX], const rollout_message *
 {
     const comparison_message *decision = rollout->decision;
     const enum finding_basis basis = decision != NULL ? finding_kind_of((int)decision->verdict)->basis : FINDING_NONE;
+
     out[0] = '\0';
     if (rollout->reason[0] != '\0') {
         (void)utf8_format(out, PART_MAX, " (%s)", UTF8_SHORT_TEXT(rollout->reason));
@@ -109,6 +114,7 @@ static void add_question(const struct subject *subject, const struct problem *pr
     struct encoder encoder = {.out = &command};
     advice_append(&encoder, &resume, subject->problems->cluster->name);
     encode_note(subject->problems->encoder, encoder.status);
+
     if (encoder.status == QVT_OK) {
         problems_add(subject->problems, problem,
                      "%s is frozen%s; %s. This change may be meant: `%.*s` accepts it for this release. Otherwise %s",
@@ -126,6 +132,7 @@ static void add_frozen(const struct subject *subject)
     const bool is_one_way = subject->rollout->one_way;
     problem.command = advise_control(subject, is_one_way ? NULL : "rollout rollback");
     loads_describe(effect, subject->problems->cluster, subject->rollout);
+
     if (finding_asks(subject->rollout)) {
         add_question(subject, &problem, describe_decision(why, subject->rollout), effect);
         return;
@@ -180,6 +187,7 @@ static void add_wait(const struct subject *subject, const struct rollout_status 
     const struct rollout_plan *plan = &status->view.plan;
     char wait[ROLLOUT_WAIT_TEXT_MAX];
     rollout_wait_describe(wait, subject->rollout, &status->view);
+
     if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS &&
         registry_service_awaits_pins(subject->problems->registry, qvt_slice_text(subject->rollout->service))) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_NOTICE);
@@ -203,6 +211,7 @@ static void add_wait(const struct subject *subject, const struct rollout_status 
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_SUSPECTED, SEVERITY_WARNING);
         problems_add(subject->problems, &problem, "%s waits for %s", subject->title, wait);
     }
+
     /* If both sides fail, the numbers of the suspicion would blame the target alone. */
     if (plan->waits_for != ROLLOUT_WAITS_FOR_RECOVERY) {
         find_suspicion(subject);
@@ -218,7 +227,9 @@ static void find_wait(const struct subject *subject)
         add_wait(subject, &status);
     }
     rollout_view_deinit(&status.view);
-    encode_note(subject->problems->encoder, result == QVT_NO_MEMORY ? result : QVT_OK);
+    if (result == QVT_NO_MEMORY) {
+        encode_note(subject->problems->encoder, result);
+    }
 }
 
 /* ---- all rollouts ---- */
@@ -229,6 +240,7 @@ static void search_rollout(struct problems *problems, const rollout_message *rol
     struct subject subject = {problems, rollout, rollout_words(rollout, rollout->actor_types[0]), ""};
     (void)utf8_format(subject.title, PART_MAX, "rollout %" PRIu64 " of \"%s\" to %s %s", rollout->number,
                       UTF8_SHORT_TEXT(subject.words.owner), subject.words.noun, UTF8_SHORT_TEXT(subject.words.target));
+
     if (state == ROLLOUT_STATE_ROLLED_BACK && problems_is_recent(problems, timestamp_us(rollout->changed_at))) {
         add_rolled_back(&subject);
     } else if (state == ROLLOUT_STATE_FROZEN) {
@@ -239,6 +251,7 @@ static void search_rollout(struct problems *problems, const rollout_message *rol
     } else if (state == ROLLOUT_STATE_RUNNING) {
         find_wait(&subject);
     }
+
     if (state == ROLLOUT_STATE_RUNNING || state == ROLLOUT_STATE_PAUSED) {
         find_crash(&subject);
     }

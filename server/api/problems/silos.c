@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "server/mirror/drains/drain.h"
 #include "server/api/problems/problems.h"
@@ -97,6 +98,7 @@ static void search_living(struct problems *problems, const struct registry_silo 
         add_for_silo(problems, &JOINING, silo);
     }
     find_shared_address(problems, silo);
+
     if (silo->displaced_by.len > 0) {
         add_for_silo(problems, &DISPLACED, silo);
     } else if (silo->suspect && registry_counts(problems->registry)->expiry_paused) {
@@ -104,6 +106,7 @@ static void search_living(struct problems *problems, const struct registry_silo 
     } else if (silo->suspect) {
         add_for_silo(problems, &SUSPECT, silo);
     }
+
     if (silo->scheduling == SCHEDULING_DRAINING) {
         find_drain(problems, silo);
     } else if (silo->scheduling == SCHEDULING_CORDONED) {
@@ -143,20 +146,28 @@ static bool has_id(const void *zone, const void *id)
 
 static struct zone *find_zone(const struct table *zones, qvt_slice id)
 {
-    return zones->count == 0 ? NULL : table_find(zones, table_hash(id, 0), has_id, &id);
+    if (zones->count == 0) {
+        return NULL;
+    }
+    return table_find(zones, table_hash(id, 0), has_id, &id);
 }
 
-static qvt_status note_death(struct table *zones, const struct registry_silo *silo)
+static qvt_status record_death(struct table *zones, const struct registry_silo *silo)
 {
     struct zone *zone = find_zone(zones, silo->zone_id);
     if (zone == NULL) {
-        if (table_reserve(zones, 1) != QVT_OK || (zone = calloc(1, sizeof *zone)) == NULL) {
+        if (table_reserve(zones, 1) != QVT_OK) {
+            return QVT_NO_MEMORY;
+        }
+        zone = calloc(1, sizeof *zone);
+        if (zone == NULL) {
             return QVT_NO_MEMORY;
         }
         zone->id = silo->zone_id;
         table_add(zones, table_hash(zone->id, 0), zone);
     }
-    zone->died_us = silo->dead_since_us > zone->died_us ? silo->dead_since_us : zone->died_us;
+
+    zone->died_us = later_of(silo->dead_since_us, zone->died_us);
     problem_silos_add(&zone->dead, silo);
     return QVT_OK;
 }
@@ -167,12 +178,17 @@ static void find_lost_zones(struct problems *problems, struct table *zones)
     const struct registry_silo *silo = registry_silo_after(problems->registry, qvt_slice_make(NULL, 0));
     struct zone *zone;
     for (size_t doubtful = zones->count; doubtful > 0 && silo != NULL; silo = registry_silo_next(silo)) {
-        if (silo_lives(silo) && (zone = find_zone(zones, silo->zone_id)) != NULL && !zone->lives) {
+        if (!silo_lives(silo)) {
+            continue;
+        }
+        zone = find_zone(zones, silo->zone_id);
+        if (zone != NULL && !zone->lives) {
             zone->lives = true;
             doubtful--;
         }
     }
-    for (size_t cursor = 0; (zone = table_next(zones, &cursor)) != NULL; free(zone)) {
+
+    for (size_t cursor = 0; (zone = table_next(zones, &cursor)) != NULL;) {
         if (!zone->lives) {
             const bool is_recent = problems_is_recent(problems, zone->died_us);
             const struct problem problem = {.kind = PROBLEM_KIND_ZONE_LOST,
@@ -183,6 +199,7 @@ static void find_lost_zones(struct problems *problems, struct table *zones)
                          "the zone \"%s\" has no living silo: start silos there, unless you have given it up",
                          UTF8_SHORT(zone->id));
         }
+        free(zone);
     }
     table_deinit(zones);
 }
@@ -201,9 +218,10 @@ void problems_of_silos(struct problems *problems)
         if (silo_lives(silo)) {
             search_living(problems, silo, &silent);
         } else if (silo->zone_id.len > 0) {
-            encode_note(problems->encoder, note_death(&zones, silo));
+            encode_note(problems->encoder, record_death(&zones, silo));
         }
     }
+
     for (size_t cursor = 0; (silo = conflicts_next_contested(problems->cluster, &cursor)) != NULL;) {
         add_for_silo(problems, &CONTESTED, silo);
     }

@@ -1,5 +1,5 @@
-/* The problems of actor types: no silo takes their actors, silos disagree on their contract, their callers get no silo, or their slots
- * cannot move. */
+/* The problems of actor types: no silo takes their actors, silos disagree on their contract, their callers get no silo,
+ * or their slots cannot move. */
 #include <inttypes.h>
 
 #include "base/utf8.h"
@@ -25,7 +25,7 @@ struct closed_silos {
     struct problem_silos kept_back; /* cordoned or staged */
 };
 
-static void note_closed(void *data, const struct registry_silo *silo)
+static void collect_closed(void *data, const struct registry_silo *silo)
 {
     struct closed_silos *closed = data;
     problem_silos_add(&closed->all, silo);
@@ -38,11 +38,12 @@ static void add_closed(struct problems *problems, qvt_slice actor_type)
 {
     struct problem problem = begin_problem(PROBLEM_KIND_TYPE_CLOSED, SEVERITY_CRITICAL, "versions", actor_type);
     struct closed_silos closed = {.all.count = 0};
-    registry_visit_type_silos(problems->registry, actor_type, note_closed, &closed);
+    registry_visit_type_silos(problems->registry, actor_type, collect_closed, &closed);
     problem.silos = closed.all;
     if (closed.kept_back.count > 0) {
         problem.command = (struct advice){"silo uncordon", .arguments = {closed.kept_back.ids[0]}};
     }
+
     problems_add(problems, &problem,
                  "no silo takes new actors of \"%s\": start one with this type, uncordon one, or cancel its drain",
                  UTF8_SHORT(actor_type));
@@ -68,7 +69,7 @@ struct odd_silos {
     struct problem_silos cordoned;
 };
 
-static void note_odd(void *data, const struct registry_silo *silo)
+static void collect_odd(void *data, const struct registry_silo *silo)
 {
     struct odd_silos *odd = data;
     problem_silos_add(&odd->all, silo);
@@ -84,8 +85,9 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
         begin_problem(PROBLEM_KIND_CONTRACT_CONFLICT, SEVERITY_NOTICE, "versions", conflict->actor_type);
     struct odd_silos odd = {.all.count = 0};
     const char *advice = "replace that build before you offer the silo again";
-    contract_conflict_visit_odd(conflict, note_odd, &odd);
+    contract_conflict_visit_odd(conflict, collect_odd, &odd);
     problem.silos = odd.all;
+
     if (odd.offered.count > 0) {
         problem.severity = SEVERITY_CRITICAL;
         problem.command = problem_silos_advice(&odd.offered, conflict->is_tie ? NULL : "silo cordon");
@@ -95,6 +97,7 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
         problem.command = problem_silos_advice(&odd.cordoned, "silo drain");
         advice = "a cordon keeps only new actors away, so drain the silos of that build";
     }
+
     problems_add(data, &problem,
                  "two builds of \"%s\" have the version %s, because its contract is %016" PRIx64 " on %" PRIu32
                  " %s, but another on silo \"%s\": %s",
@@ -117,6 +120,7 @@ static void add_unserved(struct problems *problems, const struct caller_troubles
     for (size_t i = 0; i < sizeof troubles->unserved / sizeof troubles->unserved[0]; i++) {
         count += troubles->unserved[i];
     }
+
     problems_add(problems, &problem,
                  "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s (%s): start silos that can serve them, or "
                  "change the policy",
@@ -134,6 +138,7 @@ static void search_callers(struct problems *problems, struct demand *demand)
     if (troubles.last != NULL) {
         add_unserved(problems, &troubles);
     }
+
     if (troubles.rests > 0) {
         const struct problem problem = {.kind = PROBLEM_KIND_TOO_MANY_QUESTIONS,
                                         .severity = SEVERITY_WARNING,
@@ -149,12 +154,16 @@ static void search_callers(struct problems *problems, struct demand *demand)
 
 static void add_holder(struct problem_silos *silos, const struct registry_silo *silo)
 {
-    for (size_t i = 0; silo != NULL && i < ADVICE_ARGUMENTS_MAX; i++) {
-        silo = qvt_slice_equal(silos->ids[i], silo->id) ? NULL : silo;
+    if (silo == NULL) {
+        return;
     }
-    if (silo != NULL) {
-        problem_silos_add(silos, silo);
+
+    for (size_t i = 0; i < ADVICE_ARGUMENTS_MAX; i++) {
+        if (qvt_slice_equal(silos->ids[i], silo->id)) {
+            return;
+        }
     }
+    problem_silos_add(silos, silo);
 }
 
 /* A command cancels one move, so it names the first one that is not cancelled yet. */
@@ -177,6 +186,7 @@ static void find_stuck_moves(struct problems *problems, qvt_slice actor_type, co
                                               .value = qvt_slice_text(number)};
         }
     }
+
     if (count > 0) {
         problems_add(problems, &problem,
                      "%" PRIu32 " %s of \"%s\" %s stuck, so messages for these actors wait: read the logs of the "
@@ -190,13 +200,16 @@ static void find_failed_saves(struct problems *problems, qvt_slice actor_type, c
     struct problem problem = begin_problem(PROBLEM_KIND_SAVES_FAIL, SEVERITY_WARNING, "homes", actor_type);
     uint32_t count = 0;
     for (const struct home_slot *slot = homes->slots; slot < homes->slots + HOME_SLOTS; slot++) {
-        const struct registry_silo *holder =
-            slot->failure == MOVE_FAILURE_SAVE_FAILED ? registry_silo_with(problems->registry, slot->holder) : NULL;
+        if (slot->failure != MOVE_FAILURE_SAVE_FAILED) {
+            continue;
+        }
+        const struct registry_silo *holder = registry_silo_with(problems->registry, slot->holder);
         if (silo_lives(holder)) {
             count++;
             add_holder(&problem.silos, holder);
         }
     }
+
     if (count > 0) {
         problem.command = (struct advice){"actor move", .arguments = {actor_type}, .flag = "--from-storage"};
         problems_add(problems, &problem,
@@ -213,6 +226,7 @@ static void find_blocked_links(struct problems *problems, qvt_slice actor_type, 
         if (link->failure == MOVE_FAILURE_UNSPECIFIED) {
             continue;
         }
+
         const struct registry_silo *holder = registry_silo_with(problems->registry, link->holder);
         const struct registry_silo *target = registry_silo_with(problems->registry, link->target);
         struct problem problem = begin_problem(PROBLEM_KIND_LINK_BLOCKED, SEVERITY_WARNING, "homes", actor_type);
@@ -233,12 +247,13 @@ static void search_homes(struct problems *problems)
     while (registry_next_homed_type(problems->registry, &cursor, &actor_type)) {
         struct registry_homes *homes;
         const qvt_status status = registry_homes_new(&homes, problems->registry, actor_type);
-        encode_note(problems->encoder, status == QVT_NO_MEMORY ? status : QVT_OK);
         if (status == QVT_OK) {
             find_stuck_moves(problems, actor_type, homes);
             find_failed_saves(problems, actor_type, homes);
             find_blocked_links(problems, actor_type, &homes->scene.links);
             registry_homes_free(homes);
+        } else if (status == QVT_NO_MEMORY) {
+            encode_note(problems->encoder, status);
         }
     }
 }
@@ -259,6 +274,7 @@ void problems_of_types(struct problems *problems)
         encode_note(problems->encoder,
                     registry_visit_contract_conflicts(problems->registry, actor_type, add_conflict, problems));
     }
+
     search_callers(problems, demand);
     search_homes(problems);
 }

@@ -6,8 +6,8 @@
 #include "rules/homes/home.h"
 #include "server/record/silo_view.h"
 
-/* Filters of about one size share their room, so the largest ones cannot keep the usual ones out. A small filter costs no
- * more than its watch does anyway, and always fits. */
+/* Filters of about one size share their room, so the largest ones cannot keep the usual ones out. A small filter costs
+ * no more than its watch does anyway, and always fits. */
 enum { SMALL_BYTES = 4 << 10, LARGE_BYTES = 256 << 10, ROOM_BYTES = 32 << 20 };
 
 static uint32_t read_kinds(const struct watch_query *query)
@@ -15,13 +15,15 @@ static uint32_t read_kinds(const struct watch_query *query)
     uint32_t kinds = 0;
     for (size_t i = 0; i < query->record_kind_count; i++) {
         uint32_t kind = (uint32_t)query->record_kinds[i];
-        kinds |= record_is_for_upgrades(kind) && kind < 32 ? UINT32_C(1) << kind : 0;
+        if (record_is_for_upgrades(kind) && kind < 32) {
+            kinds |= UINT32_C(1) << kind;
+        }
     }
     return kinds;
 }
 
-/* One block: the filter, its names, their bytes. */
-static struct watch_filter *make(const struct watch_query *query)
+/* Allocates one block for the filter, its names and their bytes. */
+static struct watch_filter *make_filter(const struct watch_query *query)
 {
     size_t count = 0;
     size_t bytes = 0;
@@ -31,15 +33,18 @@ static struct watch_filter *make(const struct watch_query *query)
         }
         count += query->counts[kind];
     }
+
     struct watch_filter *filter = calloc(1, sizeof(*filter) + count * sizeof(qvt_slice) + bytes);
     if (filter == NULL) {
         return NULL;
     }
+
     qvt_slice *entry = (qvt_slice *)(void *)(filter + 1);
     uint8_t *text = (uint8_t *)(entry + count);
     filter->refs = 1;
     filter->bytes = count * sizeof(qvt_slice) + bytes;
     filter->kinds = read_kinds(query);
+
     for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
         filter->names[kind] = (struct watch_names){entry, query->counts[kind]};
         for (size_t i = 0; i < query->counts[kind]; i++) {
@@ -57,6 +62,7 @@ static bool is_equal(const struct watch_filter *a, const struct watch_filter *b)
     if (a->kinds != b->kinds) {
         return false;
     }
+
     for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
         if (a->names[kind].count != b->names[kind].count) {
             return false;
@@ -75,7 +81,9 @@ static bool has_room(const struct list *filters, const struct watch_filter *filt
     size_t bytes = 0;
     for (struct list *node = filters->next; filter->bytes > SMALL_BYTES && node != filters; node = node->next) {
         size_t other = LIST_ENTRY(node, struct watch_filter, in_api)->bytes;
-        bytes += other > SMALL_BYTES && (other > LARGE_BYTES) == (filter->bytes > LARGE_BYTES) ? other : 0;
+        if (other > SMALL_BYTES && (other > LARGE_BYTES) == (filter->bytes > LARGE_BYTES)) {
+            bytes += other;
+        }
     }
     return bytes < ROOM_BYTES;
 }
@@ -83,10 +91,11 @@ static bool has_room(const struct list *filters, const struct watch_filter *filt
 qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, const struct watch_query *query,
                             qvt_error *error)
 {
-    struct watch_filter *filter = make(query);
+    struct watch_filter *filter = make_filter(query);
     if (filter == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
     }
+
     qvt_status status = watch_names_check(filter->names, error);
     if (status != QVT_OK) {
         free(filter);
@@ -95,6 +104,7 @@ qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, con
     for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
         watch_names_sort(&filter->names[kind]);
     }
+
     for (struct list *node = filters->next; node != filters; node = node->next) {
         struct watch_filter *known = LIST_ENTRY(node, struct watch_filter, in_api);
         if (is_equal(known, filter)) {
@@ -104,12 +114,14 @@ qvt_status watch_filter_get(struct watch_filter **out, struct list *filters, con
             return QVT_OK;
         }
     }
+
     if (!has_room(filters, filter)) {
         free(filter);
         return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_FILTERS",
                              "other watches with long lists of names take %d MiB already: name less, or use prefixes",
                              ROOM_BYTES >> 20);
     }
+
     list_push_back(filters, &filter->in_api);
     *out = filter;
     return QVT_OK;
@@ -120,6 +132,7 @@ void watch_filter_unref(struct watch_filter *filter)
     if (--filter->refs > 0) {
         return;
     }
+
     for (size_t i = 0; i < WATCH_FILTER_FORMATS; i++) {
         qvt_blob_unref(filter->messages[i].message);
     }
@@ -144,8 +157,9 @@ static bool has_wanted_type(const struct watch_filter *filter, const struct imag
     return false;
 }
 
-/* A filter by type also delivers those types' policies, floors and homes, all services, and what concerns the whole cluster. */
-static bool takes_other(const struct watch_filter *filter, uint32_t kind, qvt_slice key)
+/* A filter by type also delivers those types' policies, floors and homes, all services, and what concerns the whole
+ * cluster. */
+static bool matches_other_record(const struct watch_filter *filter, uint32_t kind, qvt_slice key)
 {
     if (kind == RECORD_KIND_DRAIN && watch_names_silo(filter->names, key)) {
         return true;
@@ -153,6 +167,7 @@ static bool takes_other(const struct watch_filter *filter, uint32_t kind, qvt_sl
     if (!is_by_type(filter)) {
         return false;
     }
+
     if (kind == RECORD_KIND_HOMES) {
         uint32_t block;
         return home_key_read(key, &key, &block) && watch_names_type(filter->names, key);
@@ -166,7 +181,7 @@ bool watch_filter_knows(const struct watch_filter *filter, uint32_t kind)
     return !record_is_for_upgrades(kind) || (kind < 32 && (filter->kinds >> kind & 1) != 0);
 }
 
-bool watch_filter_takes_whole(const struct watch_filter *filter, const struct change *change)
+bool watch_filter_matches_whole(const struct watch_filter *filter, const struct change *change)
 {
     bool whole = watch_names_nothing(filter->names);
     for (size_t i = 0; whole && i < change->put_count; i++) {
@@ -178,12 +193,12 @@ bool watch_filter_takes_whole(const struct watch_filter *filter, const struct ch
     return whole;
 }
 
-bool watch_filter_takes_type(const struct watch_filter *filter, qvt_slice actor_type)
+bool watch_filter_matches_type(const struct watch_filter *filter, qvt_slice actor_type)
 {
     return watch_names_nothing(filter->names) || watch_names_type(filter->names, actor_type);
 }
 
-bool watch_filter_takes_any_type(const struct watch_filter *filter, const qvt_slice *types, size_t count)
+bool watch_filter_matches_any_type(const struct watch_filter *filter, const qvt_slice *types, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (watch_names_type(filter->names, types[i])) {
@@ -200,10 +215,11 @@ enum watch_report watch_filter_report(const struct watch_filter *filter, uint32_
         bool has_type = image != NULL && is_by_type(filter) && has_wanted_type(filter, image);
         return watch_names_report(filter->names, &(struct watch_silo){key, image != NULL, has_type, had_type});
     }
+
     if (!watch_filter_knows(filter, kind)) {
         return WATCH_REPORTS_NOTHING;
     }
-    if (!watch_names_nothing(filter->names) && !takes_other(filter, kind, key)) {
+    if (!watch_names_nothing(filter->names) && !matches_other_record(filter, kind, key)) {
         return WATCH_REPORTS_NOTHING;
     }
     return image != NULL ? WATCH_REPORTS_PUT : WATCH_REPORTS_DELETE;

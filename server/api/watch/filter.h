@@ -15,7 +15,7 @@ enum { WATCH_FILTER_FORMATS = 3 };
 /* One change, encoded for this filter in one format. message NULL: nothing in it matches. */
 struct watch_filter_message {
     const struct watch_format *format;
-    const struct change *change; /* compared, never followed */
+    const struct change *change; /* only compared, never dereferenced */
     uint64_t token;
     qvt_blob *message;
 };
@@ -24,34 +24,35 @@ struct watch_filter_message {
 struct watch_filter {
     struct list in_api;
     uint32_t refs;
-    size_t bytes;   /* of its names */
+    size_t bytes;   /* the memory that the names take */
     uint32_t kinds; /* records of upgrades (record_is_for_upgrades) that the watchers know: 1 << kind */
     struct watch_names names[WATCH_NAME_KINDS];                 /* sorted; texts in the filter's own memory */
-    struct watch_filter_message messages[WATCH_FILTER_FORMATS]; /* the change encoded last, a format each */
+    struct watch_filter_message messages[WATCH_FILTER_FORMATS]; /* the change encoded last in each format */
     size_t next_message;
 };
 
-/* The filter of these lists, shared with those in `filters`, with one reference more. INVALID_ARGUMENT: too many
- * entries, or one that is no actor type or silo id. RESOURCE_EXHAUSTED: other large filters take all room. NO_MEMORY. */
+/* Returns a new reference to the filter for the query. An equal filter in `filters` is shared. INVALID_ARGUMENT: there
+ * are too many entries, or one is no actor type or silo id. RESOURCE_EXHAUSTED: other large filters take all room.
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watch_filter_get(struct watch_filter **out, struct list *filters,
                                            const struct watch_query *query, qvt_error *error);
 void watch_filter_unref(struct watch_filter *filter);
 
-/* Whether the watchers are told of a record, and if as a put or a delete. image NULL: the record was deleted.
- * had_type: the silo may have had an actor type that they ask for. */
+/* Whether the watchers get a record as a put, as a delete, or not at all. image NULL: the record was deleted. had_type:
+ * the silo may have had an actor type that the watchers ask for. */
 enum watch_report watch_filter_report(const struct watch_filter *filter, uint32_t kind, qvt_slice key,
                                       const struct image *image, bool had_type);
 
-/* Whether the watchers know records of this kind. They are not told of others. */
+/* Whether the watchers know records of this kind. They get no records of other kinds. */
 bool watch_filter_knows(const struct watch_filter *filter, uint32_t kind);
 
-/* Whether the watchers get every change as it is. */
-bool watch_filter_takes_whole(const struct watch_filter *filter, const struct change *change);
+/* Whether the watchers get all records of the change. */
+bool watch_filter_matches_whole(const struct watch_filter *filter, const struct change *change);
 
 /* Whether the watch is about this actor type, by its name or because the filter is empty. */
-bool watch_filter_takes_type(const struct watch_filter *filter, qvt_slice actor_type);
+bool watch_filter_matches_type(const struct watch_filter *filter, qvt_slice actor_type);
 
 /* Whether any of the actor types is asked for. */
-bool watch_filter_takes_any_type(const struct watch_filter *filter, const qvt_slice *types, size_t count);
+bool watch_filter_matches_any_type(const struct watch_filter *filter, const qvt_slice *types, size_t count);
 
 #endif

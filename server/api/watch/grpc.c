@@ -23,7 +23,7 @@ static bool is_open(void *data)
     return qvt_rpc_server_call_queued(data) < QUEUED_MAX;
 }
 
-static qvt_status send(void *data, qvt_slice message)
+static qvt_status send_message(void *data, qvt_slice message)
 {
     return qvt_rpc_server_call_send(data, &message, 1);
 }
@@ -33,7 +33,7 @@ static qvt_status send_blob(void *data, qvt_blob *message)
     return qvt_rpc_server_call_send_blob(data, message);
 }
 
-static size_t queued(void *data)
+static size_t queued_bytes(void *data)
 {
     return qvt_rpc_server_call_queued(data);
 }
@@ -49,13 +49,17 @@ static qvt_status check_count(const Quark__Version__V1__DemandCount *finds, qvt_
     qvt_slice version = qvt_slice_text(finds->version);
     struct range range;
     const char *why = NULL;
-    QVT_TRY(version.len == 0 ? validate_actor_type(qvt_slice_text(finds->actor_type), "counts", error)
-                             : validate_type_version(finds->actor_type, version, "counts", error));
+    if (version.len == 0) {
+        QVT_TRY(validate_actor_type(qvt_slice_text(finds->actor_type), "counts", error));
+    } else {
+        QVT_TRY(validate_type_version(finds->actor_type, version, "counts", error));
+    }
+
     if (finds->range[0] != '\0' && range_parse(&range, qvt_slice_text(finds->range), &why) != QVT_OK) {
         return qvt_error_field(error, "counts", "\"%s\" is no range: %s", UTF8_SHORT_TEXT(finds->range), why);
     }
     if ((int)finds->mode < COMPATIBILITY_MODE_UNSPECIFIED || (int)finds->mode > PLACEMENT_MODE_LAST) {
-        return qvt_error_field(error, "counts", "mode %d: " PLACEMENT_MODE_NAMES, (int)finds->mode);
+        return qvt_error_field(error, "counts", "mode %d: a mode is " PLACEMENT_MODE_NAMES, (int)finds->mode);
     }
     return QVT_OK;
 }
@@ -68,7 +72,7 @@ static qvt_status check_counts(const watch_request *request, qvt_error *error)
     return QVT_OK;
 }
 
-static void count(const struct watcher *watcher, qvt_rpc_server_call *call, const watch_request *request)
+static void count_finds(const struct watcher *watcher, qvt_rpc_server_call *call, const watch_request *request)
 {
     for (size_t i = 0; i < request->n_counts; i++) {
         finds_count_reported(watcher_cluster(watcher), qvt_rpc_server_call_unary(call)->caller, request->counts[i]);
@@ -76,7 +80,7 @@ static void count(const struct watcher *watcher, qvt_rpc_server_call *call, cons
 }
 
 /* Older clients do not say that they answer finds, but they report counts of such finds. */
-static void note_caller(struct watcher *watcher, const watch_request *request)
+static void update_watcher(struct watcher *watcher, const watch_request *request)
 {
     if (request->answers_finds || request->n_counts > 0) {
         watcher_answers_finds(watcher);
@@ -87,12 +91,12 @@ static void note_caller(struct watcher *watcher, const watch_request *request)
     }
 }
 
-static void begin(struct api *api, qvt_rpc_server_call *call, const watch_request *request)
+static void begin_watch(struct api *api, qvt_rpc_server_call *call, const watch_request *request)
 {
     struct watcher *watcher = NULL;
     struct position resume_after;
     qvt_error error;
-    const struct watch_sink sink = {NULL, is_open, send, send_blob, queued, on_end, call};
+    const struct watch_sink sink = {NULL, is_open, send_message, send_blob, queued_bytes, on_end, call};
     struct watch_query query = {
         .cluster = request->cluster,
         .caller = qvt_rpc_server_call_unary(call)->caller,
@@ -102,6 +106,7 @@ static void begin(struct api *api, qvt_rpc_server_call *call, const watch_reques
         .record_kinds = request->record_kinds,
         .record_kind_count = request->n_record_kinds,
     };
+
     if (answer_settle_position(request->resume_after, "resume_after.text", &error) != QVT_OK) {
         answer_fail(qvt_rpc_server_call_unary(call), &error);
         return;
@@ -110,12 +115,15 @@ static void begin(struct api *api, qvt_rpc_server_call *call, const watch_reques
         resume_after = answer_read_position(request->resume_after);
         query.resume_after = &resume_after;
     }
+
     if (check_counts(request, &error) != QVT_OK || watcher_new(&watcher, api, &query, &sink, &error) != QVT_OK) {
         answer_fail(qvt_rpc_server_call_unary(call), &error);
         return;
     }
-    count(watcher, call, request);
-    note_caller(watcher, request);
+
+    count_finds(watcher, call, request);
+    update_watcher(watcher, request);
+
     qvt_rpc_server_call_set_context(call, watcher);
     if (qvt_rpc_server_call_send_initial(call) != QVT_OK) {
         watcher_free(watcher);
@@ -123,7 +131,8 @@ static void begin(struct api *api, qvt_rpc_server_call *call, const watch_reques
         qvt_rpc_server_call_finish(call, &error);
         return;
     }
-    watcher_take_counts(watcher, request->counts, request->n_counts);
+
+    watcher_check_kinds(watcher, request->counts, request->n_counts);
 }
 
 static qvt_status check_later(const watch_request *request, qvt_error *error)
@@ -143,14 +152,14 @@ static void on_message(void *self, qvt_rpc_server_call *call, const watch_reques
     struct watcher *watcher = qvt_rpc_server_call_context(call);
     qvt_error error;
     if (watcher == NULL) {
-        begin(self, call, request);
+        begin_watch(self, call, request);
     } else if (check_later(request, &error) != QVT_OK) {
         watcher_free(watcher);
         answer_fail(qvt_rpc_server_call_unary(call), &error);
     } else {
-        count(watcher, call, request);
-        note_caller(watcher, request);
-        watcher_take_counts(watcher, request->counts, request->n_counts);
+        count_finds(watcher, call, request);
+        update_watcher(watcher, request);
+        watcher_check_kinds(watcher, request->counts, request->n_counts);
     }
 }
 
@@ -165,7 +174,7 @@ static void on_half_close(void *self, qvt_rpc_server_call *call)
     }
 }
 
-static void leave(qvt_rpc_server_call *call)
+static void free_watcher(qvt_rpc_server_call *call)
 {
     struct watcher *watcher = qvt_rpc_server_call_context(call);
     if (watcher != NULL) {
@@ -176,14 +185,14 @@ static void leave(qvt_rpc_server_call *call)
 static void on_invalid(void *self, qvt_rpc_server_call *call, const qvt_error *error)
 {
     (void)self;
-    leave(call);
+    free_watcher(call);
     qvt_rpc_server_call_finish(call, error);
 }
 
 static void on_cancel(void *self, qvt_rpc_server_call *call)
 {
     (void)self;
-    leave(call);
+    free_watcher(call);
     qvt_rpc_server_call_finish(call, NULL);
 }
 

@@ -53,6 +53,7 @@ void watch_message_step(struct encoder *encoder, const struct watch_filter *filt
     uint32_t kind = image == NULL ? step->removed_kind : image_kind(image);
     qvt_slice key = image == NULL ? step->removed_key : image_key(image);
     bool may_be_known = image == NULL || image_origin(image).revision > began;
+
     switch (watch_filter_report(filter, kind, key, image, may_be_known)) {
     case WATCH_REPORTS_NOTHING: break;
     case WATCH_REPORTS_PUT: put_record(encoder, image); break;
@@ -73,8 +74,9 @@ static void select_record(const struct watch_filter *filter, struct change_key k
 /* Copies the records that match into the part, which has room for all. */
 static void select_records(const struct watch_filter *filter, const struct change *change, struct change *part)
 {
-    bool had_type = watch_filter_takes_any_type(filter, change->previous_types, change->previous_type_count);
+    bool had_type = watch_filter_matches_any_type(filter, change->previous_types, change->previous_type_count);
     part->put_count = part->delete_count = 0;
+
     for (size_t i = 0; i < change->put_count; i++) {
         struct image *image = change->puts[i];
         /* A silo that registers may displace another one, which keeps its types. */
@@ -87,8 +89,8 @@ static void select_records(const struct watch_filter *filter, const struct chang
     }
 }
 
-/* Encodes the part of the change that matches, or nothing. A watch without a filter gets every change, also one whose records
- * it does not know. */
+/* Encodes the part of the change that matches, or nothing. A watch without a filter gets every change, even one whose
+ * records it does not know. */
 static void put_part(struct encoder *encoder, const struct watch_filter *filter, const struct change *change)
 {
     struct change part = *change;
@@ -101,12 +103,14 @@ static void put_part(struct encoder *encoder, const struct watch_filter *filter,
     } else {
         select_records(filter, change, &part);
     }
+
     if (encoder->status == QVT_OK && (part.put_count + part.delete_count > 0 || watch_names_nothing(filter->names))) {
         answer_position(encoder, WATCH_RESPONSE_FIELD_POSITION, &change->position);
         size_t offset = encode_begin(encoder);
         encode_note(encoder, change_encode(&part, CHANGE_FOR_CALLERS, encoder->out));
         encode_end(encoder, WATCH_RESPONSE_FIELD_CHANGE, offset);
     }
+
     free(part.puts);
     free(part.deletes);
 }
@@ -124,12 +128,12 @@ static void put_whole(struct encoder *encoder, struct change *change)
 }
 
 /* *out NULL: nothing matches. */
-static qvt_status make(const struct watch_filter *filter, struct change *change, const struct watch_format *format,
-                       struct buf *wire, struct buf *text, qvt_blob **out)
+static qvt_status make_message(const struct watch_filter *filter, struct change *change,
+                               const struct watch_format *format, struct buf *wire, struct buf *text, qvt_blob **out)
 {
     struct encoder encoder = {.out = wire};
     *out = NULL;
-    if (watch_filter_takes_whole(filter, change)) {
+    if (watch_filter_matches_whole(filter, change)) {
         put_whole(&encoder, change);
     } else {
         put_part(&encoder, filter, change);
@@ -137,6 +141,7 @@ static qvt_status make(const struct watch_filter *filter, struct change *change,
     if (encoder.status != QVT_OK || wire->len == 0) {
         return encoder.status;
     }
+
     if (format == NULL) {
         return qvt_blob_copy(out, buf_slice(wire));
     }
@@ -154,12 +159,14 @@ qvt_status watch_message_change(struct watch_filter *filter, struct change *chan
             return QVT_OK;
         }
     }
+
     struct buf wire = BUF_INIT;
     struct buf text = BUF_INIT;
-    qvt_status status = make(filter, change, format, &wire, &text, out);
+    qvt_status status = make_message(filter, change, format, &wire, &text, out);
     buf_deinit(&wire);
     buf_deinit(&text);
     QVT_TRY(status);
+
     struct watch_filter_message *slot = &filter->messages[filter->next_message++ % WATCH_FILTER_FORMATS];
     qvt_blob_unref(slot->message);
     *slot = (struct watch_filter_message){format, change, change->position.token, *out};

@@ -13,7 +13,7 @@ void watch_message_reset(struct encoder *encoder, const struct position *positio
 void watch_message_step(struct encoder *encoder, const struct watch_filter *filter, const struct registry_step *step,
                         uint64_t began);
 
-/* Events that say where the watcher stands. age_ms is 0 unless the store is out of reach. */
+/* Events that say where the watcher stands. age_ms is 0 unless the store is unreachable. */
 void watch_message_walk_end(struct encoder *encoder, const struct position *position);
 void watch_message_progress(struct encoder *encoder, const struct position *position, uint32_t age_ms);
 

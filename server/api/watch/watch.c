@@ -1,13 +1,13 @@
 /* The watchers of all clusters.
  *
- * A watcher waits until its cluster is loaded. If the history has the change after its position, it follows the
- * changes from there. Otherwise it first walks through all records. It sends only while its sink takes messages, and
- * one turn serves only a limited number of watchers and messages. A started watcher is in api->ticking, the one
- * that was quiet longest first. After one progress interval without a message, it is sent its position.
+ * A watcher waits until its cluster is loaded. If the history has the change after its position, it follows the changes
+ * from there. Otherwise it first walks through all records. It sends only while its sink takes messages, and one turn
+ * serves only a limited number of watchers and messages. A started watcher is in api->ticking, the one that was quiet
+ * longest first. After one progress interval without a message, it is sent its position.
  *
  * A watch is ended if its client reads nothing for too long, if its credential no longer allows it, if the tracker
- * stops, or without memory. It is also ended if its client answers finds itself but does not know a kind
- * of record that these finds need. The status is the one after which that client asks the tracker for each find: UNIMPLEMENTED for
+ * stops, or without memory. It is also ended if its client answers finds itself but does not know a kind of record that
+ * these finds need. The status is the one after which that client asks the tracker for each find: UNIMPLEMENTED for
  * libqvt of commit d63d2b7, and INVALID_ARGUMENT for the later ones that know no services. */
 #include <stdlib.h>
 
@@ -37,17 +37,17 @@ struct watcher {
     uint64_t caller;
     uint64_t offered; /* the cluster's round in which it was last offered changes */
     int64_t since_us; /* when it was sent something, or ticked */
-    int64_t stuck_us; /* since when the peer takes nothing of the sink's queue */
-    int64_t given;    /* bytes, to the sink */
-    int64_t taken;    /* of them by the peer, at the last tick */
-    size_t queued;    /* in the sink at the last tick */
+    int64_t stuck_us; /* since when the peer has received nothing from the sink's queue */
+    int64_t given;    /* bytes given to the sink */
+    int64_t taken;    /* bytes that the peer had received at the last tick */
+    size_t queued;    /* bytes in the sink at the last tick */
     bool has_seen;
     bool lacks_kinds;       /* the client answers finds, and does not know the states or the homes of actor types */
     bool predates_services; /* the client answers finds, does not know services, and can ask the tracker instead */
     bool answers_finds;
-    bool was_told_age;     /* its last progress message said that the store is out of reach */
-    uint64_t told;         /* the last change that it was sent, or the end of the last walk */
-    uint64_t acknowledged; /* the last change that it has applied */
+    bool was_sent_age;      /* its last progress message said that the store is unreachable */
+    uint64_t sent_revision; /* the last change that it was sent, or the end of the last walk */
+    uint64_t acknowledged;  /* the last change that it has applied */
 };
 
 static struct registry *watcher_registry(const struct watcher *watcher)
@@ -55,8 +55,8 @@ static struct registry *watcher_registry(const struct watcher *watcher)
     return replica_registry(watcher->cluster->replica);
 }
 
-/* It has seen everything up to the position. */
-static void watcher_note_seen(struct watcher *watcher, const struct position *position)
+/* Records that the watcher has seen everything up to the position. */
+static void watcher_set_seen(struct watcher *watcher, const struct position *position)
 {
     watcher->seen = *position;
     watcher->has_seen = true;
@@ -71,7 +71,7 @@ static struct encoder begin_message(const struct watcher *watcher)
     return encoder;
 }
 
-/* Sends it in the sink's format. position NULL: within a walk. */
+/* Sends the message in the sink's format. position NULL: within a walk. */
 static qvt_status send_message(struct watcher *watcher, const struct encoder *encoder, const struct position *position)
 {
     const struct watch_sink *sink = &watcher->sink;
@@ -85,16 +85,17 @@ static qvt_status send_message(struct watcher *watcher, const struct encoder *en
         watcher->given += (int64_t)message.len;
         status = sink->send(sink->data, message);
     }
+
     buf_deinit(&text);
     return status;
 }
 
-/* Sends the position. If the store is out of reach, the message also has the age of the records. */
+/* Sends the position. If the store is unreachable, the message also has the age of the records. */
 static qvt_status watcher_send_progress(struct watcher *watcher)
 {
     uint32_t age_ms = replica_mirror_age_ms(watcher->cluster->replica);
     struct encoder encoder = begin_message(watcher);
-    watcher->was_told_age = age_ms > 0;
+    watcher->was_sent_age = age_ms > 0;
     watch_message_progress(&encoder, &watcher->seen, age_ms);
     return send_message(watcher, &encoder, &watcher->seen);
 }
@@ -102,16 +103,18 @@ static qvt_status watcher_send_progress(struct watcher *watcher)
 static qvt_status begin_walk(struct watcher *watcher)
 {
     QVT_TRY(registry_walk_begin(watcher_registry(watcher), &watcher->walk));
+
     /* The reset makes the client forget what it saw. If the walk is broken off, it must begin again. */
     watcher->has_seen = false;
     watcher->acknowledged = 0; /* it may be from a history that the store has lost */
+
     struct encoder encoder = begin_message(watcher);
     watch_message_reset(&encoder, registry_walk_position(watcher->walk));
     return send_message(watcher, &encoder, NULL);
 }
 
-/* Fails if the client does not know services, and a service offers one of its actor types. A watch that names no type goes on, because the old
- * package for Orleans has nothing to fall back on. */
+/* Fails if the client does not know services, and a service offers one of its actor types. A watch that names no type
+ * goes on, because the old package for Orleans has nothing to fall back on. */
 static qvt_status check_services(const struct watcher *watcher)
 {
     const struct watch_names *types = &watcher->filter->names[WATCH_TYPES];
@@ -132,11 +135,12 @@ static qvt_status check_known_kind(const struct watcher *watcher, const struct i
     if (!watcher->lacks_kinds || watch_filter_knows(watcher->filter, image_kind(image))) {
         return QVT_OK;
     }
+
     qvt_slice actor_type = image_key(image);
     uint32_t block;
     bool is_state = image_kind(image) == RECORD_KIND_ACTOR_TYPE ||
                     (image_kind(image) == RECORD_KIND_HOMES && home_key_read(actor_type, &actor_type, &block));
-    return is_state && watch_filter_takes_type(watcher->filter, actor_type) ? QVT_UNIMPLEMENTED : QVT_OK;
+    return is_state && watch_filter_matches_type(watcher->filter, actor_type) ? QVT_UNIMPLEMENTED : QVT_OK;
 }
 
 static qvt_status send_step(struct watcher *watcher, const struct registry_step *step)
@@ -144,17 +148,22 @@ static qvt_status send_step(struct watcher *watcher, const struct registry_step 
     if (step->image != NULL) {
         QVT_TRY(check_known_kind(watcher, step->image));
     }
+
     struct encoder encoder = begin_message(watcher);
     watch_message_step(&encoder, watcher->filter, step, registry_walk_position(watcher->walk)->revision);
-    return encoder.out->len > 0 ? send_message(watcher, &encoder, NULL) : encoder.status;
+    if (encoder.out->len == 0) {
+        return encoder.status;
+    }
+    return send_message(watcher, &encoder, NULL);
 }
 
 static qvt_status end_walk(struct watcher *watcher)
 {
     registry_walk_end(watcher->walk);
     watcher->walk = NULL;
-    watcher_note_seen(watcher, registry_head(watcher_registry(watcher)));
-    watcher->told = watcher->seen.revision;
+    watcher_set_seen(watcher, registry_head(watcher_registry(watcher)));
+    watcher->sent_revision = watcher->seen.revision;
+
     struct encoder encoder = begin_message(watcher);
     watch_message_walk_end(&encoder, &watcher->seen);
     return send_message(watcher, &encoder, &watcher->seen);
@@ -166,13 +175,15 @@ static qvt_status send_change(struct watcher *watcher, struct change *change)
     for (size_t i = 0; i < change->put_count; i++) {
         QVT_TRY(check_known_kind(watcher, change->puts[i]));
     }
+
     QVT_TRY(watch_message_change(watcher->filter, change, watcher->sink.format, &message));
     if (message != NULL) {
         watcher->given += (int64_t)qvt_blob_slice(message).len;
-        watcher->told = change->position.revision;
+        watcher->sent_revision = change->position.revision;
         QVT_TRY(watcher->sink.send_blob(watcher->sink.data, message));
     }
-    watcher_note_seen(watcher, &change->position);
+
+    watcher_set_seen(watcher, &change->position);
     return QVT_OK;
 }
 
@@ -189,13 +200,20 @@ static qvt_status watcher_step(struct watcher *watcher)
 {
     struct registry_step step;
     if (watcher->walk != NULL) {
-        return registry_walk_next(watcher->walk, &step) ? send_step(watcher, &step) : end_walk(watcher);
+        if (registry_walk_next(watcher->walk, &step)) {
+            return send_step(watcher, &step);
+        }
+        return end_walk(watcher);
     }
+
     struct change *change = NULL;
     if (watcher->has_seen) {
         change = registry_change(watcher_registry(watcher), watcher->seen.revision + 1);
     }
-    return change != NULL ? send_change(watcher, change) : begin_walk(watcher);
+    if (change == NULL) {
+        return begin_walk(watcher);
+    }
+    return send_change(watcher, change);
 }
 
 /* ---- sending ---- */
@@ -224,7 +242,7 @@ static void end_with(struct watcher *watcher, const qvt_error *error)
     sink.on_end(sink.data, error);
 }
 
-static void end(struct watcher *watcher, qvt_status status, const char *message)
+static void end_watch(struct watcher *watcher, qvt_status status, const char *message)
 {
     qvt_error error;
     (void)qvt_error_set(&error, status, NULL, "%s", message);
@@ -240,27 +258,27 @@ static void end_stalled(struct watcher *watcher)
     end_with(watcher, &error);
 }
 
-static const char *explain(qvt_status status)
+static const char *describe_end(qvt_status status)
 {
     switch (status) {
     case QVT_NO_MEMORY: return "out of memory for the watch";
     case QVT_UNIMPLEMENTED:
     case QVT_INVALID_ARGUMENT:
         return "an actor type has a state or a service that this client does not know: it must ask the tracker for "
-               "each "
-               "find";
+               "each find";
     default: return "the client is gone";
     }
 }
 
-/* Only counts tell the cache of an old libqvt from its watch for homes, which must go on. An old `qvtctl route haproxy` reports counts
- * too, but without its watch it would keep the last routes for ever. */
+/* An old libqvt has one watch for its cache and one for homes, which must go on. They differ only in that the cache
+ * reports counts. An old `qvtctl route haproxy` reports counts too, but without its watch it would keep the last routes
+ * for ever. */
 static bool can_ask_tracker(Quark__Version__V1__DemandCount *const *counts, size_t count)
 {
     return count > 0 && strcmp(counts[0]->caller, "haproxy") != 0;
 }
 
-void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count)
+void watcher_check_kinds(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count)
 {
     bool knows_states = watch_filter_knows(watcher->filter, RECORD_KIND_ACTOR_TYPE);
     bool knows_homes = watch_filter_knows(watcher->filter, RECORD_KIND_HOMES);
@@ -270,26 +288,27 @@ void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCoun
         qvt_slice actor_type = qvt_slice_text(counts[i]->actor_type);
         if ((!knows_states && registry_type_state(registry, actor_type) != NULL) ||
             (!knows_homes && registry_type_has_homes(registry, actor_type))) {
-            end(watcher, QVT_UNIMPLEMENTED, explain(QVT_UNIMPLEMENTED));
+            end_watch(watcher, QVT_UNIMPLEMENTED, describe_end(QVT_UNIMPLEMENTED));
             return;
         }
     }
+
     watcher->predates_services |=
         can_ask_tracker(counts, count) && !watch_filter_knows(watcher->filter, RECORD_KIND_SERVICE);
     const qvt_status status = check_services(watcher);
     if (status != QVT_OK) {
-        end(watcher, status, explain(status));
+        end_watch(watcher, status, describe_end(status));
     }
 }
 
-static bool takes_progress(const struct watcher *watcher)
+static bool can_send_progress(const struct watcher *watcher)
 {
     return !watcher_has_more(watcher) && watcher->sink.is_open(watcher->sink.data);
 }
 
 /* Sends until nothing is left or the sink is full. `status` is the result of the message before. If that or a later
  * message failed, the watcher is ended and freed. Returns the number of steps. */
-static unsigned pump(struct watcher *watcher, qvt_status status)
+static unsigned pump_watcher(struct watcher *watcher, qvt_status status)
 {
     unsigned steps = 0;
     int64_t given = watcher->given;
@@ -298,14 +317,16 @@ static unsigned pump(struct watcher *watcher, qvt_status status)
         status = watcher_step(watcher);
         steps++;
     }
-    /* A caller hears at once that the store is out of reach, so that it can turn to another tracker. */
-    if (status == QVT_OK && watcher->was_told_age != watcher->cluster->degraded && takes_progress(watcher)) {
+
+    /* A caller learns at once that the store is unreachable, so that it can switch to another tracker. */
+    if (status == QVT_OK && watcher->was_sent_age != watcher->cluster->degraded && can_send_progress(watcher)) {
         status = watcher_send_progress(watcher);
     }
     if (status != QVT_OK) {
-        end(watcher, status, explain(status));
+        end_watch(watcher, status, describe_end(status));
         return steps;
     }
+
     if (watcher->given > given) {
         restart_interval(watcher);
     }
@@ -317,16 +338,21 @@ static unsigned pump(struct watcher *watcher, qvt_status status)
 }
 
 /* Begins where the watcher stands if the history still has the next change, or else with a walk. */
-static unsigned start(struct watcher *watcher)
+static unsigned start_watcher(struct watcher *watcher)
 {
     struct registry *registry = watcher_registry(watcher);
     restart_interval(watcher);
     registry_trim(registry, now_us(watcher));
     watcher->has_seen = watcher->has_seen && registry_resume(registry, &watcher->seen) == RESUME_LIVE;
-    return pump(watcher, watcher_has_more(watcher) ? QVT_OK : watcher_send_progress(watcher));
+
+    qvt_status status = QVT_OK;
+    if (!watcher_has_more(watcher)) {
+        status = watcher_send_progress(watcher);
+    }
+    return pump_watcher(watcher, status);
 }
 
-/* ---- the begin and end of a watch ---- */
+/* ---- the start and end of a watch ---- */
 
 /* Whether the filter names only actor types, and only the kinds of records that their routes need. */
 static bool is_for_routes(const struct watch_filter *filter)
@@ -345,6 +371,7 @@ static qvt_status check_caller(const struct api *api, uint64_t caller, const cha
     if (api->draining) {
         return api_refuse_stopping(error);
     }
+
     struct authorizer *authorizer = api->options.authorizer;
     if (authorizer != NULL && !is_for_routes(filter)) {
         return authorizer_admit_read(authorizer, caller, "Watch", cluster, error);
@@ -356,13 +383,14 @@ static qvt_status check_caller(const struct api *api, uint64_t caller, const cha
     return QVT_OK;
 }
 
-/* A tracker that is cut from its store may know less than the caller. A walk would then make the caller forget what it has
- * learned elsewhere, such as a rollback. */
+/* A tracker that is cut off from its store may know less than the caller. A walk would then make the caller forget what
+ * it has learned elsewhere, such as a rollback. */
 static qvt_status check_resume(const struct cluster *cluster, const struct position *seen, qvt_error *error)
 {
     if (seen == NULL || replica_mirror_age_ms(cluster->replica) == 0) {
         return QVT_OK;
     }
+
     const enum resume resume = registry_resume(replica_registry(cluster->replica), seen);
     if (resume == RESUME_LIVE || resume == RESUME_WALK) {
         return QVT_OK;
@@ -388,22 +416,32 @@ qvt_status watcher_new(struct watcher **out, struct api *api, const struct watch
     struct cluster *cluster = NULL;
     struct watch_filter *filter = NULL;
     QVT_TRY(watch_filter_get(&filter, &api->filters, query, error));
+
     qvt_status status = check_caller(api, query->caller, query->cluster, filter, error);
-    status = status == QVT_OK ? find_cluster(api, query, &cluster, error) : status;
-    struct watcher *watcher = status == QVT_OK ? malloc(sizeof(*watcher)) : NULL;
+    if (status == QVT_OK) {
+        status = find_cluster(api, query, &cluster, error);
+    }
+    if (status != QVT_OK) {
+        watch_filter_unref(filter);
+        return status;
+    }
+
+    struct watcher *watcher = malloc(sizeof(*watcher));
     if (watcher == NULL) {
         watch_filter_unref(filter);
-        return status != QVT_OK ? status : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the watch");
     }
     *watcher =
         (struct watcher){.api = api, .cluster = cluster, .filter = filter, .sink = *sink, .caller = query->caller};
     if (query->resume_after != NULL) {
-        watcher_note_seen(watcher, query->resume_after);
+        watcher_set_seen(watcher, query->resume_after);
     }
+
     list_init(&watcher->in_api);
     list_push_back(&cluster->watchers, &watcher->in_cluster);
     api->metrics.watchers++;
     api->metrics.watches_total++;
+
     cluster->has_changed = true;
     cluster_wake(cluster);
     *out = watcher;
@@ -415,6 +453,7 @@ void watcher_free(struct watcher *watcher)
     if (watcher->answers_finds) {
         watcher->cluster->left_us = now_us(watcher);
     }
+
     registry_walk_end(watcher->walk);
     list_remove(&watcher->in_cluster);
     list_remove(&watcher->in_api);
@@ -427,7 +466,7 @@ void watcher_free(struct watcher *watcher)
 void watcher_continue(struct watcher *watcher)
 {
     if (is_started(watcher)) {
-        (void)pump(watcher, QVT_OK);
+        (void)pump_watcher(watcher, QVT_OK);
     }
 }
 
@@ -454,20 +493,28 @@ static void offer_changes(struct cluster *cluster)
 {
     struct watcher *watcher = NULL;
     unsigned steps = 0;
-    cluster->round += cluster->has_changed ? 1 : 0;
+    if (cluster->has_changed) {
+        cluster->round++;
+    }
     cluster->has_changed = false;
+
     for (size_t i = 0; i < OFFERED_MAX && steps < PUMP_STEPS_MAX && (watcher = next_to_offer(cluster)) != NULL; i++) {
         watcher->offered = cluster->round;
         list_remove(&watcher->in_cluster);
         list_push_back(&cluster->watchers, &watcher->in_cluster);
-        steps += is_started(watcher) ? pump(watcher, QVT_OK) : start(watcher);
+        if (is_started(watcher)) {
+            steps += pump_watcher(watcher, QVT_OK);
+        } else {
+            steps += start_watcher(watcher);
+        }
     }
+
     if (next_to_offer(cluster) != NULL) {
         cluster_wake(cluster);
     }
 }
 
-/* Whether the peer has taken no byte of the queue for too long. The length of the queue does not tell, because new
+/* Whether the peer has taken no byte of the queue for too long. The length of the queue does not show that, because new
  * bytes may have replaced those that the peer took. */
 static bool is_stalled(struct watcher *watcher, int64_t now)
 {
@@ -476,20 +523,22 @@ static bool is_stalled(struct watcher *watcher, int64_t now)
     if (queued == 0 || watcher->queued == 0 || taken > watcher->taken) {
         watcher->stuck_us = now;
     }
+
     watcher->queued = queued;
     watcher->taken = taken;
     return queued > 0 && now - watcher->stuck_us >= (int64_t)watcher->api->options.watch_stall_ms * 1000;
 }
 
-static void tick(struct watcher *watcher, int64_t now)
+static void tick_watcher(struct watcher *watcher, int64_t now)
 {
     if (is_stalled(watcher, now)) {
         end_stalled(watcher);
         return;
     }
+
     restart_interval(watcher);
-    if (takes_progress(watcher) && watcher_send_progress(watcher) != QVT_OK) {
-        end(watcher, QVT_CANCELLED, "the client is gone");
+    if (can_send_progress(watcher) && watcher_send_progress(watcher) != QVT_OK) {
+        end_watch(watcher, QVT_CANCELLED, "the client is gone");
     }
 }
 
@@ -507,8 +556,9 @@ void watch_turn(struct api *api, int64_t now)
             offer_changes(cluster);
         }
     }
+
     while (!list_is_empty(&api->ticking) && next_tick_us(api) <= now) {
-        tick(LIST_ENTRY(api->ticking.next, struct watcher, in_api), now);
+        tick_watcher(LIST_ENTRY(api->ticking.next, struct watcher, in_api), now);
     }
 }
 
@@ -563,7 +613,7 @@ void watcher_acknowledge(struct watcher *watcher, const struct position *positio
  * changes that its filter left out count as known too. */
 static uint64_t known_to(const struct watcher *watcher)
 {
-    bool is_up_to_date = watcher->has_seen && watcher->acknowledged >= watcher->told;
+    bool is_up_to_date = watcher->has_seen && watcher->acknowledged >= watcher->sent_revision;
     return is_up_to_date ? watcher->seen.revision : watcher->acknowledged;
 }
 
@@ -575,6 +625,7 @@ void watch_look_at_callers(void *data, struct acks_state *out)
         .found_us = api_found_us(cluster->api),
         .left_us = cluster->left_us,
     };
+
     for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = node->next) {
         const struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
         if (watcher->answers_finds && known_to(watcher) < out->revision) {

@@ -25,24 +25,25 @@ struct watch_format {
 /* Where a watcher's messages go. */
 struct watch_sink {
     const struct watch_format *format; /* NULL: the encoded WatchResponse itself */
-    /* Whether it takes another message now. When it does again, it calls watcher_continue. */
+    /* Whether the sink accepts another message now. When a full sink has room again, it calls watcher_continue. */
     bool (*is_open)(void *data);
-    /* One message, copied; or shared. CANCELLED or NO_MEMORY: the watcher is ended. */
+    /* send copies the message, and send_blob shares it. CANCELLED or NO_MEMORY ends the watcher. */
     qvt_status (*send)(void *data, qvt_slice message);
     qvt_status (*send_blob)(void *data, qvt_blob *message);
-    /* Bytes that were given and not taken yet by the peer. */
+    /* How many bytes the sink has got that the peer has not received yet. */
     size_t (*queued)(void *data);
     /* The API ends the watch; the watcher is gone. */
     void (*on_end)(void *data, const qvt_error *error);
     void *data;
 };
 
-/* Everything borrowed until watcher_new returns. */
+/* Everything is borrowed until watcher_new returns. */
 struct watch_query {
     const char *cluster;   /* "": default */
     char *const *lists[4]; /* actor types, silo ids, actor type prefixes, silo id prefixes */
     size_t counts[4];
-    const Quark__Version__V1__RecordKind *record_kinds; /* that the client knows, beside silos, policies and settings */
+    /* The kinds of records that the client knows, besides silos, policies and settings. */
+    const Quark__Version__V1__RecordKind *record_kinds;
     size_t record_kind_count;
     const struct position *resume_after; /* NULL: walk */
     uint64_t caller;                     /* who watches, for the authorizer */
@@ -57,21 +58,21 @@ QVT_MUST_CHECK qvt_status watcher_new(struct watcher **out, struct api *api, con
 /* Ends the watch without on_end. Do not call this from within send. */
 void watcher_free(struct watcher *watcher);
 
-/* The cluster that it watches. */
+/* The cluster that the watcher watches. */
 struct cluster *watcher_cluster(const struct watcher *watcher);
 
 /* The client has answered finds for these actor types from what the watch delivers. If such a type has a kind of
  * record that the client does not know, the watch is ended and freed. The client then asks the
  * tracker for each find. */
-void watcher_take_counts(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count);
+void watcher_check_kinds(struct watcher *watcher, Quark__Version__V1__DemandCount *const *counts, size_t count);
 
-/* The sink takes messages again. */
+/* The sink calls this when it accepts messages again. */
 void watcher_continue(struct watcher *watcher);
 
-/* The watcher's process answers finds from what the watch delivers. */
+/* Records that the watcher's process answers finds from what the watch delivers. */
 void watcher_answers_finds(struct watcher *watcher);
 
-/* The watcher's process has applied all changes up to this position. */
+/* Records that the watcher's process has applied all changes up to this position. */
 void watcher_acknowledge(struct watcher *watcher, const struct position *position);
 
 /* ---- for the API ---- */

@@ -6,7 +6,7 @@
 
 #define HURRY_US INT64_C(250000)
 #define FRESH_US INT64_C(3000000)
-#define CALM_US INT64_C(20000000) /* well below the time for which the others keep what was told */
+#define CALM_US INT64_C(20000000) /* well below the time for which the others keep a value */
 
 static void put_time(const struct acks *acks, uint32_t field, int64_t at_us, struct encoder *encoder)
 {
@@ -17,7 +17,7 @@ static void put_time(const struct acks *acks, uint32_t field, int64_t at_us, str
     encode_varint(encoder, field, (uint64_t)(store_wall_us(acks->store) - ago_us));
 }
 
-static void tell_acks(void *data, struct encoder *encoder)
+static void encode_acks(void *data, struct encoder *encoder)
 {
     struct acks *acks = data;
     acks_look(acks);
@@ -35,17 +35,18 @@ static int64_t read_time(const struct acks *acks, uint64_t wall_us)
     return store_monotonic_us(acks->store) - later_of(ago_us, 0);
 }
 
-static void hear_acks(void *data, const struct store_value *values, size_t count)
+static void decode_acks(void *data, const struct store_value *values, size_t count)
 {
     struct acks *acks = data;
     struct acks_state *others = &acks->others;
     *others = (struct acks_state){UINT64_MAX, INT64_MIN, INT64_MIN};
-    /* The notes of other trackers may be missing, or may count the revisions of the lost history. */
+    /* The values of other trackers may be missing, or may count the revisions of the lost history. */
     if (replica_is_recovering(acks->exchange.replica)) {
         others->revision = 0;
     }
     acks->heard_us = store_monotonic_us(acks->store);
     acks->older_count = count;
+
     for (size_t i = 0; i < count; i++) {
         qvt_slice rest = values[i].value;
         struct wire_field field;
@@ -61,12 +62,13 @@ static void hear_acks(void *data, const struct store_value *values, size_t count
             default: break;
             }
         }
-        others->revision = revision < others->revision ? revision : others->revision;
+        others->revision = min_u64(revision, others->revision);
     }
 }
 
-/* What a tracker told stays for a minute after its end, so that drains wait for its callers. */
-static const struct exchange_subject SUBJECT = {.key = "acks", .ttl_ms = 60000, .tell = tell_acks, .hear = hear_acks};
+/* A tracker's value stays for a minute after the tracker has ended, so that drains wait for its callers. */
+static const struct exchange_subject SUBJECT = {
+    .key = "acks", .ttl_ms = 60000, .tell = encode_acks, .hear = decode_acks};
 
 void acks_init(struct acks *acks, const struct acks_source *source, struct replica *replica, struct store *store,
                const char *tracker)
@@ -85,7 +87,7 @@ void acks_turn(struct acks *acks, int64_t now_us, bool hurry)
     exchange_turn(&acks->exchange, now_us, hurry ? HURRY_US : CALM_US);
 }
 
-void acks_tell_soon(struct acks *acks)
+void acks_publish_soon(struct acks *acks)
 {
     acks->exchange.next_us = 0;
 }
@@ -113,6 +115,7 @@ int64_t acks_held_until_us(const struct acks *acks, uint64_t revision, int64_t s
     if (own->revision < revision || (is_shared && (acks->heard_us < since_us || acks->others.revision < revision))) {
         return INT64_MAX;
     }
+
     int64_t held_us = later_of(found_us, own->left_us);
     if (is_shared) {
         held_us = later_of(held_us, later_of(acks->others.found_us, acks->others.left_us));

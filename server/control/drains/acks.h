@@ -1,5 +1,6 @@
-/* Whether callers may still hold answers from before a change. Watchers that answer finds acknowledge changes. Callers that
- * ask the tracker keep its answers for the cache time. The trackers on one store tell each other about theirs. */
+/* Finds out whether callers may still hold answers from before a change. Watchers that answer finds acknowledge
+ * changes. Callers that ask the tracker keep its answers for the cache time. The trackers on one store exchange what
+ * they know about their callers. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_ACKS_H
 #define QVT_SERVER_CONTROL_DRAINS_ACKS_H
 
@@ -24,21 +25,22 @@ struct acks {
     struct exchange exchange;
     struct store *store;
     struct acks_state own;    /* as acks_look found it */
-    struct acks_state others; /* the worst of what the other trackers told */
-    int64_t heard_us;         /* when they were last heard; INT64_MIN: never */
+    struct acks_state others; /* the worst of what the other trackers published */
+    int64_t heard_us;         /* when their values were last read; INT64_MIN: never */
     size_t older_count;       /* how many of them do not know overflows */
 };
 
 void acks_init(struct acks *acks, const struct acks_source *source, struct replica *replica, struct store *store,
                const char *tracker);
 
-/* Tells the other trackers, and asks them. hurry: several times a second, because a drain waits for callers. Otherwise it is
- * enough that the others know of this tracker, should it die. */
+/* Exchanges acks with the other trackers. With `hurry`, it does so several times a second, because a drain waits for
+ * callers. Otherwise the others only need to know this tracker in case it dies. */
 void acks_turn(struct acks *acks, int64_t now_us, bool hurry);
 int64_t acks_deadline_us(const struct acks *acks);
 
-/* Call it after a load. The store may have lost what this tracker told, and the others would not wait for its callers. */
-void acks_tell_soon(struct acks *acks);
+/* Call this after a load. The store may have lost what this tracker published, and the other trackers would then not
+ * wait for its callers. */
+void acks_publish_soon(struct acks *acks);
 
 /* Asks the other trackers each second while it is called. Returns whether they were heard in the last few seconds. */
 bool acks_keep_fresh(struct acks *acks, int64_t now_us);
@@ -47,7 +49,7 @@ bool acks_keep_fresh(struct acks *acks, int64_t now_us);
  * heard. Both came with one release. */
 bool acks_others_are_new(const struct acks *acks);
 
-/* Looks at the callers of this tracker. */
+/* Updates acks->own from the callers of this tracker. */
 void acks_look(struct acks *acks);
 
 /* Returns until when callers may hold answers from before the change `revision`, as of the last acks_look. This tracker

@@ -1,12 +1,12 @@
 /* Counts who asks which question, in 60 windows of 10 s.
  *
- * Each tracker tells the others once a window how often each caller asked in the last 10 minutes, and at once when a
- * caller is new. What an ended tracker told stays until it is 10 minutes old. Callers that asked nothing for 10
- * minutes are forgotten.
+ * Each tracker publishes how often each caller asked in the last 10 minutes. It does so once a window, and at once when
+ * a caller is new. The value of a tracker that has ended stays until it is 10 minutes old. Callers that asked nothing
+ * for 10 minutes are forgotten.
  *
- * demand_room.h limits what is kept, also of what other trackers tell. A caller that finds no room is counted without
- * its name. A question that finds no room is counted in the rest of its type. If a find cannot be counted at all, or the
- * wall clock steps, the demand is unknown for the next 10 minutes. */
+ * demand_room.h limits what is kept, including what other trackers publish. A caller that finds no room is counted
+ * without its name. A question that finds no room is counted in the rest of its type. If a find cannot be counted at
+ * all, or the wall clock steps, the demand is unknown for the next 10 minutes. */
 #include "server/control/drains/demand.h"
 
 #include <stdlib.h>
@@ -22,13 +22,29 @@
 static int compare_questions(const struct demand_question *a, const struct demand_question *b)
 {
     int order = qvt_slice_compare(a->version, b->version);
-    order = order != 0 ? order : qvt_slice_compare(a->range, b->range);
-    order = order != 0 ? order : (a->mode > b->mode) - (a->mode < b->mode);
-    order = order != 0 ? order : (int)a->has_fingerprint - (int)b->has_fingerprint;
-    order = order != 0 ? order : (a->fingerprint > b->fingerprint) - (a->fingerprint < b->fingerprint);
-    order = order != 0 ? order : (int)a->has_no_older - (int)b->has_no_older;
-    order = order != 0 ? order : (int)a->no_older - (int)b->no_older;
-    return order != 0 ? order : (int)a->is_rest - (int)b->is_rest;
+    if (order == 0) {
+        order = qvt_slice_compare(a->range, b->range);
+    }
+    if (order != 0) {
+        return order;
+    }
+
+    if (a->mode != b->mode) {
+        return a->mode > b->mode ? 1 : -1;
+    }
+    if (a->has_fingerprint != b->has_fingerprint) {
+        return a->has_fingerprint ? 1 : -1;
+    }
+    if (a->fingerprint != b->fingerprint) {
+        return a->fingerprint > b->fingerprint ? 1 : -1;
+    }
+    if (a->has_no_older != b->has_no_older) {
+        return a->has_no_older ? 1 : -1;
+    }
+    if (a->no_older != b->no_older) {
+        return a->no_older ? 1 : -1;
+    }
+    return (int)a->is_rest - (int)b->is_rest;
 }
 
 /* Returns the question, or NULL. *index is where it is or would be. */
@@ -41,7 +57,8 @@ static struct demand_asked *search_question(const struct demand_type *type, cons
         size_t middle = *index + (end - *index) / 2;
         int order = compare_questions(&type->list[middle]->question, question);
         if (order == 0) {
-            return type->list[*index = middle];
+            *index = middle;
+            return type->list[middle];
         }
         if (order < 0) {
             *index = middle + 1;
@@ -49,6 +66,7 @@ static struct demand_asked *search_question(const struct demand_type *type, cons
             end = middle;
         }
     }
+
     return NULL;
 }
 
@@ -113,12 +131,21 @@ static qvt_slice keep_text(uint8_t **at, qvt_slice text)
 static struct demand_type *keep_type(struct demand *demand, qvt_slice name)
 {
     struct demand_type *type = find_type(demand, name);
-    if (type == NULL && table_reserve(&demand->types, 1) == QVT_OK &&
-        (type = calloc(1, sizeof *type + name.len)) != NULL) {
-        uint8_t *text = (uint8_t *)(type + 1);
-        type->name = keep_text(&text, name);
-        table_add(&demand->types, table_hash(name, 0), type);
+    if (type != NULL) {
+        return type;
     }
+
+    if (table_reserve(&demand->types, 1) != QVT_OK) {
+        return NULL;
+    }
+    type = calloc(1, sizeof *type + name.len);
+    if (type == NULL) {
+        return NULL;
+    }
+
+    uint8_t *text = (uint8_t *)(type + 1);
+    type->name = keep_text(&text, name);
+    table_add(&demand->types, table_hash(name, 0), type);
     return type;
 }
 
@@ -131,6 +158,7 @@ static struct demand_asked *insert_question(struct demand_type *type, size_t ind
         return NULL;
     }
     type->list = list;
+
     struct demand_asked *asked = malloc(sizeof *asked + question->version.len + question->range.len);
     if (asked == NULL) {
         return NULL;
@@ -140,9 +168,14 @@ static struct demand_asked *insert_question(struct demand_type *type, size_t ind
     asked->question.actor_type = type->name;
     asked->question.version = keep_text(&text, question->version);
     asked->question.range = keep_text(&text, question->range);
-    memmove(&list[index + 1], &list[index], (type->count++ - index) * sizeof(*list));
-    type->in_own_room += ticket.place == ROOM_OF_TYPE ? 1 : 0;
-    return list[index] = asked;
+
+    memmove(&list[index + 1], &list[index], (type->count - index) * sizeof(*list));
+    list[index] = asked;
+    type->count++;
+    if (ticket.place == ROOM_OF_TYPE) {
+        type->in_own_room++;
+    }
+    return asked;
 }
 
 /* Finds the question, or adds it. NULL: no room, or out of memory. If it gets no caller, the next sweep removes it. */
@@ -153,13 +186,20 @@ static struct demand_asked *keep_question(struct demand *demand, const struct re
     struct room_ticket ticket;
     size_t index;
     struct demand_asked *asked = search_question(known, question, &index);
-    if (asked != NULL || !room_take_question(&demand->room, registry, question, caller, known->in_own_room, &ticket)) {
+    if (asked != NULL) {
         return asked;
     }
+
+    if (!room_acquire_question(&demand->room, registry, question, caller, known->in_own_room, &ticket)) {
+        return NULL;
+    }
+
     struct demand_type *type = keep_type(demand, question->actor_type);
-    asked = type == NULL ? NULL : insert_question(type, index, question, ticket);
+    if (type != NULL) {
+        asked = insert_question(type, index, question, ticket);
+    }
     if (asked == NULL) {
-        room_return_question(&demand->room, &ticket);
+        room_release_question(&demand->room, &ticket);
     }
     return asked;
 }
@@ -172,6 +212,7 @@ static struct demand_asked *keep_question_or_rest(struct demand *demand, const s
     if (asked != NULL) {
         return asked;
     }
+
     struct demand_question rest = {.is_rest = true};
     if (registry_candidate_count(registry, question->actor_type) > 0) {
         rest.actor_type = question->actor_type;
@@ -188,23 +229,32 @@ static struct demand_caller *keep_caller(struct demand *demand, struct demand_as
         name = qvt_slice_make(NULL, 0);
         caller = find_caller(demand, asked, name);
     }
-    if (caller != NULL || table_reserve(&demand->callers, 1) != QVT_OK ||
-        (caller = calloc(1, sizeof *caller + name.len)) == NULL) {
+    if (caller != NULL) {
         return caller;
     }
+
+    if (table_reserve(&demand->callers, 1) != QVT_OK) {
+        return NULL;
+    }
+    caller = calloc(1, sizeof *caller + name.len);
+    if (caller == NULL) {
+        return NULL;
+    }
+
     uint8_t *text = (uint8_t *)(caller + 1);
     caller->name = keep_text(&text, name);
     caller->asked = asked;
     caller->hash = hash_caller(asked, name);
+
     caller->next = asked->callers;
     asked->callers = caller;
     asked->caller_count++;
-    room_take_name(&demand->room, name);
+    room_acquire_name(&demand->room, name);
     table_add(&demand->callers, caller->hash, caller);
     return caller;
 }
 
-/* Forgets the callers who asked nothing in the windows up to `last`. */
+/* Forgets the callers that asked nothing after the window `last`. Returns the list of the others. */
 static struct demand_caller *keep_recent(struct demand *demand, struct demand_caller *callers, int64_t last)
 {
     struct demand_caller *kept = NULL;
@@ -216,11 +266,12 @@ static struct demand_caller *keep_recent(struct demand *demand, struct demand_ca
             kept = caller;
         } else {
             caller->asked->caller_count--;
-            room_return_name(&demand->room, caller->name);
+            room_release_name(&demand->room, caller->name);
             table_remove(&demand->callers, caller->hash, caller);
             free(caller);
         }
     }
+
     return kept;
 }
 
@@ -233,11 +284,14 @@ static void keep_recent_questions(struct demand *demand, struct demand_type *typ
         if (asked->callers != NULL) {
             type->list[kept++] = asked;
         } else {
-            type->in_own_room -= asked->ticket.place == ROOM_OF_TYPE ? 1 : 0;
-            room_return_question(&demand->room, &asked->ticket);
+            if (asked->ticket.place == ROOM_OF_TYPE) {
+                type->in_own_room--;
+            }
+            room_release_question(&demand->room, &asked->ticket);
             free(asked);
         }
     }
+
     type->count = kept;
 }
 
@@ -262,16 +316,16 @@ static void forget_until(struct demand *demand, int64_t last)
 
 static const struct exchange_subject SUBJECT;
 
-static void begin_anew(struct demand *demand, int64_t wall_us)
+static void restart_counting(struct demand *demand, int64_t wall_us)
 {
     forget_until(demand, INT64_MAX);
     demand->since_us = demand->lost_us = wall_us;
-    demand->heard_hash = 0;
+    demand->others_hash = 0;
 }
 
-void demand_begin_anew(struct demand *demand)
+void demand_restart(struct demand *demand)
 {
-    begin_anew(demand, demand_now_us(demand));
+    restart_counting(demand, demand_now_us(demand));
 }
 
 int64_t demand_now_us(struct demand *demand)
@@ -281,7 +335,7 @@ int64_t demand_now_us(struct demand *demand)
     int64_t step_us = gap_us - demand->clock_gap_us;
     demand->clock_gap_us = gap_us;
     if (step_us > CLOCK_STEP_US || step_us < -CLOCK_STEP_US) {
-        begin_anew(demand, wall_us);
+        restart_counting(demand, wall_us);
     }
     return wall_us;
 }
@@ -301,17 +355,19 @@ void demand_deinit(struct demand *demand)
     table_deinit(&demand->callers);
 }
 
-/* A tracker always tells all its callers. So the pause before it tells of a new one grows with their number and size. */
-#define TELL_PAUSE_US INT64_C(20000)
-#define TELL_PAUSE_PER_CALLER_US INT64_C(30)
-#define TELL_BYTES_PER_US 8
+/* A tracker always publishes all its callers. So the pause before it publishes a new one grows with their number and
+ * size. */
+#define PUBLISH_PAUSE_US INT64_C(20000)
+#define PUBLISH_PAUSE_PER_CALLER_US INT64_C(30)
+#define PUBLISH_BYTES_PER_US 8
 
 void demand_turn(struct demand *demand, int64_t now_us)
 {
     if (demand->has_new_question && demand_deadline_us(demand) <= now_us) {
         int64_t bytes = (int64_t)(demand->room.question_bytes + demand->room.name_bytes);
-        demand->may_tell_us = now_us + TELL_PAUSE_US + TELL_PAUSE_PER_CALLER_US * (int64_t)demand->callers.count +
-                              bytes / TELL_BYTES_PER_US;
+        demand->may_publish_us = now_us + PUBLISH_PAUSE_US +
+                                 PUBLISH_PAUSE_PER_CALLER_US * (int64_t)demand->callers.count +
+                                 bytes / PUBLISH_BYTES_PER_US;
         demand->exchange.next_us = now_us;
     }
     exchange_turn(&demand->exchange, now_us, demand->types.count > 0 ? EXCHANGE_EVERY_US : DEMAND_WINDOW_US);
@@ -320,8 +376,10 @@ void demand_turn(struct demand *demand, int64_t now_us)
 int64_t demand_deadline_us(const struct demand *demand)
 {
     int64_t due_us = exchange_deadline_us(&demand->exchange);
-    return demand->has_new_question && due_us != INT64_MAX && demand->may_tell_us < due_us ? demand->may_tell_us
-                                                                                           : due_us;
+    if (demand->has_new_question && due_us != INT64_MAX) {
+        return earlier_of(demand->may_publish_us, due_us);
+    }
+    return due_us;
 }
 
 /* ---- counting ---- */
@@ -341,7 +399,7 @@ static void demand_begin_window(struct demand *demand, int64_t window)
     }
 }
 
-/* Makes the window the caller's newest one. If the wall clock went back by more than all windows, counting begins anew. */
+/* Makes the window the caller's newest one. If the wall clock went back by more than all windows, counting restarts. */
 static void advance_window(struct demand_caller *caller, int64_t window)
 {
     if (window - caller->window >= DEMAND_WINDOWS || caller->window - window >= DEMAND_WINDOWS) {
@@ -349,6 +407,7 @@ static void advance_window(struct demand_caller *caller, int64_t window)
         caller->sum = 0;
         caller->window = window;
     }
+
     while (caller->window < window) {
         uint32_t *oldest = &caller->finds[++caller->window % DEMAND_WINDOWS];
         caller->sum -= *oldest;
@@ -356,25 +415,31 @@ static void advance_window(struct demand_caller *caller, int64_t window)
     }
 }
 
-void demand_note(struct demand *demand, const struct registry *registry, const struct demand_question *question,
-                 qvt_slice name, uint64_t finds, int64_t wall_us)
+void demand_record(struct demand *demand, const struct registry *registry, const struct demand_question *question,
+                   qvt_slice name, uint64_t finds, int64_t wall_us)
 {
     int64_t window = demand_window(wall_us);
     if (finds == 0) {
         return;
     }
+
     demand_begin_window(demand, window);
     struct demand_asked *asked = keep_question_or_rest(demand, registry, question, name);
-    struct demand_caller *caller = asked == NULL ? NULL : keep_caller(demand, asked, name);
+    struct demand_caller *caller = NULL;
+    if (asked != NULL) {
+        caller = keep_caller(demand, asked, name);
+    }
     if (caller == NULL) {
         demand->lost_us = wall_us;
         return;
     }
+
     demand->has_new_question = demand->has_new_question || caller->window == 0;
     caller->last_us = wall_us;
+
     advance_window(caller, window);
     uint32_t *count = &caller->finds[window % DEMAND_WINDOWS];
-    uint32_t added = finds > UINT32_MAX - *count ? UINT32_MAX - *count : (uint32_t)finds;
+    uint32_t added = (uint32_t)min_u64(finds, UINT32_MAX - *count);
     *count += added;
     caller->sum += added;
 }
@@ -420,9 +485,9 @@ bool demand_has_rest(const struct demand_type *type, int64_t wall_us)
 
 int64_t demand_since_us(const struct demand *demand)
 {
-    int64_t since_us = demand->since_us < demand->others_since_us ? demand->since_us : demand->others_since_us;
-    int64_t lost_us = demand->lost_us > demand->others_lost_us ? demand->lost_us : demand->others_lost_us;
-    return since_us > lost_us ? since_us : lost_us;
+    int64_t since_us = earlier_of(demand->since_us, demand->others_since_us);
+    int64_t lost_us = later_of(demand->lost_us, demand->others_lost_us);
+    return later_of(since_us, lost_us);
 }
 
 bool demand_is_known(const struct demand *demand, int64_t wall_us)
@@ -445,9 +510,9 @@ struct placement_request demand_request(const struct demand_question *question)
     };
 }
 
-/* ---- telling the other trackers ---- */
+/* ---- the value that this tracker publishes ---- */
 
-static void tell_caller(const struct demand_caller *caller, uint64_t finds, struct encoder *encoder)
+static void encode_caller(const struct demand_caller *caller, uint64_t finds, struct encoder *encoder)
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, QUESTION_CALLER_FIELD_NAME, caller->name);
@@ -460,7 +525,7 @@ static void tell_caller(const struct demand_caller *caller, uint64_t finds, stru
     encode_end(encoder, QUESTION_FIELD_CALLERS, offset);
 }
 
-static void tell_question(const struct demand_question *question, struct encoder *encoder)
+static void encode_question(const struct demand_question *question, struct encoder *encoder)
 {
     encode_bytes(encoder, QUESTION_FIELD_ACTOR_TYPE, question->actor_type);
     encode_bytes(encoder, QUESTION_FIELD_VERSION, question->version);
@@ -476,18 +541,19 @@ static void tell_question(const struct demand_question *question, struct encoder
 }
 
 /* Writes a question with its callers, unless only other trackers were asked it. */
-static void tell_asked(const struct demand_asked *asked, int64_t wall_us, struct encoder *encoder)
+static void encode_asked(const struct demand_asked *asked, int64_t wall_us, struct encoder *encoder)
 {
     bool has_callers = false;
     size_t offset = encode_begin(encoder);
-    tell_question(&asked->question, encoder);
+    encode_question(&asked->question, encoder);
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_own_finds(caller, wall_us);
         if (finds > 0) {
-            tell_caller(caller, finds, encoder);
+            encode_caller(caller, finds, encoder);
             has_callers = true;
         }
     }
+
     if (!has_callers) {
         encoder->out->len = offset;
         return;
@@ -497,46 +563,54 @@ static void tell_asked(const struct demand_asked *asked, int64_t wall_us, struct
 
 /* Writes all questions, and when a find was last lost. Older trackers do not know the rest of a type, so `lost_us`
  * counts its finds as lost. Newer trackers read `gap_us`, which does not. */
-static void tell_types(const struct demand *demand, int64_t wall_us, struct encoder *encoder)
+static void encode_types(const struct demand *demand, int64_t wall_us, struct encoder *encoder)
 {
     const struct demand_type *type = NULL;
     int64_t lost_us = demand->lost_us;
     size_t cursor = 0;
     while ((type = demand_next(demand, &cursor)) != NULL) {
         for (size_t i = 0; i < type->count; i++) {
-            tell_asked(type->list[i], wall_us, encoder);
+            encode_asked(type->list[i], wall_us, encoder);
         }
-        const struct demand_asked *rest = type->name.len == 0 ? NULL : find_rest(type);
-        for (const struct demand_caller *caller = rest == NULL ? NULL : rest->callers; caller != NULL;
-             caller = caller->next) {
+
+        if (type->name.len == 0) {
+            continue;
+        }
+        const struct demand_asked *rest = find_rest(type);
+        if (rest == NULL) {
+            continue;
+        }
+        for (const struct demand_caller *caller = rest->callers; caller != NULL; caller = caller->next) {
             lost_us = later_of(lost_us, caller->last_us);
         }
     }
+
     encode_uint(encoder, DEMAND_FIELD_LOST_US, (uint64_t)lost_us);
     encode_varint(encoder, DEMAND_FIELD_GAP_US, (uint64_t)demand->lost_us);
 }
 
 /* Writes the message for the other trackers, once in each window, and at once when somebody asks a new question. */
-static void tell_demand(void *data, struct encoder *encoder)
+static void encode_demand(void *data, struct encoder *encoder)
 {
     struct demand *demand = data;
     int64_t wall_us = demand_now_us(demand);
-    if (!demand->has_new_question && demand->told_window == demand_window(wall_us)) {
+    if (!demand->has_new_question && demand->published_window == demand_window(wall_us)) {
         return;
     }
+
     demand_begin_window(demand, demand_window(wall_us));
     encode_varint(encoder, DEMAND_FIELD_SINCE_US, (uint64_t)demand->since_us);
-    tell_types(demand, wall_us, encoder);
+    encode_types(demand, wall_us, encoder);
     if (encoder->status == QVT_OK) {
         demand->has_new_question = false;
-        demand->told_window = demand_window(wall_us);
+        demand->published_window = demand_window(wall_us);
     }
 }
 
-/* ---- hearing the other trackers ---- */
+/* ---- the values of the other trackers ---- */
 
 /* A message of another tracker that is being read. */
-struct hearing {
+struct demand_decoder {
     struct demand *demand;
     const struct registry *registry;
     int64_t wall_us;
@@ -544,9 +618,9 @@ struct hearing {
     struct demand_asked *asked; /* where the callers of the question are counted; NULL: not looked up yet */
 };
 
-static void hear_caller(struct hearing *hearing, qvt_slice message)
+static void decode_caller(struct demand_decoder *decoder, qvt_slice message)
 {
-    struct demand *demand = hearing->demand;
+    struct demand *demand = decoder->demand;
     qvt_slice name = qvt_slice_make(NULL, 0);
     int64_t window = 0;
     int64_t window_us = 0;
@@ -561,24 +635,32 @@ static void hear_caller(struct hearing *hearing, qvt_slice message)
         default: break;
         }
     }
-    if (window <= demand_window(hearing->wall_us) - DEMAND_WINDOWS || window > demand_window(INT64_MAX / 2)) {
+    if (window <= demand_window(decoder->wall_us) - DEMAND_WINDOWS || window > demand_window(INT64_MAX / 2)) {
         return;
     }
-    if (hearing->asked == NULL) {
-        hearing->asked = keep_question_or_rest(demand, hearing->registry, &hearing->question, name);
+
+    if (decoder->asked == NULL) {
+        decoder->asked = keep_question_or_rest(demand, decoder->registry, &decoder->question, name);
     }
-    struct demand_caller *caller = hearing->asked == NULL ? NULL : keep_caller(demand, hearing->asked, name);
+    struct demand_caller *caller = NULL;
+    if (decoder->asked != NULL) {
+        caller = keep_caller(demand, decoder->asked, name);
+    }
     if (caller == NULL) {
-        demand->others_lost_us = hearing->wall_us;
+        demand->others_lost_us = decoder->wall_us;
         return;
     }
+
     caller->last_us = later_of(caller->last_us, window * DEMAND_WINDOW_US + window_us);
     caller->others_window = later_of(caller->others_window, window);
-    caller->others_finds = (caller->is_heard ? caller->others_finds : 0) + finds;
-    caller->is_heard = true;
+    if (!caller->is_in_others) {
+        caller->others_finds = 0;
+    }
+    caller->others_finds += finds;
+    caller->is_in_others = true;
 }
 
-static void hear_question_field(struct demand_question *question, const struct wire_field *field)
+static void decode_question_field(struct demand_question *question, const struct wire_field *field)
 {
     switch (field->number) {
     case QUESTION_FIELD_ACTOR_TYPE: question->actor_type = field->bytes; break;
@@ -599,75 +681,78 @@ static void hear_question_field(struct demand_question *question, const struct w
 }
 
 /* Reads one question. Its callers come after its other fields. */
-static void hear_question(struct hearing *hearing, qvt_slice message)
+static void decode_question(struct demand_decoder *decoder, qvt_slice message)
 {
     struct wire_field field;
-    hearing->question = (struct demand_question){.mode = COMPATIBILITY_MODE_UNSPECIFIED};
-    hearing->asked = NULL;
+    decoder->question = (struct demand_question){.mode = COMPATIBILITY_MODE_UNSPECIFIED};
+    decoder->asked = NULL;
     while (wire_next(&message, &field)) {
         if (field.number == QUESTION_FIELD_CALLERS) {
-            hear_caller(hearing, field.bytes);
+            decode_caller(decoder, field.bytes);
         } else {
-            hear_question_field(&hearing->question, &field);
+            decode_question_field(&decoder->question, &field);
         }
     }
 }
 
 /* Reads one tracker's message. If it has gap_us, that comes after lost_us and replaces it. */
-static void hear_value(struct hearing *hearing, qvt_slice value)
+static void decode_value(struct demand_decoder *decoder, qvt_slice value)
 {
-    struct demand *demand = hearing->demand;
+    struct demand *demand = decoder->demand;
     struct wire_field field;
     int64_t lost_us = 0;
     while (wire_next(&value, &field)) {
         int64_t time_us = (int64_t)field.value;
         if (field.number == DEMAND_FIELD_SINCE_US) {
-            demand->others_since_us = time_us < demand->others_since_us ? time_us : demand->others_since_us;
+            demand->others_since_us = earlier_of(time_us, demand->others_since_us);
         } else if (field.number == DEMAND_FIELD_LOST_US || field.number == DEMAND_FIELD_GAP_US) {
             lost_us = time_us;
         } else if (field.number == DEMAND_FIELD_QUESTIONS) {
-            hear_question(hearing, field.bytes);
+            decode_question(decoder, field.bytes);
         }
     }
+
     demand->others_lost_us = later_of(demand->others_lost_us, lost_us);
 }
 
-/* Prepares to read all messages anew. A caller that the others no longer name stays until its 10 minutes are over,
+/* Prepares to read all messages again. A caller that the others no longer name stays until its 10 minutes are over,
  * because the store may have lost their messages. */
-static void begin_hearing(struct demand *demand)
+static void reset_others(struct demand *demand)
 {
     struct demand_caller *caller = NULL;
     size_t cursor = 0;
     demand->others_since_us = INT64_MAX;
     demand->others_lost_us = 0;
     while ((caller = table_next(&demand->callers, &cursor)) != NULL) {
-        caller->is_heard = false;
+        caller->is_in_others = false;
     }
 }
 
-/* Values are heard more often than they change, so unchanged ones are skipped. */
-void demand_hear(struct demand *demand, const struct registry *registry, const struct store_value *values, size_t count)
+/* Values are read more often than they change, so unchanged ones are skipped. */
+void demand_apply_others(struct demand *demand, const struct registry *registry, const struct store_value *values,
+                         size_t count)
 {
-    struct hearing hearing = {.demand = demand, .registry = registry, .wall_us = demand_now_us(demand)};
+    struct demand_decoder decoder = {.demand = demand, .registry = registry, .wall_us = demand_now_us(demand)};
     uint64_t hash = count;
     for (size_t i = 0; i < count; i++) {
         hash = table_hash(values[i].value, hash);
     }
-    if (hash == demand->heard_hash) {
+    if (hash == demand->others_hash) {
         return;
     }
-    demand->heard_hash = hash;
-    begin_hearing(demand);
+
+    demand->others_hash = hash;
+    reset_others(demand);
     for (size_t i = 0; i < count; i++) {
-        hear_value(&hearing, values[i].value);
+        decode_value(&decoder, values[i].value);
     }
 }
 
-static void hear_demand(void *data, const struct store_value *values, size_t count)
+static void decode_demand(void *data, const struct store_value *values, size_t count)
 {
     struct demand *demand = data;
-    demand_hear(demand, replica_registry(demand->exchange.replica), values, count);
+    demand_apply_others(demand, replica_registry(demand->exchange.replica), values, count);
 }
 
 static const struct exchange_subject SUBJECT = {
-    .key = "demand", .ttl_ms = DEMAND_TIME_US / 1000, .tell = tell_demand, .hear = hear_demand};
+    .key = "demand", .ttl_ms = DEMAND_TIME_US / 1000, .tell = encode_demand, .hear = decode_demand};

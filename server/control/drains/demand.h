@@ -1,6 +1,6 @@
-/* Who asked for which version of which actor type in the last 10 minutes. The counts are kept in windows of 10 s, which the
- * store's wall clock numbers. On a store that trackers share, each of them also knows what the others counted, and what a
- * tracker counted that has ended. */
+/* Who asked for which version of which actor type in the last 10 minutes. The counts are kept in windows of 10 s, which
+ * the store's wall clock numbers. On a store that trackers share, each of them also knows what the others counted, and
+ * what a tracker counted that has ended. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_DEMAND_H
 #define QVT_SERVER_CONTROL_DRAINS_DEMAND_H
 
@@ -23,7 +23,8 @@ struct demand_question {
     bool has_fingerprint;
     bool has_no_older; /* else as the policy says */
     bool no_older;
-    /* Stands for all questions about the type that found no room. Without a type: for those about types that no silo has. */
+    /* Stands for all questions about the type that found no room. Without a type: for those about types that no silo
+     * has. */
     bool is_rest;
 };
 
@@ -32,17 +33,17 @@ struct placement_request demand_request(const struct demand_question *question);
 
 /* Someone who asked a question. Read name, next, last_us and asked, and call demand_finds; the rest is private. */
 struct demand_caller {
-    qvt_slice name; /* a silo id or the name of a program; empty: nobody said it */
+    qvt_slice name; /* a silo id or the name of a program; empty: the caller gave no name */
     struct demand_caller *next;
     int64_t last_us; /* when some tracker last counted a find of it; wall clock */
     struct demand_asked *asked;
     uint64_t hash;
     int64_t window; /* the newest one in which this tracker counted */
     uint32_t finds[DEMAND_WINDOWS];
-    uint64_t sum;          /* of finds */
+    uint64_t sum;          /* the sum of `finds` */
     int64_t others_window; /* the same for the other trackers */
     uint64_t others_finds;
-    bool is_heard; /* the newest values of the others name it */
+    bool is_in_others; /* the newest values of the others name it */
 };
 
 /* A question and everybody who asked it. */
@@ -67,14 +68,14 @@ struct demand {
     struct demand_room room;
     int64_t since_us;        /* this tracker counts since then; wall clock */
     int64_t others_since_us; /* the same for the tracker that counts longest; INT64_MAX: there is no other */
-    int64_t lost_us;         /* when a find could last not even be counted in a rest; 0: never */
+    int64_t lost_us;         /* when a find was last lost, because not even a rest had room; 0: never */
     int64_t others_lost_us;
-    int64_t swept_window;  /* the window in which idle callers were last forgotten */
-    int64_t told_window;   /* the window in which this tracker last told the others */
-    bool has_new_question; /* somebody has asked a new question since then */
-    int64_t may_tell_us;   /* a new question is not told before then; store_monotonic_us */
-    uint64_t heard_hash;   /* of all that the others told */
-    int64_t clock_gap_us;  /* between the store's two clocks, when they were last read */
+    int64_t swept_window;     /* the window in which idle callers were last forgotten */
+    int64_t published_window; /* the window in which this tracker last published its counts */
+    bool has_new_question;    /* somebody has asked a new question since then */
+    int64_t may_publish_us;   /* a new question is not published before then; store_monotonic_us */
+    uint64_t others_hash;     /* a hash of the other trackers' values */
+    int64_t clock_gap_us;     /* between the store's two clocks, when they were last read */
     struct exchange exchange;
 };
 
@@ -85,20 +86,20 @@ void demand_deinit(struct demand *demand);
 void demand_turn(struct demand *demand, int64_t now_us);
 int64_t demand_deadline_us(const struct demand *demand);
 
-/* The time for the functions below: the store's wall clock. If that clock was set by more than a minute, nobody can tell any
- * more how old the counts are. Then they are forgotten, and counting begins anew. */
+/* The time for the functions below: the store's wall clock. If that clock has stepped by more than a minute, the age of
+ * the counts is unknown. They are then forgotten, and counting restarts. */
 int64_t demand_now_us(struct demand *demand);
 
-/* The store has forgotten the cluster, and what the trackers told of it: nobody knows any more who asked. */
-void demand_begin_anew(struct demand *demand);
+/* Forgets all counts. Call this when the store has forgotten the cluster, and with it the trackers' values. */
+void demand_restart(struct demand *demand);
 
 /* Counts finds that were answered. caller may be empty. If there is no room for the question, they are counted in the
- * rest of its type. If even that fails, counting begins anew: demand_since_us says so. */
-void demand_note(struct demand *demand, const struct registry *registry, const struct demand_question *question,
-                 qvt_slice caller, uint64_t finds, int64_t wall_us);
+ * rest of its type. If even that fails, counting restarts: demand_since_us says so. */
+void demand_record(struct demand *demand, const struct registry *registry, const struct demand_question *question,
+                   qvt_slice caller, uint64_t finds, int64_t wall_us);
 
-/* The questions about the type; there may be none. Some may have no caller left who asked in the last 10 minutes. Borrowed
- * until the next demand_note or demand_turn. */
+/* The questions about the type; there may be none. Some may have no caller left who asked in the last 10 minutes.
+ * Borrowed until the next demand_record or demand_turn. */
 const struct demand_type *demand_about(const struct demand *demand, qvt_slice actor_type);
 
 /* The next type that was asked for, in no useful order, or NULL; start with 0. Borrowed as from demand_about. */
@@ -107,7 +108,8 @@ const struct demand_type *demand_next(const struct demand *demand, size_t *curso
 /* Whether somebody asked the question in the last 10 minutes. */
 bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us);
 
-/* Whether some finds of the last 10 minutes are only counted in the type's rest. Nobody knows then which versions they need. */
+/* Whether some finds of the last 10 minutes are only counted in the type's rest. Nobody knows then which versions they
+ * need. */
 bool demand_has_rest(const struct demand_type *type, int64_t wall_us);
 
 /* How often the caller asked the question in the last 10 minutes. */
@@ -116,11 +118,11 @@ uint64_t demand_finds(const struct demand_caller *caller, int64_t wall_us);
 /* Since when finds are counted without a gap; wall clock. */
 int64_t demand_since_us(const struct demand *demand);
 
-/* Whether they are counted for 10 minutes. Else nobody knows that a version is not asked for. */
+/* Whether finds have been counted for 10 minutes. Until then, any version may have callers that were not seen. */
 bool demand_is_known(const struct demand *demand, int64_t wall_us);
 
-/* Takes what the other trackers told, in place of all that was heard before. */
-void demand_hear(struct demand *demand, const struct registry *registry, const struct store_value *values,
-                 size_t count);
+/* Applies the values of the other trackers, which replace all earlier ones. */
+void demand_apply_others(struct demand *demand, const struct registry *registry, const struct store_value *values,
+                         size_t count);
 
 #endif

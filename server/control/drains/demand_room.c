@@ -38,6 +38,7 @@ static enum room_place choose_place(const struct registry *registry, const struc
     if (registry_candidate_count(registry, question->actor_type) == 0) {
         return ROOM_OF_UNKNOWN_TYPES;
     }
+
     bool fits = of_type < TYPE_QUESTIONS || (of_type < TYPE_QUESTIONS_IF_OFFERED && is_offered(registry, question));
     return fits ? ROOM_OF_TYPE : ROOM_OF_KNOWN_TYPES;
 }
@@ -45,9 +46,11 @@ static enum room_place choose_place(const struct registry *registry, const struc
 /* NULL: the place is no pool. */
 static struct room_pool *pool_of(struct demand_room *room, enum room_place place)
 {
-    return place == ROOM_OF_KNOWN_TYPES     ? &room->known_types
-           : place == ROOM_OF_UNKNOWN_TYPES ? &room->unknown_types
-                                            : NULL;
+    switch (place) {
+    case ROOM_OF_KNOWN_TYPES: return &room->known_types;
+    case ROOM_OF_UNKNOWN_TYPES: return &room->unknown_types;
+    default: return NULL;
+    }
 }
 
 static bool fits_pool(const struct room_pool *pool, const struct room_ticket *ticket)
@@ -57,9 +60,9 @@ static bool fits_pool(const struct room_pool *pool, const struct room_ticket *ti
            pool->bytes_by_asker[ticket->asker] + ticket->bytes <= most / ASKERS_TO_FILL_POOL;
 }
 
-bool room_take_question(struct demand_room *room, const struct registry *registry,
-                        const struct demand_question *question, qvt_slice caller, size_t of_type,
-                        struct room_ticket *out)
+bool room_acquire_question(struct demand_room *room, const struct registry *registry,
+                           const struct demand_question *question, qvt_slice caller, size_t of_type,
+                           struct room_ticket *out)
 {
     size_t bytes = QUESTION_BYTES + question->actor_type.len + question->version.len + question->range.len;
     if (question->actor_type.len > registry_limits(registry)->type_bytes &&
@@ -69,6 +72,7 @@ bool room_take_question(struct demand_room *room, const struct registry *registr
     if (room->question_bytes + bytes > (size_t)ALL_QUESTIONS_BYTES + (question->is_rest ? RESTS_BYTES : 0)) {
         return false;
     }
+
     *out = (struct room_ticket){choose_place(registry, question, of_type), (uint32_t)bytes,
                                 (uint32_t)(table_hash(caller, 0) % ROOM_ASKERS)};
     struct room_pool *pool = pool_of(room, out->place);
@@ -79,11 +83,12 @@ bool room_take_question(struct demand_room *room, const struct registry *registr
         pool->bytes += out->bytes;
         pool->bytes_by_asker[out->asker] += out->bytes;
     }
+
     room->question_bytes += bytes;
     return true;
 }
 
-void room_return_question(struct demand_room *room, const struct room_ticket *ticket)
+void room_release_question(struct demand_room *room, const struct room_ticket *ticket)
 {
     struct room_pool *pool = pool_of(room, ticket->place);
     if (pool != NULL) {
@@ -104,13 +109,13 @@ bool room_fits_name(const struct demand_room *room, const struct room_ticket *qu
            (question->place != ROOM_OF_REST || callers < REST_NAMES);
 }
 
-void room_take_name(struct demand_room *room, qvt_slice name)
+void room_acquire_name(struct demand_room *room, qvt_slice name)
 {
     room->names++;
     room->name_bytes += name.len;
 }
 
-void room_return_name(struct demand_room *room, qvt_slice name)
+void room_release_name(struct demand_room *room, qvt_slice name)
 {
     room->names--;
     room->name_bytes -= name.len;

@@ -1,8 +1,8 @@
 /* How much of the callers' input the demand of one cluster keeps. The limits bound its memory, the message to other
  * trackers, and the time of every list and check. They are split, so that a flood takes only a part of the room:
  *
- * - Each actor type that silos have has room of its own for a few questions, and for more if they name a version that is
- *   offered.
+ * - Each actor type that silos have has room of its own for a few questions, and for more if they name a version that
+ *   is offered.
  * - Further questions about such types share a pool. Questions about other types have a smaller pool.
  * - One caller gets a quarter of a pool.
  * - If many names of callers are kept, each question may still keep a few. */
@@ -43,14 +43,14 @@ struct demand_question;
 
 /* Takes room for a new question of this caller; false: there is none. `of_type` says how many questions about the type
  * have a ticket for ROOM_OF_TYPE. */
-bool room_take_question(struct demand_room *room, const struct registry *registry,
-                        const struct demand_question *question, qvt_slice caller, size_t of_type,
-                        struct room_ticket *out);
-void room_return_question(struct demand_room *room, const struct room_ticket *ticket);
+bool room_acquire_question(struct demand_room *room, const struct registry *registry,
+                           const struct demand_question *question, qvt_slice caller, size_t of_type,
+                           struct room_ticket *out);
+void room_release_question(struct demand_room *room, const struct room_ticket *ticket);
 
 /* Whether a question that has so many callers may keep the name of one more. */
 bool room_fits_name(const struct demand_room *room, const struct room_ticket *question, size_t callers);
-void room_take_name(struct demand_room *room, qvt_slice name);
-void room_return_name(struct demand_room *room, qvt_slice name);
+void room_acquire_name(struct demand_room *room, qvt_slice name);
+void room_release_name(struct demand_room *room, qvt_slice name);
 
 #endif

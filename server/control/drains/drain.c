@@ -1,10 +1,10 @@
-/* Takes drains from phase to phase.
+/* Moves drains from phase to phase.
  *
  * The tracker keeps the drains that have not ended. A queued drain begins when there is room, and when the stop
  * check allows it with the callers of all trackers. Then the drain waits until callers no longer hold old answers
  * (acks.h), and until the silo is empty or its time is over. The steps that are due go into one command.
  *
- * Every tracker does this, and the log takes each step once. A failed command is tried again after a second. No
+ * Every tracker does this, and the log accepts each step once. A failed command is tried again after a second. No
  * drain begins while the store may have lost a decision. Only a forced one begins while the other trackers cannot be
  * asked. */
 #include "server/control/drains/drain.h"
@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 
-/* At most so many steps are one change. */
+/* One change has at most so many steps. */
 enum { STEPS_MAX = 256 };
 
 /* So many silos of the queue are checked in one turn, because calls wait meanwhile. */
@@ -35,7 +35,10 @@ static bool is_drain_of(const void *item, const void *key)
 /* NULL: the silo has no open drain. */
 static struct open_drain *open_drains_find(const struct open_drains *drains, qvt_slice silo_id)
 {
-    return drains->table.count == 0 ? NULL : table_find(&drains->table, table_hash(silo_id, 0), is_drain_of, &silo_id);
+    if (drains->table.count == 0) {
+        return NULL;
+    }
+    return table_find(&drains->table, table_hash(silo_id, 0), is_drain_of, &silo_id);
 }
 
 static void drop_open(struct open_drains *drains, struct open_drain *open)
@@ -64,9 +67,15 @@ static int64_t announced_us(const struct open_drains *drains, const struct regis
     if (is_live && drain->phase == DRAIN_PHASE_ANNOUNCED) {
         return store_monotonic_us(drains->store);
     }
+    if (drain->announced_at_us == 0) {
+        return INT64_MAX;
+    }
+
     int64_t ago_us = store_wall_us(drains->store) - drain->announced_at_us;
-    ago_us = ago_us < 0 ? 0 : shorter_of(ago_us, drain->timeout_us);
-    return drain->announced_at_us == 0 ? INT64_MAX : store_monotonic_us(drains->store) - ago_us;
+    if (ago_us < 0) {
+        return store_monotonic_us(drains->store);
+    }
+    return store_monotonic_us(drains->store) - shorter_of(ago_us, drain->timeout_us);
 }
 
 static qvt_status add_open(struct open_drains *drains, const struct registry_drain *drain, bool is_live)
@@ -76,6 +85,7 @@ static qvt_status add_open(struct open_drains *drains, const struct registry_dra
     if (open == NULL) {
         return QVT_NO_MEMORY;
     }
+
     open->hash = table_hash(drain->silo_id, 0);
     open->drain = *drain;
     open->announced_us = announced_us(drains, drain, is_live);
@@ -85,9 +95,9 @@ static qvt_status add_open(struct open_drains *drains, const struct registry_dra
     return QVT_OK;
 }
 
-/* Takes a new record of a drain. What the tracker has measured stays, if the drain is open and has the same
+/* Applies a new record of a drain. What the tracker has measured stays, if the drain is open and has the same
  * announcement. is_live: a change has just put the record. */
-static qvt_status take_record(struct open_drains *drains, struct image *image, bool is_live)
+static qvt_status apply_record(struct open_drains *drains, struct image *image, bool is_live)
 {
     struct registry_drain drain = drain_view(image);
     struct open_drain *open = open_drains_find(drains, drain.silo_id);
@@ -97,27 +107,40 @@ static qvt_status take_record(struct open_drains *drains, struct image *image, b
         open->drain = drain;
         return QVT_OK;
     }
+
     if (open != NULL) {
         drop_open(drains, open);
     }
-    return drain_is_open(drain.phase) ? add_open(drains, &drain, is_live) : QVT_OK;
+    if (!drain_is_open(drain.phase)) {
+        return QVT_OK;
+    }
+    return add_open(drains, &drain, is_live);
 }
 
-/* Follows a change that the mirror has just applied. A NULL change means that the mirror was loaded anew. Returns
- * whether drains may have changed. */
-static bool open_drains_note(struct open_drains *drains, const struct change *change)
+/* Updates the open drains after the mirror has applied a change. change NULL: the mirror was reloaded. Returns whether
+ * drains may have changed. */
+static bool open_drains_on_change(struct open_drains *drains, const struct change *change)
 {
-    bool concerns = change == NULL;
-    drains->is_stale = drains->is_stale || change == NULL;
-    for (size_t i = 0; change != NULL && i < change->put_count; i++) {
+    if (change == NULL) {
+        drains->is_stale = true;
+        return true;
+    }
+
+    bool concerns = false;
+    for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_DRAIN) {
             concerns = true;
-            drains->is_stale = drains->is_stale || take_record(drains, change->puts[i], true) != QVT_OK;
+            if (!drains->is_stale) {
+                drains->is_stale = apply_record(drains, change->puts[i], true) != QVT_OK;
+            }
         }
     }
-    for (size_t i = 0; change != NULL && i < change->delete_count; i++) {
-        struct open_drain *open =
-            change->deletes[i].kind == RECORD_KIND_DRAIN ? open_drains_find(drains, change->deletes[i].key) : NULL;
+
+    for (size_t i = 0; i < change->delete_count; i++) {
+        if (change->deletes[i].kind != RECORD_KIND_DRAIN) {
+            continue;
+        }
+        struct open_drain *open = open_drains_find(drains, change->deletes[i].key);
         if (open != NULL) {
             drop_open(drains, open);
         }
@@ -133,10 +156,13 @@ static void open_drains_refresh(struct open_drains *drains)
     if (!drains->is_stale) {
         return;
     }
+
     drop_all(drains);
     drains->is_stale = false;
     while (image != NULL) {
-        drains->is_stale = take_record(drains, image, false) != QVT_OK || drains->is_stale;
+        if (apply_record(drains, image, false) != QVT_OK) {
+            drains->is_stale = true;
+        }
         image = registry_next_of_kind(registry, image);
     }
 }
@@ -147,7 +173,6 @@ static void open_drains_init(struct open_drains *drains, struct replica *replica
     *drains = (struct open_drains){.replica = replica, .store = store, .is_stale = true};
 }
 
-/* Everything is borrowed. */
 static void open_drains_deinit(struct open_drains *drains)
 {
     drop_all(drains);
@@ -173,7 +198,7 @@ static void add_step(struct drains_steps *steps, const struct open_drain *open, 
     }
 }
 
-/* NULL: it has no record. */
+/* NULL: the silo has no record. */
 static const struct registry_silo *silo_of(const struct drains *drains, const struct open_drain *open)
 {
     return registry_silo(replica_registry(drains->replica), open->drain.silo_id);
@@ -191,6 +216,7 @@ static int64_t judge_running_drain(const struct drains *drains, struct open_drai
     if (drain->awaited_until_us != 0) {
         return INT64_MAX; /* it was put back, and waits until its silo registers again */
     }
+
     if (!open->is_seen) {
         open->is_seen = true;
         open->found_us = drains->acks.own.found_us;
@@ -200,6 +226,7 @@ static int64_t judge_running_drain(const struct drains *drains, struct open_drai
             acks_held_until_us(&drains->acks, drain->announced_revision, open->announced_us, open->found_us);
         held_us = earlier_of(cached_us, until_us == INT64_MAX ? now_us + LOOK_EVERY_US : until_us);
     }
+
     const struct drain_facts facts = {
         .phase = drain->phase,
         .lives = drain_has_silo(drain, silo),
@@ -213,6 +240,7 @@ static int64_t judge_running_drain(const struct drains *drains, struct open_drai
     if (next != drain->phase) {
         add_step(steps, open, next);
     }
+
     return drain->phase == DRAIN_PHASE_ANNOUNCED ? earlier_of(held_us, late_us) : late_us;
 }
 
@@ -222,7 +250,10 @@ static bool is_before(const struct open_drain *one, const struct open_drain *oth
 {
     int64_t one_us = one->drain.started_at_us;
     int64_t other_us = other->drain.started_at_us;
-    return one_us != other_us ? one_us < other_us : qvt_slice_compare(one->drain.silo_id, other->drain.silo_id) < 0;
+    if (one_us != other_us) {
+        return one_us < other_us;
+    }
+    return qvt_slice_compare(one->drain.silo_id, other->drain.silo_id) < 0;
 }
 
 static uint32_t most_at_once(const struct drains *drains)
@@ -238,7 +269,9 @@ static uint32_t count_running(const struct drains *drains, const struct registry
     uint32_t running = 0;
     const struct open_drain *open;
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        running += drain_runs(open->drain.phase) && drain_delays(&open->drain, silo_of(drains, open), waiting) ? 1 : 0;
+        if (drain_runs(open->drain.phase) && drain_delays(&open->drain, silo_of(drains, open), waiting)) {
+            running++;
+        }
     }
     return running;
 }
@@ -256,6 +289,7 @@ static bool run_stop_check(const struct drains *drains, struct open_drain *open,
     if (*checks == CHECKS_MAX) {
         return false;
     }
+
     ++*checks;
     open->checked_us = now_us;
     open->lacks_room = drains->is_crowded && count_running(drains, silo_of(drains, open)) >= most_at_once(drains);
@@ -273,8 +307,8 @@ static bool needs_check(const struct drains *drains, const struct open_drain *op
     return !open->drain.forced || drains->is_crowded;
 }
 
-/* The first drain of the queue that may be able to begin in this turn, or NULL. A refusal is reused until the next check
- * is due. */
+/* The first drain of the queue that may be able to begin in this turn, or NULL. A refusal is reused until the next
+ * check is due. */
 static struct open_drain *first_to_try(const struct drains *drains, int64_t now_us, unsigned checks)
 {
     size_t cursor = 0;
@@ -295,40 +329,49 @@ static struct open_drain *first_to_try(const struct drains *drains, int64_t now_
 static bool may_begin(const struct drains *drains, struct open_drain *open, int64_t now_us, unsigned *checks)
 {
     open->offers_revision = registry_offers_revision(replica_registry(drains->replica));
-    return !needs_check(drains, open) || (run_stop_check(drains, open, now_us, checks) && !was_refused(drains, open));
+    if (!needs_check(drains, open)) {
+        return true;
+    }
+    if (!run_stop_check(drains, open, now_us, checks)) {
+        return false;
+    }
+    return !was_refused(drains, open);
 }
 
-static void on_heard(void *data, qvt_status status)
+static void on_others_answered(void *data, qvt_status status)
 {
     struct drains *drains = data;
     drains->is_asking = false;
-    drains->has_heard = status == QVT_OK;
+    drains->knows_all_callers = status == QVT_OK;
     drains->cannot_ask = status != QVT_OK;
-    drains->next_us = drains->has_heard ? store_monotonic_us(drains->store) : drains->next_us;
+    if (status == QVT_OK) {
+        drains->next_us = store_monotonic_us(drains->store);
+    }
 }
 
 /* Returns the first drain of the queue that may begin, or NULL. Unless the drain is forced, the other trackers are
  * first asked for their callers, and a later turn checks again. */
-static struct open_drain *choose_next(struct drains *drains, bool has_heard, int64_t now_us, unsigned *checks)
+static struct open_drain *choose_next(struct drains *drains, bool knows_all_callers, int64_t now_us, unsigned *checks)
 {
     struct open_drain *open = first_to_try(drains, now_us, *checks);
     while (open != NULL && !may_begin(drains, open, now_us, checks)) {
         open = first_to_try(drains, now_us, *checks);
     }
-    if (open == NULL || open->drain.forced || has_heard) {
+    if (open == NULL || open->drain.forced || knows_all_callers) {
         return open;
     }
+
     if (!drains->is_asking) {
         drains->is_asking = true;
-        drains->gate.ask_others(drains->gate.data, on_heard, drains);
+        drains->gate.ask_others(drains->gate.data, on_others_answered, drains);
     }
     return NULL;
 }
 
 /* Checks the other queued drains, and writes into their records if callers need the silo. A tracker forgets its callers
  * when it restarts, but the record stays. */
-static void note_needs(const struct drains *drains, const struct open_drain *begins, int64_t now_us, unsigned *checks,
-                       struct drains_steps *steps)
+static void record_needs(const struct drains *drains, const struct open_drain *begins, int64_t now_us, unsigned *checks,
+                         struct drains_steps *steps)
 {
     size_t cursor = 0;
     struct open_drain *open;
@@ -337,6 +380,7 @@ static void note_needs(const struct drains *drains, const struct open_drain *beg
             !drain_has_silo(&open->drain, silo_of(drains, open))) {
             continue;
         }
+
         if (is_check_due(drains, open, now_us)) {
             (void)run_stop_check(drains, open, now_us, checks);
         }
@@ -348,18 +392,23 @@ static void note_needs(const struct drains *drains, const struct open_drain *beg
 
 /* Lets one drain of the queue begin, if there is room. Only one begins in a turn, because each of two silos could be
  * the other's last replacement. */
-static void begin_next_drain(struct drains *drains, uint32_t running, bool has_heard, int64_t now_us,
+static void begin_next_drain(struct drains *drains, uint32_t running, bool knows_all_callers, int64_t now_us,
                              struct drains_steps *steps)
 {
     unsigned checks = 0;
     bool may_step = replica_may_step(drains->replica);
     bool has_turn = may_step && count_running(drains, NULL) < most_at_once(drains);
     drains->is_crowded = running >= most_at_once(drains);
-    struct open_drain *begins = has_turn ? choose_next(drains, has_heard, now_us, &checks) : NULL;
+
+    struct open_drain *begins = NULL;
+    if (has_turn) {
+        begins = choose_next(drains, knows_all_callers, now_us, &checks);
+    }
     if (begins != NULL) {
         add_step(steps, begins, DRAIN_PHASE_ANNOUNCED);
     }
-    note_needs(drains, begins, now_us, &checks, steps);
+
+    record_needs(drains, begins, now_us, &checks, steps);
     if (checks == CHECKS_MAX || !may_step) {
         drains->next_us = earlier_of(drains->next_us, now_us + LOOK_EVERY_US);
     }
@@ -370,9 +419,9 @@ static void begin_next_drain(struct drains *drains, uint32_t running, bool has_h
 void drains_note(struct drains *drains, const struct change *change)
 {
     if (change == NULL) {
-        acks_tell_soon(&drains->acks);
+        acks_publish_soon(&drains->acks);
     }
-    if (open_drains_note(&drains->open, change)) {
+    if (open_drains_on_change(&drains->open, change)) {
         drains->next_us = INT64_MIN;
     }
 }
@@ -383,10 +432,17 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
 {
     struct drains_steps *steps = data;
     struct drains *drains = steps->drains;
-    int64_t pause_us = outcome->status != QVT_OK ? RETRY_US : outcome->changed ? 0 : LOOK_EVERY_US;
+    int64_t pause_us = 0;
+    if (outcome->status != QVT_OK) {
+        pause_us = RETRY_US;
+    } else if (!outcome->changed) {
+        pause_us = LOOK_EVERY_US;
+    }
+
     drains->is_stepping = false;
-    drains->has_heard = drains->has_heard && pause_us == 0;
+    drains->knows_all_callers = drains->knows_all_callers && pause_us == 0;
     drains->next_us = store_monotonic_us(drains->store) + pause_us;
+
     for (size_t i = 0; i < steps->count; i++) {
         image_unref(steps->images[i]);
     }
@@ -401,13 +457,14 @@ static void submit_steps(struct drains *drains, struct drains_steps *steps)
 }
 
 /* Collects the steps that are due, and sets when to look again. */
-static void collect_steps(struct drains *drains, bool has_heard, int64_t now_us, struct drains_steps *steps)
+static void collect_steps(struct drains *drains, bool knows_all_callers, int64_t now_us, struct drains_steps *steps)
 {
     size_t cursor = 0;
     uint32_t running = 0;
     struct open_drain *open;
     drains->next_us = INT64_MAX;
     drains->is_waiting = false;
+
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
         if (open->drain.phase != DRAIN_PHASE_QUEUED) {
             running++;
@@ -417,9 +474,10 @@ static void collect_steps(struct drains *drains, bool has_heard, int64_t now_us,
             add_step(steps, open, DRAIN_PHASE_LOST); /* a tracker that knows no drains has ended the silo */
         }
     }
+
     if (running < drains->open.table.count) {
         drains->next_us = earlier_of(drains->next_us, now_us + CHECK_EVERY_US);
-        begin_next_drain(drains, running, has_heard, now_us, steps);
+        begin_next_drain(drains, running, knows_all_callers, now_us, steps);
     }
 }
 
@@ -434,9 +492,11 @@ void drains_turn(struct drains *drains, int64_t now_us)
     if (!is_due(drains, now_us)) {
         return;
     }
-    bool has_heard = drains->has_heard;
-    drains->has_heard = false;
+
+    bool knows_all_callers = drains->knows_all_callers;
+    drains->knows_all_callers = false;
     open_drains_refresh(&drains->open);
+
     bool is_idle = drains->open.table.count == 0;
     if (drains->steps == NULL && !is_idle) {
         drains->steps = malloc(sizeof *drains->steps);
@@ -447,10 +507,11 @@ void drains_turn(struct drains *drains, int64_t now_us)
         drains->next_us = is_idle && !drains->open.is_stale ? INT64_MAX : now_us + RETRY_US;
         return;
     }
+
     steps->drains = drains;
     steps->count = 0;
     acks_look(&drains->acks);
-    collect_steps(drains, has_heard, now_us, steps);
+    collect_steps(drains, knows_all_callers, now_us, steps);
     if (steps->count > 0) {
         submit_steps(drains, steps);
     }
@@ -473,7 +534,10 @@ static int64_t left_us(const struct drains *drains, const struct open_drain *ope
 int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id)
 {
     const struct open_drain *open = open_drains_find(&drains->open, silo_id);
-    return open != NULL && drain_runs(open->drain.phase) && open->drain.is_timeout_fixed ? left_us(drains, open) : -1;
+    if (open == NULL || !drain_runs(open->drain.phase) || !open->drain.is_timeout_fixed) {
+        return -1;
+    }
+    return left_us(drains, open);
 }
 
 struct drains_answer drains_hear(struct drains *drains, const struct registry_silo *silo, bool is_empty)
@@ -483,6 +547,7 @@ struct drains_answer drains_hear(struct drains *drains, const struct registry_si
         struct registry_drain last = registry_drain(replica_registry(drains->replica), silo->id);
         return (struct drains_answer){last.incarnation == silo->incarnation ? last.phase : DRAIN_PHASE_UNSPECIFIED, 0};
     }
+
     if (open->drain.phase != DRAIN_PHASE_ANNOUNCED) {
         open->is_told = true;
         open->is_empty = is_empty;
@@ -499,9 +564,10 @@ static const char *why_held(const struct drains *drains, const struct open_drain
     if (open->drain.forced) {
         return "";
     }
-    return open->why[0] == '\0' && drains->cannot_ask
-               ? "the store: the other trackers cannot be asked for their callers"
-               : open->why;
+    if (open->why[0] == '\0' && drains->cannot_ask) {
+        return "the store: the other trackers cannot be asked for their callers";
+    }
+    return open->why;
 }
 
 struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
@@ -513,13 +579,17 @@ struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
     if (asked == NULL || asked->drain.phase != DRAIN_PHASE_QUEUED) {
         return place;
     }
+
     const struct registry_silo *silo = silo_of(drains, asked);
     place.running = count_running(drains, silo);
     place.position = 1;
     place.why = why_held(drains, asked);
+
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
         bool is_ahead = open->drain.phase == DRAIN_PHASE_QUEUED && is_before(open, asked);
-        place.position += is_ahead && drain_delays(&open->drain, silo_of(drains, open), silo) ? 1 : 0;
+        if (is_ahead && drain_delays(&open->drain, silo_of(drains, open), silo)) {
+            place.position++;
+        }
     }
     return place;
 }

@@ -1,5 +1,5 @@
-/* Takes drains from phase to phase. Each tracker keeps the drains that have not ended and submits a step when it is due. The
- * registry takes each step once. */
+/* Moves drains from phase to phase. Each tracker keeps the drains that have not ended, and submits a step when it is
+ * due. The log accepts each step only once. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_DRAIN_H
 #define QVT_SERVER_CONTROL_DRAINS_DRAIN_H
 
@@ -30,7 +30,7 @@ struct open_drains {
     struct replica *replica;
     struct store *store;
     struct table table; /* struct open_drain, by silo id */
-    bool is_stale;      /* it must be read anew from the registry */
+    bool is_stale;      /* the table must be read again from the registry */
 };
 
 /* Whether a silo may stop now. */
@@ -38,7 +38,7 @@ struct drains_gate {
     /* Runs the stop check for a drain of the queue, and sets its `why` ("": it may begin) and `is_needed`. */
     void (*check)(void *data, struct open_drain *open);
     /* Asks the other trackers for their callers, as exchange_ask. */
-    void (*ask_others)(void *data, exchange_on_heard on_heard, void *on_heard_data);
+    void (*ask_others)(void *data, exchange_on_done on_done, void *on_done_data);
     void *data;
 };
 
@@ -48,12 +48,12 @@ struct drains {
     struct drains_gate gate;
     struct acks acks;
     struct open_drains open;
-    struct drains_steps *steps; /* room for those of one command; NULL: none yet */
+    struct drains_steps *steps; /* room for the steps of one command; NULL: none yet */
     bool is_crowded;            /* in this turn, so many drains run that some of the queue may have to wait */
     bool is_waiting;            /* a drain waits for callers */
     bool is_stepping;           /* a command waits for its outcome */
     bool is_asking;             /* the other trackers are being asked for their callers */
-    bool has_heard;             /* they were heard just before this turn */
+    bool knows_all_callers;     /* the other trackers answered just before this turn */
     bool cannot_ask;            /* the last try failed */
     int64_t next_us;            /* when a step may be due; INT64_MAX: never */
 };
@@ -62,7 +62,7 @@ void drains_init(struct drains *drains, const struct acks_source *source, const 
                  struct replica *replica, struct store *store, const char *tracker);
 void drains_deinit(struct drains *drains);
 
-/* The mirror shows the change now. NULL: it was loaded anew. */
+/* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. */
 void drains_note(struct drains *drains, const struct change *change);
 
 void drains_turn(struct drains *drains, int64_t now_us);
@@ -84,7 +84,7 @@ struct drains_answer drains_hear(struct drains *drains, const struct registry_si
 struct drains_place {
     uint32_t position; /* from 1 on; 0: it does not wait */
     uint32_t running;  /* silos that drain, and that it has to wait for */
-    uint32_t most;     /* that may do so at once */
+    uint32_t most;     /* how many silos may drain at once */
     const char *why;   /* what holds it beside other drains; "": nothing. Borrowed until the next turn */
 };
 

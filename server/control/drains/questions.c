@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
+
 /* Finds that a cache answered are counted up to this much later: libqvt reports them every 10 s. */
 #define COUNTED_LATE_US INT64_C(10000000)
 
@@ -11,9 +13,13 @@ static int compare_callers(const void *a, const void *b)
 {
     const struct question_caller *left = a;
     const struct question_caller *right = b;
-    int order = (int)right->unserved - (int)left->unserved;
-    order = order != 0 ? order : (left->finds < right->finds) - (left->finds > right->finds);
-    return order != 0 ? order : qvt_slice_compare(left->name, right->name);
+    if (left->unserved != right->unserved) {
+        return (int)right->unserved - (int)left->unserved;
+    }
+    if (left->finds != right->finds) {
+        return left->finds < right->finds ? 1 : -1;
+    }
+    return qvt_slice_compare(left->name, right->name);
 }
 
 static void swap_callers(struct question_caller *a, struct question_caller *b)
@@ -48,6 +54,7 @@ static size_t select_first(struct question_caller *callers, size_t count, size_t
             qsort(callers + first, end - first, sizeof(*callers), compare_callers);
             break;
         }
+
         size_t middle = first + partition_callers(callers + first, end - first);
         if (middle < wanted) {
             first = middle + 1;
@@ -55,7 +62,8 @@ static size_t select_first(struct question_caller *callers, size_t count, size_t
             end = middle;
         }
     }
-    return count < wanted ? count : wanted;
+
+    return min_size(count, wanted);
 }
 
 size_t question_callers_rank(struct question_caller *callers, size_t count)
@@ -72,7 +80,10 @@ static int compare_names(const void *a, const void *b)
     const struct question_caller *left = a;
     const struct question_caller *right = b;
     int order = qvt_slice_compare(left->name, right->name);
-    return order != 0 ? order : (int)left->unserved - (int)right->unserved;
+    if (order != 0) {
+        return order;
+    }
+    return (int)left->unserved - (int)right->unserved;
 }
 
 size_t question_callers_merge(struct question_caller *callers, size_t count)
@@ -82,6 +93,7 @@ size_t question_callers_merge(struct question_caller *callers, size_t count)
     if (count > 1) {
         qsort(callers, count, sizeof(*callers), compare_names);
     }
+
     for (size_t i = 0; i < count; i++) {
         if (kept > 0 && compare_names(&callers[kept - 1], &callers[i]) == 0) {
             callers[kept - 1].finds += callers[i].finds;

@@ -29,7 +29,7 @@ struct stop_shares {
 /* What a version is for its actor type. These are bits, so that several roles can be counted together. */
 enum role {
     ROLE_CURRENT = 1,
-    ROLE_TARGET = 2, /* of an open rollout */
+    ROLE_TARGET = 2, /* the target of an open rollout */
     ROLE_ROLLED_BACK = 4,
     ROLE_LATER = 8,
     ROLE_EARLIER = 16,
@@ -46,16 +46,25 @@ static enum role role_of(const struct placement_state *state, const struct semve
     if (placement_has_rollout(state) && semver_compare(version, state->target) == 0) {
         return ROLE_TARGET;
     }
-    return placement_was_rolled_back(state, version) ? ROLE_ROLLED_BACK : order > 0 ? ROLE_LATER : ROLE_EARLIER;
+    if (placement_was_rolled_back(state, version)) {
+        return ROLE_ROLLED_BACK;
+    }
+    return order > 0 ? ROLE_LATER : ROLE_EARLIER;
 }
 
 /* A proven build counts as current, and so does an untried one that has actors. */
 static enum role role_of_build(const struct placement_build *build)
 {
-    return build->is_target                                         ? ROLE_TARGET
-           : build->standing == STANDING_REJECTED                   ? ROLE_ROLLED_BACK
-           : build->standing == STANDING_PROVEN || build->slots > 0 ? ROLE_CURRENT
-                                                                    : ROLE_EARLIER;
+    if (build->is_target) {
+        return ROLE_TARGET;
+    }
+    if (build->standing == STANDING_REJECTED) {
+        return ROLE_ROLLED_BACK;
+    }
+    if (build->standing == STANDING_PROVEN || build->slots > 0) {
+        return ROLE_CURRENT;
+    }
+    return ROLE_EARLIER;
 }
 
 /* An actor type on the silos of one service, or on those that follow its state. It has a current build. */
@@ -72,7 +81,7 @@ struct judged {
 };
 
 /* Silos that can take actors, before the stop and after it. */
-struct tally {
+struct stop_tally {
     struct type_served before;
     struct type_served left;
 };
@@ -80,29 +89,38 @@ struct tally {
 static void add_group(struct type_served *sum, const struct type_silos *silos, uint32_t group)
 {
     sum->all += silos->groups[group].silos;
-    sum->ready += silos->candidates[group].suspect ? 0 : silos->groups[group].silos;
+    if (!silos->candidates[group].suspect) {
+        sum->ready += silos->groups[group].silos;
+    }
 }
 
 static unsigned role_in(const struct judged *type, const struct placement_candidate *silo)
 {
-    if (type->service == NULL) {
-        return placement_follows_type(silo) ? role_of(type->silos->state, silo->version) : 0;
+    if (type->service == NULL && placement_follows_type(silo)) {
+        return role_of(type->silos->state, silo->version);
     }
-    return silo->build != NULL && silo->build->service == type->service ? role_of_build(silo->build) : 0;
+    if (type->service != NULL && silo->build != NULL && silo->build->service == type->service) {
+        return role_of_build(silo->build);
+    }
+    return 0;
 }
 
 /* Counts the silos with one of these roles. type_silos_ask_all must have run. With only_helpers, a later version counts
  * only if it may take an overflow. */
-static struct tally count_with(struct judged *type, unsigned roles, bool only_helpers)
+static struct stop_tally count_with(struct judged *type, unsigned roles, bool only_helpers)
 {
     const struct type_silos *silos = type->silos;
-    struct tally tally = {.before = {.all = 0}};
+    struct stop_tally tally = {.before = {.all = 0}};
     for (uint32_t i = 0; i < silos->stopping + silos->staying + silos->added; i++) {
-        unsigned role = type_silos_serves(silos, i) ? role_in(type, &silos->candidates[i]) & roles : 0;
+        if (!type_silos_serves(silos, i)) {
+            continue;
+        }
+        unsigned role = role_in(type, &silos->candidates[i]) & roles;
         if (role == 0 || (role == ROLE_LATER && only_helpers &&
                           !type_may_help(&type->lineup, type->actor_type, silos->candidates[i].version))) {
             continue;
         }
+
         if (i < silos->stopping + silos->staying) {
             add_group(&tally.before, silos, i);
         }
@@ -113,19 +131,19 @@ static struct tally count_with(struct judged *type, unsigned roles, bool only_he
     return tally;
 }
 
-static struct tally count_roles(struct judged *type, unsigned roles)
+static struct stop_tally count_roles(struct judged *type, unsigned roles)
 {
     return count_with(type, roles, false);
 }
 
-static bool loses_last(struct tally tally)
+static bool loses_last(struct stop_tally tally)
 {
     return type_served_loses_last(tally.before, tally.left);
 }
 
 /* ---- shares: the rules ---- */
 
-static struct stop_row make_row(const struct judged *type, qvt_slice version, struct tally tally,
+static struct stop_row make_row(const struct judged *type, qvt_slice version, struct stop_tally tally,
                                 enum stop_result result, enum stop_cause cause)
 {
     return (struct stop_row){.result = result,
@@ -138,7 +156,7 @@ static struct stop_row make_row(const struct judged *type, qvt_slice version, st
 
 /* Gives DEGRADED if the plan leaves fewer than half of the silos that the share needs. An assumed share means nothing
  * for a version without silos, because its actors stay where they are. */
-static struct stop_row judge_half(const struct judged *type, qvt_slice version, struct tally tally,
+static struct stop_row judge_half(const struct judged *type, qvt_slice version, struct stop_tally tally,
                                   uint32_t basis_points)
 {
     uint32_t needed = shares_needed(type->lineup.size, basis_points);
@@ -149,14 +167,15 @@ static struct stop_row judge_half(const struct judged *type, qvt_slice version, 
     return row;
 }
 
-/* Whether the rollout only lacks one more silo to give all actors to its target. If silos are replaced in place, that silo
- * comes only after the last old one has stopped. */
-static bool waits_for_last_silo(const struct judged *type, struct tally current, struct tally target)
+/* Whether the rollout only lacks one more silo to give all actors to its target. If silos are replaced in place, that
+ * silo comes only after the last old one has stopped. */
+static bool waits_for_last_silo(const struct judged *type, struct stop_tally current, struct stop_tally target)
 {
     const rollout_message *rollout = type->rollout;
     if (type->lineup.rollout.state != ROLLOUT_STATE_RUNNING || rollout->step_state == NULL) {
         return false;
     }
+
     bool has_passed = rollout->step_state->step == rollout->step && rollout->step_state->passed;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         has_passed = has_passed && rollout->actor_types[i]->suspicion == NULL;
@@ -168,8 +187,9 @@ static bool waits_for_last_silo(const struct judged *type, struct tally current,
 static struct stop_row judge_current_in_rollout(struct judged *type)
 {
     qvt_slice version = type->current;
-    struct tally current = count_roles(type, ROLE_CURRENT);
-    struct tally target = count_roles(type, ROLE_TARGET);
+    struct stop_tally current = count_roles(type, ROLE_CURRENT);
+    struct stop_tally target = count_roles(type, ROLE_TARGET);
+
     /* If the target has no silo, the current version has its actors too. */
     uint32_t basis_points = ROLLOUT_BASIS_POINTS_ALL - (target.left.all > 0 ? type->basis_points : 0);
     if (basis_points > 0 && loses_last(current) && !waits_for_last_silo(type, current, target)) {
@@ -186,13 +206,13 @@ static struct stop_row judge_current_alone(struct judged *type)
     bool only_later =
         type->service == NULL && !type_is_guarded(type->silos->plan->registry, type->actor_type, &type->lineup);
     bool keeps_current = only_later && count_roles(type, ROLE_CURRENT).left.all > 0;
-    struct tally carrying = count_with(type, keeps_current ? ROLE_CURRENT | ROLE_LATER : ROLES_GOOD, only_later);
+    struct stop_tally carrying = count_with(type, keeps_current ? ROLE_CURRENT | ROLE_LATER : ROLES_GOOD, only_later);
     return judge_half(type, type->current, carrying, ROLLOUT_BASIS_POINTS_ALL);
 }
 
 /* Judges a stop that leaves the type without silos. It is allowed if it is known who calls the type and no rollout is
  * open, so that people can retire a type. If somebody still calls it, the row of that caller blocks. */
-static struct stop_row judge_nowhere(const struct judged *type, struct tally all)
+static struct stop_row judge_nowhere(const struct judged *type, struct stop_tally all)
 {
     const struct stop_plan *plan = type->silos->plan;
     bool may_retire = type->rollout == NULL && demand_is_known(plan->demand, plan->wall_us);
@@ -201,12 +221,15 @@ static struct stop_row judge_nowhere(const struct judged *type, struct tally all
 
 static struct stop_row judge_target(struct judged *type)
 {
-    struct tally target = count_roles(type, ROLE_TARGET);
-    return loses_last(target) ? make_row(type, type->target, target, STOP_DEGRADED, STOP_CAUSE_LAST_OF_TARGET)
-                              : judge_half(type, type->target, target, type->basis_points);
+    struct stop_tally target = count_roles(type, ROLE_TARGET);
+    if (loses_last(target)) {
+        return make_row(type, type->target, target, STOP_DEGRADED, STOP_CAUSE_LAST_OF_TARGET);
+    }
+    return judge_half(type, type->target, target, type->basis_points);
 }
 
-/* Judges the type that `silos` has read, by the record of one service or by its own state. Needs the result of type_silos_ask_all. */
+/* Judges the type that `silos` has read, by the record of one service or by its own state. Needs the result of
+ * type_silos_ask_all. */
 static struct stop_shares judge_lineup(const struct type_silos *silos, qvt_slice actor_type,
                                        const struct registry_service *service, const struct registry_type_state *state)
 {
@@ -214,6 +237,7 @@ static struct stop_shares judge_lineup(const struct type_silos *silos, qvt_slice
     QVT_ASSERT(service != NULL || state != NULL);
     const struct image *record = service != NULL ? service->image : state->image;
     struct stop_shares out = {.current = {.result = STOP_SAFE}, .target = {.result = STOP_SAFE}};
+
     struct judged type = {.silos = silos,
                           .actor_type = actor_type,
                           .service = service,
@@ -224,6 +248,7 @@ static struct stop_shares judge_lineup(const struct type_silos *silos, qvt_slice
     if (lineup_current(&type.lineup) == NULL) {
         return out;
     }
+
     type.current = service != NULL ? service_build_name(type.lineup.builds) : state->current_version;
     if (has_rollout) {
         type.is_share_assumed = service == NULL && silos->share != NULL;
@@ -231,15 +256,18 @@ static struct stop_shares judge_lineup(const struct type_silos *silos, qvt_slice
         type.basis_points = type.is_share_assumed ? silos->share->basis_points : type.lineup.rollout.basis_points;
         out.target = judge_target(&type);
     }
-    struct tally all = count_roles(&type, ROLES_ALL);
-    struct tally good = count_roles(&type, ROLES_GOOD);
+
+    struct stop_tally all = count_roles(&type, ROLES_ALL);
+    struct stop_tally good = count_roles(&type, ROLES_GOOD);
     out.undoes_rollback = loses_last(good) && count_roles(&type, ROLE_ROLLED_BACK).left.all > 0;
     if (all.before.all > 0 && all.left.all == 0) {
         out.current = judge_nowhere(&type, all);
     } else if (out.undoes_rollback) {
         out.current = make_row(&type, type.current, good, STOP_BLOCKED, STOP_CAUSE_TO_ROLLED_BACK);
+    } else if (has_rollout) {
+        out.current = judge_current_in_rollout(&type);
     } else {
-        out.current = has_rollout ? judge_current_in_rollout(&type) : judge_current_alone(&type);
+        out.current = judge_current_alone(&type);
     }
     return out;
 }
@@ -250,10 +278,10 @@ static struct stop_shares judge_lineup(const struct type_silos *silos, qvt_slice
 struct judge {
     const struct stop_plan *plan;
     struct stop_check *out;
-    struct type_silos silos;         /* that have the actor type being judged */
-    struct placement_rules rules;    /* in force for this type now */
-    struct placement_rules then;     /* and after the stop */
-    const struct demand_type *asked; /* about this type */
+    struct type_silos silos;         /* the silos of the actor type that is being judged */
+    struct placement_rules rules;    /* the type's rules now */
+    struct placement_rules then;     /* the type's rules after the stop */
+    const struct demand_type *asked; /* the questions about the type */
     size_t first;                    /* the rows of this type begin there */
 };
 
@@ -286,10 +314,18 @@ static void read_rules(struct judge *judge, qvt_slice actor_type)
 /* A caller does not count if it is a silo that stops, or one that has died. */
 static bool caller_counts(const struct judge *judge, const struct demand_caller *caller)
 {
-    const struct registry_silo *silo =
-        caller->name.len == 0 ? NULL : registry_silo(judge->plan->registry, caller->name);
-    return silo == NULL || (silo->status == SILO_STATUS_DEAD ? !question_caller_has_died(caller, silo)
-                                                             : !type_silos_stops(&judge->silos, silo));
+    if (caller->name.len == 0) {
+        return true;
+    }
+    const struct registry_silo *silo = registry_silo(judge->plan->registry, caller->name);
+    if (silo == NULL) {
+        return true;
+    }
+
+    if (silo->status == SILO_STATUS_DEAD) {
+        return !question_caller_has_died(caller, silo);
+    }
+    return !type_silos_stops(&judge->silos, silo);
 }
 
 /* Appends the callers of the question who count. */
@@ -301,6 +337,7 @@ static qvt_status add_callers(struct judge *judge, const struct demand_asked *as
         if (finds == 0 || !caller_counts(judge, caller)) {
             continue;
         }
+
         struct question_caller *callers = array_grow(out->callers, out->caller_count, sizeof(*callers));
         if (callers == NULL) {
             return QVT_NO_MEMORY;
@@ -319,8 +356,11 @@ static qvt_status add_row(struct judge *judge, const struct stop_row *row)
         return QVT_NO_MEMORY;
     }
     out->rows = rows;
+
     rows[out->row_count++] = *row;
-    out->result = row->result > out->result ? row->result : out->result;
+    if (row->result > out->result) {
+        out->result = row->result;
+    }
     return QVT_OK;
 }
 
@@ -337,6 +377,7 @@ static struct stop_row judge_question(struct judge *judge, const struct demand_q
     if (left.ready >= judge->then.min_ready && left.all > 0) {
         return row;
     }
+
     struct type_served before = type_silos_before(&judge->silos, question, &judge->rules);
     row.mode = before.mode;
     row.silos_before = before.all;
@@ -350,8 +391,8 @@ static struct stop_row judge_question(struct judge *judge, const struct demand_q
     return row;
 }
 
-/* Adds rows[first] with its callers. Questions can differ in what a row does not show, so later rows may look the same. Their
- * callers are added too, and these rows become SAFE. rows[i] belongs to the type's question i. */
+/* Adds rows[first] with its callers. Questions can differ in what a row does not show, so later rows may look the same.
+ * Their callers are added too, and these rows become SAFE. rows[i] belongs to the type's question i. */
 static qvt_status add_asked_row(struct judge *judge, struct stop_row *rows, size_t first)
 {
     struct stop_check *out = judge->out;
@@ -368,12 +409,16 @@ static qvt_status add_asked_row(struct judge *judge, struct stop_row *rows, size
             joined++;
         }
     }
+
     size_t count = out->caller_count - row.first_caller;
     if (count == 0) {
         return QVT_OK;
     }
     struct question_caller *callers = out->callers + row.first_caller;
-    row.caller_count = question_callers_rank(callers, joined > 1 ? question_callers_merge(callers, count) : count);
+    if (joined > 1) {
+        count = question_callers_merge(callers, count);
+    }
+    row.caller_count = question_callers_rank(callers, count);
     out->caller_count = row.first_caller + row.caller_count;
     return add_row(judge, &row);
 }
@@ -382,13 +427,20 @@ static qvt_status judge_asked(struct judge *judge)
 {
     const struct demand_type *asked = judge->asked;
     struct stop_row *rows = malloc((asked->count + 1) * sizeof(*rows));
-    qvt_status status = rows == NULL ? QVT_NO_MEMORY : QVT_OK;
-    for (size_t i = 0; status == QVT_OK && i < asked->count; i++) {
+    if (rows == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    for (size_t i = 0; i < asked->count; i++) {
         rows[i] = judge_question(judge, &asked->list[i]->question);
     }
+
+    qvt_status status = QVT_OK;
     for (size_t i = 0; status == QVT_OK && i < asked->count; i++) {
-        status = rows[i].result == STOP_SAFE ? QVT_OK : add_asked_row(judge, rows, i);
+        if (rows[i].result != STOP_SAFE) {
+            status = add_asked_row(judge, rows, i);
+        }
     }
+
     free(rows);
     return status;
 }
@@ -400,6 +452,7 @@ static qvt_status judge_assumed(struct judge *judge, const struct demand_questio
     if (row.result == STOP_SAFE) {
         return QVT_OK;
     }
+
     row.result = STOP_DEGRADED;
     row.assumed = true;
     return add_row(judge, &row);
@@ -435,7 +488,10 @@ static qvt_status assume_versions(struct judge *judge, qvt_slice actor_type)
 static qvt_status assume_type(struct judge *judge, qvt_slice actor_type)
 {
     const struct demand_question question = {.actor_type = actor_type};
-    return type_silos_left(&judge->silos, &question, &judge->then).all > 0 ? QVT_OK : judge_assumed(judge, &question);
+    if (type_silos_left(&judge->silos, &question, &judge->then).all > 0) {
+        return QVT_OK;
+    }
+    return judge_assumed(judge, &question);
 }
 
 static qvt_status add_rolled_back(struct stop_check *out, qvt_slice actor_type)
@@ -470,6 +526,7 @@ static qvt_status judge_rest(struct judge *judge, qvt_slice actor_type)
                                                 .mode = COMPATIBILITY_MODE_STRICT,
                                                 .has_fingerprint = silo->has_fingerprint,
                                                 .fingerprint = silo->fingerprint};
+
         struct stop_row row = judge_question(judge, &exactly);
         if (row.result == STOP_BLOCKED) {
             judge->out->is_needed = judge->out->is_needed || judge->plan->looks_for_need;
@@ -491,7 +548,10 @@ static qvt_status add_shares(struct judge *judge, qvt_slice actor_type, const st
     if (shares.target.result != STOP_SAFE) {
         QVT_TRY(add_row(judge, &shares.target));
     }
-    return shares.undoes_rollback ? add_rolled_back(judge->out, actor_type) : QVT_OK;
+    if (shares.undoes_rollback) {
+        return add_rolled_back(judge->out, actor_type);
+    }
+    return QVT_OK;
 }
 
 /* Whether the group is the first one of its service. Those that stop come first. */
@@ -512,6 +572,7 @@ static qvt_status judge_shares(struct judge *judge, qvt_slice actor_type)
     const struct type_silos *silos = &judge->silos;
     const struct registry_type_state *state = registry_type_state(silos->plan->registry, actor_type);
     type_silos_ask_all(silos, actor_type, &judge->then);
+
     if (state != NULL) {
         QVT_TRY(add_shares(judge, actor_type, judge_lineup(silos, actor_type, NULL, state)));
     }
@@ -534,14 +595,16 @@ static bool has_callers(const struct judge *judge, const struct demand_asked *as
     return false;
 }
 
-/* How many staying groups served the last question with the version of this group, or with another one. The registry keeps
- * each version with its fingerprint and schema once, so equal ones are at one address. */
+/* How many staying groups served the last question with the version of this group, or with another one. The registry
+ * keeps each version with its fingerprint and schema once, so equal ones are at one address. */
 static uint32_t count_stand_ins(const struct type_silos *silos, uint32_t group, bool of_same_version)
 {
     uint32_t count = 0;
     for (uint32_t i = silos->stopping; i < silos->stopping + silos->staying; i++) {
         bool is_same = silos->candidates[i].version == silos->candidates[group].version;
-        count += type_silos_serves(silos, i) && is_same == of_same_version ? 1 : 0;
+        if (type_silos_serves(silos, i) && is_same == of_same_version) {
+            count++;
+        }
     }
     return count;
 }
@@ -564,6 +627,7 @@ static void look_for_need(struct judge *judge, qvt_slice actor_type)
         (void)type_silos_before(&judge->silos, &judge->asked->list[i]->question, &judge->rules);
         out->is_needed = lacks_stand_in(&judge->silos, false) && has_callers(judge, judge->asked->list[i]);
     }
+
     for (uint32_t i = 0; !out->is_last_of_version && i < judge->silos.stopping; i++) {
         const struct demand_question exactly = {
             .actor_type = actor_type, .version = judge->silos.groups[i].version, .mode = COMPATIBILITY_MODE_STRICT};
@@ -579,6 +643,7 @@ static qvt_status judge_type(struct judge *judge, qvt_slice actor_type)
     bool has_rest = demand_has_rest(judge->asked, judge->plan->wall_us);
     read_rules(judge, actor_type);
     QVT_TRY(type_silos_read(&judge->silos, actor_type));
+
     QVT_TRY(judge_asked(judge));
     QVT_TRY(judge_shares(judge, actor_type));
     if (has_rest && !is_type_blocked(judge)) {
@@ -587,10 +652,14 @@ static qvt_status judge_type(struct judge *judge, qvt_slice actor_type)
     if (judge->plan->looks_for_need) {
         look_for_need(judge, actor_type);
     }
+
     if (has_rest || !demand_is_known(judge->plan->demand, judge->plan->wall_us)) {
         return assume_versions(judge, actor_type);
     }
-    return judge->out->row_count > judge->first ? QVT_OK : assume_type(judge, actor_type);
+    if (judge->out->row_count == judge->first) {
+        return assume_type(judge, actor_type);
+    }
+    return QVT_OK;
 }
 
 /* ---- all of them ---- */
@@ -629,24 +698,38 @@ static int compare_rows(const void *a, const void *b)
     if (left->assumed != right->assumed) {
         return left->assumed ? 1 : -1;
     }
+
     int order = qvt_slice_compare(left->actor_type, right->actor_type);
-    order = order != 0 ? order : (int)left->cause - (int)right->cause;
-    order = order != 0 ? order : qvt_slice_compare(left->version, right->version);
-    order = order != 0 ? order : qvt_slice_compare(left->range, right->range);
-    return order != 0 ? order : (int)left->mode - (int)right->mode;
+    if (order == 0) {
+        order = (int)left->cause - (int)right->cause;
+    }
+    if (order == 0) {
+        order = qvt_slice_compare(left->version, right->version);
+    }
+    if (order == 0) {
+        order = qvt_slice_compare(left->range, right->range);
+    }
+    if (order == 0) {
+        order = (int)left->mode - (int)right->mode;
+    }
+    return order;
 }
 
 qvt_status stop_check(struct stop_check *out, const struct stop_plan *plan)
 {
     struct judge judge = {.plan = plan, .out = out};
     *out = (struct stop_check){.result = STOP_SAFE, .counted_since_us = demand_since_us(plan->demand)};
+
     qvt_status status = type_silos_init(&judge.silos, plan);
-    status = status == QVT_OK ? judge_types(&judge) : status;
+    if (status == QVT_OK) {
+        status = judge_types(&judge);
+    }
     type_silos_deinit(&judge.silos);
     if (status != QVT_OK) {
         stop_check_deinit(out);
         return status;
     }
+
     if (out->row_count > 0) {
         qsort(out->rows, out->row_count, sizeof(*out->rows), compare_rows);
     }

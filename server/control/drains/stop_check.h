@@ -1,5 +1,5 @@
-/* May these silos stop? Asks every question of the last 10 minutes again, as if they were dead, and looks where the actors of
- * each version would go. One pure function: it reads the mirror and the demand, and changes nothing. */
+/* May these silos stop? Asks every question of the last 10 minutes again, as if they were dead, and looks where the
+ * actors of each version would go. One pure function: it reads the mirror and the demand, and changes nothing. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_STOP_CHECK_H
 #define QVT_SERVER_CONTROL_DRAINS_STOP_CHECK_H
 
@@ -28,19 +28,19 @@ enum stop_cause {
     STOP_CAUSE_REST            /* loses its last silo, and the finds in the type's rest (demand.h) may need it */
 };
 
-/* What if this silo were there too: one entry for each of its actor types. */
+/* A silo that the plan assumes to be added. It has one entry for each of its actor types. */
 struct stop_added {
     qvt_slice actor_type;
     struct placement_candidate candidate;
 };
 
-/* What if this policy were set; actor_type empty: the cluster's default. */
+/* A policy that the plan assumes. actor_type empty: the cluster's default. */
 struct stop_policy {
     qvt_slice actor_type;
     struct placement_rules rules;
 };
 
-/* What if the open rollout of the type had this percentage. */
+/* A share that the plan assumes for the open rollout of the type. */
 struct stop_share {
     qvt_slice actor_type;
     uint32_t basis_points;
@@ -69,7 +69,7 @@ struct stop_row {
     qvt_slice actor_type;
     qvt_slice version;
     qvt_slice range;
-    enum proto_compatibility_mode mode; /* that applies; UNSPECIFIED: the question names no version */
+    enum proto_compatibility_mode mode; /* the mode in force; UNSPECIFIED: the question names no version */
     uint32_t silos_before;
     uint32_t silos_left;
     uint32_t silos_needed; /* for BELOW_HALF */
@@ -82,8 +82,8 @@ struct stop_check {
     enum stop_result result;
     struct stop_row *rows; /* the worst first */
     size_t row_count;
-    struct question_caller
-        *callers; /* of all rows; those of a row begin at first_caller, the one who asks most first */
+    /* The callers of all rows. Those of a row begin at its first_caller, and the one that asks most comes first. */
+    struct question_caller *callers;
     size_t caller_count;
     qvt_slice *rolled_back; /* the actor types that keep only silos of versions that were rolled back */
     size_t rolled_back_count;
@@ -92,8 +92,8 @@ struct stop_check {
     bool is_last_of_version;  /* for some actor type, no other silo can take calls for such a version */
 };
 
-/* Judges. Slices in *out are borrowed from the plan, its registry and its demand: use them before those change. NO_MEMORY:
- * there is nothing to deinit. */
+/* Judges the plan. Slices in *out are borrowed from the plan, its registry and its demand: use them before those
+ * change. NO_MEMORY: there is nothing to deinit. */
 QVT_MUST_CHECK qvt_status stop_check(struct stop_check *out, const struct stop_plan *plan);
 void stop_check_deinit(struct stop_check *check);
 

@@ -1,4 +1,4 @@
-/* Tells how many silos of an actor type can serve a question, before a stop and after it.
+/* Counts how many silos of an actor type can serve a question, before a stop and after it.
  *
  * The silos are read as groups that placement treats alike, so a question is judged once for each group. The
  * stopping silos get groups of their own. A question that the rules refuse is served by nobody. The only failure is
@@ -37,7 +37,10 @@ static int compare_added(const void *a, const void *b)
     const struct stop_added *left = *(const struct stop_added *const *)a;
     const struct stop_added *right = *(const struct stop_added *const *)b;
     int order = qvt_slice_compare(left->actor_type, right->actor_type);
-    return order != 0 ? order : (left > right) - (left < right);
+    if (order != 0) {
+        return order;
+    }
+    return (left > right) - (left < right);
 }
 
 static qvt_status sort_added(struct type_silos *silos)
@@ -47,6 +50,7 @@ static qvt_status sort_added(struct type_silos *silos)
     if (silos->added_by_type == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < plan->added_count; i++) {
         silos->added_by_type[i] = &plan->added[i];
     }
@@ -63,6 +67,7 @@ qvt_status type_silos_init(struct type_silos *silos, const struct stop_plan *pla
     if (plan->silo_count == 0) {
         return QVT_OK;
     }
+
     silos->gone = malloc(plan->silo_count * sizeof(*silos->gone));
     if (silos->gone == NULL) {
         return QVT_NO_MEMORY;
@@ -73,6 +78,7 @@ qvt_status type_silos_init(struct type_silos *silos, const struct stop_plan *pla
             silos->gone[silos->gone_count++] = silo;
         }
     }
+
     qsort(silos->gone, silos->gone_count, sizeof(*silos->gone), compare_silos);
     silos->gone_count = drop_doubles(silos->gone, silos->gone_count);
     return QVT_OK;
@@ -107,6 +113,7 @@ static qvt_status make_room(struct type_silos *silos, size_t count)
     if (count <= silos->capacity) {
         return QVT_OK;
     }
+
     free_arrays(silos);
     silos->capacity = 0;
     silos->candidates = malloc(count * sizeof(*silos->candidates));
@@ -118,6 +125,7 @@ static qvt_status make_room(struct type_silos *silos, size_t count)
         silos->drops == NULL) {
         return QVT_NO_MEMORY;
     }
+
     silos->capacity = count;
     return QVT_OK;
 }
@@ -173,11 +181,15 @@ static uint32_t make_groups(struct type_silos *silos, uint32_t found)
     for (uint32_t i = 0; i < found; i++) {
         const struct placement_candidate silo = silos->candidates[i];
         const struct registry_group *group = &silos->found[i];
-        struct type_group *own = silo.status == SILO_STATUS_DEAD
-                                     ? add_group(silos, &count, &silo, group->version, false)
-                                     : find_group(silos, &count, &silo, group->version, false);
+        struct type_group *own;
+        if (silo.status == SILO_STATUS_DEAD) {
+            own = add_group(silos, &count, &silo, group->version, false);
+        } else {
+            own = find_group(silos, &count, &silo, group->version, false);
+        }
         own->silos += group->count;
     }
+
     return count;
 }
 
@@ -220,6 +232,7 @@ static void add_silos(struct type_silos *silos, qvt_slice actor_type)
             end = middle;
         }
     }
+
     silos->added = 0;
     for (size_t i = first; i < silos->plan->added_count && qvt_slice_equal(added[i]->actor_type, actor_type); i++) {
         silos->candidates[count + silos->added] = added[i]->candidate;
@@ -243,15 +256,23 @@ qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type)
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
     uint32_t found = registry_group_count(registry, actor_type);
     silos->state = state == NULL ? NULL : &state->placement;
-    silos->share = placement_has_rollout(silos->state) ? find_share(silos->plan, actor_type) : NULL;
+    silos->share = NULL;
+    if (placement_has_rollout(silos->state)) {
+        silos->share = find_share(silos->plan, actor_type);
+    }
+
     QVT_TRY(make_room(silos, found + silos->gone_count + silos->plan->added_count + 1));
     registry_groups(registry, actor_type, silos->candidates, silos->found);
     uint32_t groups = part_stopping(silos, make_groups(silos, found), actor_type);
+
+    /* Removes the groups that have become empty. */
     for (uint32_t i = groups; i-- > 0;) {
         if (silos->groups[i].silos == 0) {
             swap_groups(silos, i, --groups);
         }
     }
+
+    /* Moves the groups that stop to the front. */
     silos->stopping = 0;
     for (uint32_t i = 0; i < groups; i++) {
         if (silos->groups[i].stops) {
@@ -259,6 +280,7 @@ qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type)
         }
     }
     silos->staying = groups - silos->stopping;
+
     add_silos(silos, actor_type);
     return QVT_OK;
 }
@@ -272,14 +294,14 @@ bool type_silos_serves(const struct type_silos *silos, uint32_t index)
            drop == DROP_REASON_LIMIT || drop == DROP_REASON_ROLLOUT;
 }
 
-/* By what a question is judged. */
+/* The conditions under which a question is judged. */
 struct asked_under {
     const struct placement_rules *rules;
     const struct placement_state *state;
     const struct semver *home; /* the version that the actor belongs to; NULL: the question is about no actor */
 };
 
-/* Counts the silos of these groups that serve the question. Without a home, every silo counts that can serve it, also
+/* Counts the silos of these groups that serve the question. Without a home, every silo counts that can serve it, even
  * if a find would prefer others. */
 static struct type_served ask_groups(const struct type_silos *silos, const struct demand_question *question,
                                      const struct asked_under *under, uint32_t first, uint32_t count)
@@ -298,13 +320,20 @@ static struct type_served ask_groups(const struct type_silos *silos, const struc
         served.empty = count == 0 ? EMPTY_REASON_UNKNOWN_TYPE : EMPTY_REASON_NO_COMPATIBLE_VERSION;
         return served;
     }
+
     asked.question.home = under->home;
     served.mode = asked.question.mode;
     placement_answer(&asked.question, candidates, count, silos->order, silos->drops, &chosen, &served.empty);
+
     for (uint32_t i = 0; i < count; i++) {
         bool serves = under->home == NULL ? type_silos_serves(silos, i) : silos->drops[i] == DROP_REASON_UNSPECIFIED;
-        served.all += serves ? groups[i].silos : 0;
-        served.ready += serves && !candidates[i].suspect ? groups[i].silos : 0;
+        if (!serves) {
+            continue;
+        }
+        served.all += groups[i].silos;
+        if (!candidates[i].suspect) {
+            served.ready += groups[i].silos;
+        }
     }
     return served;
 }
@@ -332,9 +361,11 @@ static struct type_served ask_for_actors(const struct type_silos *silos, const s
     struct asked_under under = {.rules = rules, .state = &state, .home = state.target};
     uint32_t count = silos->staying + silos->added;
     state.basis_points = basis_points;
+
     struct type_served taken = ask_groups(silos, question, &under, silos->stopping, count);
     under.home = state.current;
     struct type_served others = ask_groups(silos, question, &under, silos->stopping, count);
+
     if (basis_points == 0) {
         return others;
     }
@@ -346,6 +377,8 @@ struct type_served type_silos_left(const struct type_silos *silos, const struct 
 {
     const struct stop_share *share = silos->share;
     const struct asked_under under = {.rules = rules, .state = silos->state};
-    return share != NULL ? ask_for_actors(silos, question, rules, share->basis_points)
-                         : ask_groups(silos, question, &under, silos->stopping, silos->staying + silos->added);
+    if (share != NULL) {
+        return ask_for_actors(silos, question, rules, share->basis_points);
+    }
+    return ask_groups(silos, question, &under, silos->stopping, silos->staying + silos->added);
 }

@@ -1,5 +1,5 @@
-/* Private to server/control: the silos that have an actor type, before a stop and after it, and how many of them can serve a
- * question. */
+/* Private to server/control: the silos that have an actor type, before a stop and after it, and how many of them can
+ * serve a question. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_TYPE_SILOS_H
 #define QVT_SERVER_CONTROL_DRAINS_TYPE_SILOS_H
 
@@ -13,8 +13,8 @@ struct type_group {
     bool stops;
 };
 
-/* candidates[i] stands for the silos of groups[i]. First come the groups that stop, then those that stay, then those that
- * are added. */
+/* candidates[i] stands for the silos of groups[i]. First come the groups that stop, then those that stay, then those
+ * that are added. */
 struct type_silos {
     const struct stop_plan *plan;
     const struct registry_silo **gone; /* the silos that stop, by address, each once */
@@ -25,9 +25,9 @@ struct type_silos {
     struct registry_group *found;
     uint32_t *order;
     enum proto_drop_reason *drops;
-    size_t capacity;                     /* of these arrays */
-    const struct placement_state *state; /* of the type; NULL: it had no rollout */
-    const struct stop_share *share;      /* that the plan assumes for the open rollout of the type; NULL: none */
+    size_t capacity;                     /* the length of each of the five arrays above */
+    const struct placement_state *state; /* the type's state; NULL: the type had no rollout */
+    const struct stop_share *share;      /* what the plan assumes for the type's open rollout; NULL: nothing */
     uint32_t stopping;
     uint32_t staying;
     uint32_t added;
@@ -37,7 +37,7 @@ struct type_silos {
 struct type_served {
     uint32_t all;
     uint32_t ready;                     /* those that are not suspect */
-    enum proto_compatibility_mode mode; /* that applies to the question */
+    enum proto_compatibility_mode mode; /* the mode that applies to the question */
     enum proto_empty_reason empty;      /* why there is none */
 };
 
@@ -63,7 +63,8 @@ struct type_served type_silos_before(const struct type_silos *silos, const struc
 struct type_served type_silos_left(const struct type_silos *silos, const struct demand_question *question,
                                    const struct placement_rules *rules);
 
-/* Asks for any version of the type, of all groups: those that stop, stay and are added. type_silos_serves has the result. */
+/* Asks for any version of the type, of all groups: those that stop, stay and are added. type_silos_serves has the
+ * result. */
 void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules);
 
 /* Whether the group with this index, of those that were asked last, can serve the question. */

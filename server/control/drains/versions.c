@@ -1,10 +1,10 @@
 /* Lists the versions of an actor type.
  *
- * It makes an entry for each version that silos offer and for each question, sorts them, and joins the equal ones. Then it
- * adds the callers, and gives each version its state, by the rules in versions.h.
+ * It makes an entry for each version that silos offer and for each question, sorts them, and joins the equal ones. Then
+ * it adds the callers, and gives each version its state, by the rules in versions.h.
  *
- * Whether a caller gets a silo is not recorded with its finds. Its question is asked again here, so this is also known for
- * finds that libqvt or another tracker answered. Nothing is changed, and the only failure is NO_MEMORY. */
+ * Whether a caller gets a silo is not recorded with its finds. Its question is asked again here, so this is also known
+ * for finds that libqvt or another tracker answered. Nothing is changed, and the only failure is NO_MEMORY. */
 #include "server/control/drains/versions.h"
 
 #include <stdlib.h>
@@ -26,9 +26,15 @@ int versions_compare(const struct version *a, const struct version *b)
     if (a->text.len > 0 && b->text.len > 0) {
         return semver_compare(&b->semver, &a->semver);
     }
+
     int order = (a->text.len == 0) - (b->text.len == 0);
-    order = order != 0 ? order : (int)a->is_rest - (int)b->is_rest;
-    return order != 0 ? order : qvt_slice_compare(a->range, b->range);
+    if (order == 0) {
+        order = (int)a->is_rest - (int)b->is_rest;
+    }
+    if (order == 0) {
+        order = qvt_slice_compare(a->range, b->range);
+    }
+    return order;
 }
 
 static int compare_entries(const void *a, const void *b)
@@ -42,8 +48,13 @@ static int compare_spellings(const void *a, const void *b)
     const struct version *left = a;
     const struct version *right = b;
     int order = versions_compare(left, right);
-    order = order != 0 ? order : (left->silos == 0) - (right->silos == 0);
-    return order != 0 ? order : qvt_slice_compare(left->text, right->text);
+    if (order == 0) {
+        order = (left->silos == 0) - (right->silos == 0);
+    }
+    if (order == 0) {
+        order = qvt_slice_compare(left->text, right->text);
+    }
+    return order;
 }
 
 static qvt_status add_entry(struct versions *versions, struct version entry)
@@ -64,6 +75,7 @@ static void join_entries(struct versions *versions)
     if (versions->count > 1) {
         qsort(list, versions->count, sizeof(*list), compare_spellings);
     }
+
     for (size_t i = 0; i < versions->count; i++) {
         if (kept > 0 && versions_compare(&list[kept - 1], &list[i]) == 0) {
             list[kept - 1].silos += list[i].silos;
@@ -75,10 +87,13 @@ static void join_entries(struct versions *versions)
     versions->count = kept;
 }
 
-/* After join_entries. NULL: there is none. */
+/* Call join_entries first. Returns NULL if there is no such entry. */
 static struct version *find_entry(const struct versions *versions, const struct version *key)
 {
-    return versions->count == 0 ? NULL : bsearch(key, versions->list, versions->count, sizeof(*key), compare_entries);
+    if (versions->count == 0) {
+        return NULL;
+    }
+    return bsearch(key, versions->list, versions->count, sizeof(*key), compare_entries);
 }
 
 static struct version *find_version(const struct versions *versions, const struct semver *semver)
@@ -86,7 +101,7 @@ static struct version *find_version(const struct versions *versions, const struc
     return find_entry(versions, &(struct version){.semver = *semver, .text = qvt_slice_text("any spelling")});
 }
 
-/* ---- who has it ---- */
+/* ---- the silos of a version ---- */
 
 static bool is_eligible(const struct placement_candidate *silo)
 {
@@ -94,7 +109,7 @@ static bool is_eligible(const struct placement_candidate *silo)
            (silo->scheduling == SCHEDULING_SCHEDULABLE || silo->scheduling == SCHEDULING_UNSPECIFIED);
 }
 
-static qvt_status note_silos(struct versions *versions, const struct type_silos *silos)
+static qvt_status add_offered_versions(struct versions *versions, const struct type_silos *silos)
 {
     for (uint32_t i = 0; i < silos->staying; i++) {
         const struct placement_candidate *silo = &silos->candidates[i];
@@ -109,7 +124,7 @@ static qvt_status note_silos(struct versions *versions, const struct type_silos 
     return QVT_OK;
 }
 
-/* ---- who asks for it ---- */
+/* ---- the callers of a version ---- */
 
 static struct version entry_of(const struct demand_question *question)
 {
@@ -130,18 +145,20 @@ static enum proto_empty_reason unserved_reason(const struct registry *registry, 
     return is_unserved ? empty : EMPTY_REASON_UNSPECIFIED;
 }
 
-static qvt_status note_callers(const struct versions *versions, const struct demand_asked *asked,
-                               enum proto_empty_reason empty)
+static qvt_status add_callers(const struct versions *versions, const struct demand_asked *asked,
+                              enum proto_empty_reason empty)
 {
     const struct version key = entry_of(&asked->question);
     struct version *version = find_entry(versions, &key);
     QVT_ASSERT(version != NULL); /* make_entries made one for each question */
     version->questions++;
+
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_finds(caller, versions->wall_us);
         if (finds == 0) {
             continue;
         }
+
         struct question_caller *callers = array_grow(version->callers, version->caller_count, sizeof(*callers));
         if (callers == NULL) {
             return QVT_NO_MEMORY;
@@ -149,6 +166,7 @@ static qvt_status note_callers(const struct versions *versions, const struct dem
         enum proto_empty_reason unserved = unserved_reason(versions->registry, caller, empty);
         version->callers = callers;
         callers[version->caller_count++] = (struct question_caller){caller->name, finds, unserved};
+
         version->finds += finds;
         if (unserved != EMPTY_REASON_UNSPECIFIED && caller->last_us >= version->unserved_us) {
             version->unserved = unserved;
@@ -158,15 +176,16 @@ static qvt_status note_callers(const struct versions *versions, const struct dem
     return QVT_OK;
 }
 
-static qvt_status note_questions(struct versions *versions, const struct type_silos *silos,
-                                 const struct demand_type *questions, const struct placement_rules *rules)
+static qvt_status add_questions(struct versions *versions, const struct type_silos *silos,
+                                const struct demand_type *questions, const struct placement_rules *rules)
 {
     for (size_t i = 0; i < questions->count; i++) {
         const struct demand_asked *asked = questions->list[i];
         if (demand_was_asked(asked, versions->wall_us)) {
-            QVT_TRY(note_callers(versions, asked, type_silos_left(silos, &asked->question, rules).empty));
+            QVT_TRY(add_callers(versions, asked, type_silos_left(silos, &asked->question, rules).empty));
         }
     }
+
     for (size_t i = 0; i < versions->count; i++) {
         struct version *version = &versions->list[i];
         if (version->questions > 1) {
@@ -177,7 +196,7 @@ static qvt_status note_questions(struct versions *versions, const struct type_si
     return QVT_OK;
 }
 
-/* ---- what it is ---- */
+/* ---- the state of a version ---- */
 
 /* The version that most eligible silos offer. The newest comes first. */
 static struct version *most_offered(const struct versions *versions)
@@ -185,7 +204,9 @@ static struct version *most_offered(const struct versions *versions)
     struct version *most = NULL;
     for (size_t i = 0; i < versions->count; i++) {
         struct version *version = &versions->list[i];
-        most = version->eligible > (most == NULL ? 0 : most->eligible) ? version : most;
+        if (version->eligible > (most == NULL ? 0 : most->eligible)) {
+            most = version;
+        }
     }
     return most;
 }
@@ -194,15 +215,25 @@ static void set_states(struct versions *versions, const struct registry_type_sta
                        bool is_known)
 {
     bool has_current = state != NULL && state->placement.current != NULL;
-    struct version *current = has_current   ? find_version(versions, state->placement.current)
-                              : has_service ? NULL
-                                            : most_offered(versions);
+    struct version *current = NULL;
+    if (has_current) {
+        current = find_version(versions, state->placement.current);
+    } else if (!has_service) {
+        current = most_offered(versions);
+    }
+
     bool has_target = state != NULL && state->placement.target != NULL;
-    struct version *target = has_target ? find_version(versions, state->placement.target) : NULL;
+    struct version *target = NULL;
+    if (has_target) {
+        target = find_version(versions, state->placement.target);
+    }
+
+    const enum version_state without_finds = is_known ? VERSION_RETIRABLE : VERSION_UNKNOWN;
     for (size_t i = 0; i < versions->count && versions->list[i].text.len > 0; i++) {
         struct version *version = &versions->list[i];
-        version->state = version->finds > 0 ? VERSION_IN_USE : is_known ? VERSION_RETIRABLE : VERSION_UNKNOWN;
+        version->state = version->finds > 0 ? VERSION_IN_USE : without_finds;
     }
+
     if (target != NULL) {
         target->state = placement_has_rollout(&state->placement) ? VERSION_RAMPING : VERSION_IN_USE;
     }
@@ -217,7 +248,11 @@ static void set_states_of_builds(struct versions *versions, const struct type_si
 {
     for (uint32_t i = 0; i < silos->staying; i++) {
         const struct placement_build *build = silos->candidates[i].build;
-        struct version *version = build == NULL ? NULL : find_version(versions, silos->candidates[i].version);
+        if (build == NULL) {
+            continue;
+        }
+
+        struct version *version = find_version(versions, silos->candidates[i].version);
         if (version != NULL && build->trust == 0) {
             version->state = VERSION_CURRENT;
         } else if (version != NULL && (build->is_target || build->slots > 0) && version->state != VERSION_CURRENT) {
@@ -232,12 +267,17 @@ static struct version *last_resort(const struct versions *versions, const struct
 {
     struct version *newest = NULL;
     for (uint32_t i = 0; i < silos->staying; i++) {
-        struct version *version =
-            type_silos_serves(silos, i) ? find_version(versions, silos->candidates[i].version) : NULL;
+        if (!type_silos_serves(silos, i)) {
+            continue;
+        }
+
+        struct version *version = find_version(versions, silos->candidates[i].version);
         if (version != NULL && version->state != VERSION_RETIRABLE) {
             return NULL;
         }
-        newest = version != NULL && (newest == NULL || version < newest) ? version : newest;
+        if (version != NULL && (newest == NULL || version < newest)) {
+            newest = version;
+        }
     }
     return newest;
 }
@@ -258,17 +298,18 @@ static void keep_last_resorts(struct versions *versions, const struct type_silos
     }
 }
 
-/* ---- all of it ---- */
+/* ---- the list ---- */
 
 static qvt_status make_entries(struct versions *versions, const struct type_silos *silos,
                                const struct demand_type *questions, const struct registry_type_state *state)
 {
-    QVT_TRY(note_silos(versions, silos));
+    QVT_TRY(add_offered_versions(versions, silos));
     for (size_t i = 0; i < questions->count; i++) {
         if (demand_was_asked(questions->list[i], versions->wall_us)) {
             QVT_TRY(add_entry(versions, entry_of(&questions->list[i]->question)));
         }
     }
+
     if (state != NULL && state->placement.current != NULL) {
         QVT_TRY(
             add_entry(versions, (struct version){.semver = *state->placement.current, .text = state->current_version}));
@@ -277,6 +318,7 @@ static qvt_status make_entries(struct versions *versions, const struct type_silo
         QVT_TRY(
             add_entry(versions, (struct version){.semver = *state->placement.target, .text = state->target_version}));
     }
+
     join_entries(versions);
     return QVT_OK;
 }
@@ -289,9 +331,11 @@ static qvt_status read_type(struct versions *versions, struct type_silos *silos,
         demand_is_known(versions->demand, versions->wall_us) && !demand_has_rest(questions, versions->wall_us);
     struct placement_rules rules;
     (void)registry_policy_for(versions->registry, actor_type, &rules);
+
     QVT_TRY(type_silos_read(silos, actor_type));
     QVT_TRY(make_entries(versions, silos, questions, state));
-    QVT_TRY(note_questions(versions, silos, questions, &rules));
+    QVT_TRY(add_questions(versions, silos, questions, &rules));
+
     set_states(versions, state, registry_type_has_service(silos->plan->registry, actor_type), is_known);
     set_states_of_builds(versions, silos);
     if (is_known) {
@@ -305,8 +349,11 @@ qvt_status versions_read(struct versions *versions, qvt_slice actor_type)
     const struct stop_plan plan = {.registry = versions->registry, .demand = versions->demand};
     struct type_silos silos;
     versions_deinit(versions);
+
     qvt_status status = type_silos_init(&silos, &plan);
-    status = status == QVT_OK ? read_type(versions, &silos, actor_type) : status;
+    if (status == QVT_OK) {
+        status = read_type(versions, &silos, actor_type);
+    }
     type_silos_deinit(&silos);
     return status;
 }
@@ -345,7 +392,10 @@ static qvt_status count_troubles(struct caller_troubles *out, struct type_silos 
     struct placement_rules rules;
     (void)registry_policy_for(plan->registry, type->name, &rules);
     QVT_TRY(type_silos_read(silos, type->name));
-    out->rests += demand_has_rest(type, plan->wall_us) ? 1 : 0;
+
+    if (demand_has_rest(type, plan->wall_us)) {
+        out->rests++;
+    }
     for (size_t i = 0; i < type->count; i++) {
         enum proto_empty_reason empty = type_silos_left(silos, &type->list[i]->question, &rules).empty;
         const struct demand_caller *caller = empty == EMPTY_REASON_UNSPECIFIED ? NULL : type->list[i]->callers;
@@ -367,6 +417,7 @@ qvt_status versions_count_troubles(struct caller_troubles *out, const struct reg
     struct type_silos silos;
     size_t cursor = 0;
     *out = (struct caller_troubles){.rests = 0};
+
     qvt_status status = type_silos_init(&silos, &plan);
     while (status == QVT_OK && (type = demand_next(demand, &cursor)) != NULL) {
         status = count_troubles(out, &silos, type);

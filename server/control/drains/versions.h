@@ -19,13 +19,13 @@ enum version_state {
 struct version {
     struct semver semver;
     qvt_slice text;  /* empty: the callers named no version, and the entry has no state and no silos */
-    qvt_slice range; /* that they named instead */
+    qvt_slice range; /* the range that the callers named instead */
     bool is_rest;    /* the entry is the type's rest (demand.h) */
     enum version_state state;
-    uint32_t silos;     /* that are not DEAD */
+    uint32_t silos;     /* silos that are not DEAD */
     uint32_t eligible;  /* ACTIVE and SCHEDULABLE */
-    uint64_t finds;     /* that asked for exactly this version */
-    uint32_t questions; /* that name it */
+    uint64_t finds;     /* finds that asked for exactly this version */
+    uint32_t questions; /* questions that name this version */
     size_t caller_count;
     struct question_caller *callers;  /* as question_callers_rank orders them */
     enum proto_empty_reason unserved; /* why some of them would get no silo now */
@@ -41,13 +41,14 @@ struct versions {
     size_t count;
 };
 
-/* Reads the versions of the type, in place of those that were read before. Slices are borrowed from registry and demand.
+/* Reads the versions of the type, in place of those that were read before. Slices are borrowed from registry and
+ * demand.
  *
- * - CURRENT: as the last rollout left it. If the type never had a rollout: the version that most eligible silos offer, and
- *   of several such versions the newest.
+ * - CURRENT: as the last rollout left it. If the type never had a rollout: the version that most eligible silos offer,
+ *   and of several such versions the newest.
  * - RAMPING: the target of the open rollout.
- * - IN_USE: somebody asked for exactly this version, it takes the overflow of the current one, or it is the last
- *   one that can serve a question.
+ * - IN_USE: somebody asked for exactly this version, it takes the overflow of the current one, or it is the last one
+ *   that can serve a question.
  * - RETIRABLE: the others, or UNKNOWN until finds were counted for 10 minutes, and while the type has a rest.
  * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status versions_read(struct versions *versions, qvt_slice actor_type);
@@ -61,10 +62,11 @@ const char *versions_reason_name(enum proto_empty_reason reason);
 
 /* What the callers of a cluster have trouble with. */
 struct caller_troubles {
-    /* By reason: callers that asked in the last minute and would get no silo now. A caller counts once for each question. */
+    /* By reason: callers that asked in the last minute and would get no silo now. A caller counts once for each
+     * question. */
     uint32_t unserved[EMPTY_REASON_ARRAY_SIZE];
-    const struct demand_caller
-        *last; /* the one of them that asked last; NULL: there is none. Borrowed from the demand */
+    /* The unserved caller that asked last, or NULL. Borrowed from the demand. */
+    const struct demand_caller *last;
     enum proto_empty_reason last_reason;
     uint32_t rests; /* the actor types that have a rest; those that no silo has count as one */
 };

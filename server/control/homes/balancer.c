@@ -1,8 +1,8 @@
 /* Balances the homes of a cluster by load, in rounds.
  *
- * A round first compares each report with the mirror. A silo's load is known only if the report is about the very slots that
- * the silo holds, and none of them is moving. Then the round lets the rule look at each type, the busiest first. The types
- * share the silos' loads, so a later type sees what the moves of an earlier one will change.
+ * A round first compares each report with the mirror. A silo's load is known only if the report is about the very slots
+ * that the silo holds, and none of them is moving. Then the round lets the rule look at each type, the busiest first.
+ * The types share the silos' loads, so a later type sees what the moves of an earlier one will change.
  *
  * There is no round while all silos are idle and healthy. If memory is out, the round ends early. */
 #include "server/control/homes/balancer.h"
@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/replica/home_rule.h"
 
 #define ROUND_US INT64_C(5000000)
@@ -25,7 +26,7 @@ struct round {
     struct balancer *balancer;
     struct buf types; /* struct busy_type */
     struct home_load unknown;
-    struct home_loads loads; /* of the type that the rule looks at */
+    struct home_loads loads; /* the loads of the type that the rule looks at */
 };
 
 void balancer_init(struct balancer *balancer, struct replica *replica, struct store *store, const char *tracker)
@@ -57,8 +58,11 @@ static bool begin_round(struct loads *loads, int64_t now_us)
     size_t cursor = 0;
     struct reported_load *load;
     loads_forget_old(loads);
+
     while ((load = table_next(&loads->silos, &cursor)) != NULL) {
-        load->even_us = load->planned.is_uneven ? load->even_us : now_us;
+        if (!load->planned.is_uneven) {
+            load->even_us = now_us;
+        }
         load->planned = load->said;
         load->planned.uneven_us = now_us - load->even_us;
         load->held_term_sum = 0;
@@ -69,16 +73,22 @@ static bool begin_round(struct loads *loads, int64_t now_us)
 
 /* Marks the load of a silo as unknown if it gives or takes a slot, and sums the terms of each holder. Neighbouring
  * slots mostly have one holder, so it is looked up only when it changes. */
-static void note_slots(const struct loads *loads, const struct home_slot slots[HOME_SLOTS])
+static void scan_slots(const struct loads *loads, const struct home_slot slots[HOME_SLOTS])
 {
     struct reported_load *holder = NULL;
     for (const struct home_slot *slot = slots; slot < slots + HOME_SLOTS; slot++) {
-        struct reported_load *target = slot->target == 0 ? NULL : loads_find(loads, slot->target);
-        holder = slot > slots && slot->holder == slot[-1].holder ? holder : loads_find(loads, slot->holder);
+        if (slot == slots || slot->holder != slot[-1].holder) {
+            holder = loads_find(loads, slot->holder);
+        }
         if (holder != NULL) {
             holder->held_term_sum += slot->term;
             holder->planned.is_known &= slot->target == 0;
         }
+
+        if (slot->target == 0) {
+            continue;
+        }
+        struct reported_load *target = loads_find(loads, slot->target);
         if (target != NULL) {
             target->planned.is_known = false;
         }
@@ -93,7 +103,8 @@ static qvt_status list_type(struct round *round, qvt_slice name)
     struct registry_homes *homes;
     QVT_TRY(registry_homes_new(&homes, replica_registry(round->balancer->replica), name));
     loads_read_type(loads, name, homes, round->loads.slots, NULL, NULL);
-    note_slots(loads, homes->slots);
+    scan_slots(loads, homes->slots);
+
     bool has_unhealthy = false;
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
         has_unhealthy |= homes->scene.silos[i].is_unhealthy;
@@ -102,7 +113,11 @@ static qvt_status list_type(struct round *round, qvt_slice name)
         type.load += round->loads.slots[i];
     }
     registry_homes_free(homes);
-    return type.load == 0 && !has_unhealthy ? QVT_OK : buf_append(&round->types, &type, sizeof type);
+
+    if (type.load == 0 && !has_unhealthy) {
+        return QVT_OK;
+    }
+    return buf_append(&round->types, &type, sizeof type);
 }
 
 static qvt_status list_busy_types(struct round *round)
@@ -114,6 +129,7 @@ static qvt_status list_busy_types(struct round *round)
     while (registry_next_homed_type(replica_registry(round->balancer->replica), &image, &name)) {
         QVT_TRY(list_type(round, name));
     }
+
     while ((load = table_next(&round->balancer->loads.silos, &cursor)) != NULL) {
         load->planned.is_known &= load->held_term_sum == load->term_sum;
     }
@@ -136,6 +152,7 @@ static qvt_status move_slots(void *data, qvt_slice actor_type, struct registry_h
         struct reported_load *load = loads_find(loads, scene->silos[i].incarnation);
         silos[i] = load != NULL ? &load->planned : &round->unknown;
     }
+
     loads_read_type(loads, actor_type, homes, round->loads.slots, NULL, NULL);
     round->loads.silos = silos;
     round->loads.now_us = store_wall_us(round->balancer->store);
@@ -178,21 +195,29 @@ void balancer_turn(struct balancer *balancer, struct acks *acks, int64_t now_us)
         loads_forget_old(&balancer->loads);
         return;
     }
+
     exchange_turn(&balancer->loads.exchange, now_us, EXCHANGE_EVERY_US);
     acks_keep_fresh(acks, now_us);
     if (balancer->next_us > now_us) {
         return;
     }
+
     const bool may_plan = replica_may_plan_homes(balancer->replica);
     balancer->next_us = now_us + (may_plan || registry_homes_are_on_hold(registry) ? ROUND_US : RETRY_US);
-    if (may_plan && acks_others_are_new(acks) &&
-        (begin_round(&balancer->loads, now_us) || has_unhealthy_silo(registry))) {
+    if (!may_plan || !acks_others_are_new(acks)) {
+        return;
+    }
+
+    const bool is_busy = begin_round(&balancer->loads, now_us);
+    if (is_busy || has_unhealthy_silo(registry)) {
         run_round(balancer);
     }
 }
 
 int64_t balancer_deadline_us(const struct balancer *balancer)
 {
-    const int64_t exchange_us = exchange_deadline_us(&balancer->loads.exchange);
-    return !has_homes(balancer) ? INT64_MAX : exchange_us < balancer->next_us ? exchange_us : balancer->next_us;
+    if (!has_homes(balancer)) {
+        return INT64_MAX;
+    }
+    return earlier_of(exchange_deadline_us(&balancer->loads.exchange), balancer->next_us);
 }

@@ -1,4 +1,5 @@
-/* Asks rules/homes/home_load.h from time to time whether slots should move because of load or health. Every tracker does so. */
+/* Asks rules/homes/home_load.h from time to time whether slots should move because of load or health. Every tracker
+ * does so. */
 #ifndef QVT_SERVER_CONTROL_HOMES_BALANCER_H
 #define QVT_SERVER_CONTROL_HOMES_BALANCER_H
 
@@ -9,7 +10,7 @@ struct balancer {
     struct loads loads;
     struct replica *replica;
     struct store *store;
-    int64_t next_us; /* of the next round */
+    int64_t next_us; /* when the next round is due */
 };
 
 /* Everything is borrowed. The balancer must stay until the replica is closed. */

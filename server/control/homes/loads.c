@@ -3,8 +3,8 @@
  * A report stays encoded, because that is small and can be passed on as it is. It is read when the balancer or GetHomes
  * asks for a type. What a silo says of slots that it does not hold is ignored then.
  *
- * A heartbeat with a malformed report is refused. If memory is out, a report is dropped, and the silo's load soon counts as
- * not known. */
+ * A heartbeat with a malformed report is refused. If memory is out, a report is dropped, and the silo's load soon
+ * counts as not known. */
 #include "server/control/homes/loads.h"
 
 #include <stdlib.h>
@@ -31,6 +31,7 @@ static qvt_status check_type(const Quark__Version__V1__TypeLoad *type, qvt_error
                                    (unsigned)type->slots[i], HOME_SLOTS - 1);
         }
     }
+
     if (type->n_actors > HOME_LOAD_ACTORS_MAX) {
         return qvt_error_field(error, "load.types.actors", "%zu actors; a type has at most %u", type->n_actors,
                                HOME_LOAD_ACTORS_MAX);
@@ -51,6 +52,7 @@ qvt_status loads_check(const load_report *report, qvt_error *error)
         return qvt_error_field(error, "load.weight", "%g: a weight is %g to %g", report->weight, HOME_WEIGHT_MIN,
                                HOME_WEIGHT_MAX);
     }
+
     for (size_t i = 0; i < report->n_types; i++) {
         QVT_TRY(check_type(report->types[i], error));
         slots += report->types[i]->n_slots;
@@ -118,13 +120,17 @@ static struct reported_load *make_room(struct loads *loads, uint64_t incarnation
 {
     struct reported_load *load = look_up(loads, incarnation);
     if (load == NULL) {
-        load = table_reserve(&loads->silos, 1) == QVT_OK ? calloc(1, sizeof *load) : NULL;
+        if (table_reserve(&loads->silos, 1) != QVT_OK) {
+            return NULL;
+        }
+        load = calloc(1, sizeof *load);
         if (load == NULL) {
             return NULL;
         }
         *load = (struct reported_load){.incarnation = incarnation, .even_us = now_us(loads)};
         table_add(&loads->silos, table_hash_number(incarnation), load);
     }
+
     buf_clear(&load->report);
     if (buf_reserve(&load->report, bytes + 1) != QVT_OK) {
         table_remove(&loads->silos, table_hash_number(incarnation), load);
@@ -135,12 +141,13 @@ static struct reported_load *make_room(struct loads *loads, uint64_t incarnation
 }
 
 /* Reads the sums out of load->report, which has just been replaced. */
-static void take_report(struct reported_load *load, uint64_t number, int64_t heard_us, bool is_own)
+static void parse_report(struct reported_load *load, uint64_t number, int64_t heard_us, bool is_own)
 {
     struct wire_field fields[LOAD_REPORT_FIELD_TYPES];
     const bool is_read = wire_read_fields(buf_slice(&load->report), fields, LOAD_REPORT_FIELD_TYPES);
     double weight;
     memcpy(&weight, &fields[LOAD_REPORT_FIELD_WEIGHT].value, sizeof weight);
+
     load->number = number;
     load->heard_us = heard_us;
     load->is_own = is_own;
@@ -160,11 +167,12 @@ void loads_note(struct loads *loads, const struct registry_silo *silo,
     if (heartbeat->load == NULL || silo->homed == HOMED_NOT) {
         return;
     }
+
     const ProtobufCMessage *report = &heartbeat->load->base;
     struct reported_load *load = make_room(loads, silo->incarnation, protobuf_c_message_get_packed_size(report));
     if (load != NULL) {
         load->report.len = protobuf_c_message_pack(report, load->report.data);
-        take_report(load, heartbeat->report, now_us(loads), true);
+        parse_report(load, heartbeat->report, now_us(loads), true);
     }
 }
 
@@ -209,8 +217,10 @@ void loads_read_type(const struct loads *loads, qvt_slice actor_type, const stru
         if (load == NULL) {
             continue;
         }
+
         qvt_slice type = find_type(load, actor_type);
         read_slots(type, load->incarnation, homes->slots, slot_loads);
+
         while (on_actor != NULL && wire_next(&type, &field)) {
             if (field.number != TYPE_LOAD_FIELD_ACTORS ||
                 !wire_read_fields(field.bytes, actor, ACTOR_LOAD_FIELD_LOAD + 1)) {
@@ -227,7 +237,7 @@ void loads_read_type(const struct loads *loads, qvt_slice actor_type, const stru
 
 /* ---- other trackers ---- */
 
-static void tell_loads(void *data, struct encoder *encoder)
+static void encode_loads(void *data, struct encoder *encoder)
 {
     const struct loads *loads = data;
     const struct reported_load *load;
@@ -246,7 +256,7 @@ static void tell_loads(void *data, struct encoder *encoder)
 
 /* Keeps a report that another tracker passes on, if it is newer than the one here. If the silo does not number its
  * reports, their ages decide. */
-static void hear_silo(struct loads *loads, const struct wire_field *fields)
+static void decode_silo(struct loads *loads, const struct wire_field *fields)
 {
     const uint64_t incarnation = fields[HEARD_LOAD_FIELD_INCARNATION].value,
                    number = fields[HEARD_LOAD_FIELD_NUMBER].value;
@@ -256,27 +266,29 @@ static void hear_silo(struct loads *loads, const struct wire_field *fields)
     if (kept != NULL && (number == 0 ? heard_us <= kept->heard_us + EXCHANGE_EVERY_US : number <= kept->number)) {
         return;
     }
+
     struct reported_load *load = make_room(loads, incarnation, report.len);
     if (load != NULL) {
         (void)!buf_append_slice(&load->report, report); /* it has room */
-        take_report(load, number, heard_us, false);
+        parse_report(load, number, heard_us, false);
     }
 }
 
-static void hear_loads(void *data, const struct store_value *values, size_t count)
+static void decode_loads(void *data, const struct store_value *values, size_t count)
 {
     struct wire_field silo, fields[HEARD_LOAD_FIELD_REPORT + 1];
     for (size_t i = 0; i < count; i++) {
         qvt_slice rest = values[i].value;
         while (wire_next(&rest, &silo)) {
             if (silo.number == LOADS_FIELD_SILOS && wire_read_fields(silo.bytes, fields, HEARD_LOAD_FIELD_REPORT + 1)) {
-                hear_silo(data, fields);
+                decode_silo(data, fields);
             }
         }
     }
 }
 
-static const struct exchange_subject SUBJECT = {.key = "loads", .ttl_ms = 5000, .tell = tell_loads, .hear = hear_loads};
+static const struct exchange_subject SUBJECT = {
+    .key = "loads", .ttl_ms = 5000, .tell = encode_loads, .hear = decode_loads};
 
 void loads_init(struct loads *loads, struct replica *replica, struct store *store, const char *tracker)
 {

@@ -1,5 +1,5 @@
-/* The last LoadReport of each silo with homed types. This is in no log. Trackers on one store pass the reports on to each
- * other, so all of them have about the same ones. */
+/* The last LoadReport of each silo with homed types. The log does not have them. Trackers on one store pass the reports
+ * on to each other, so all of them have about the same ones. */
 #ifndef QVT_SERVER_CONTROL_HOMES_LOADS_H
 #define QVT_SERVER_CONTROL_HOMES_LOADS_H
 
@@ -10,15 +10,15 @@
 
 struct reported_load {
     uint64_t incarnation;
-    uint64_t number;       /* of the heartbeat's report */
-    int64_t heard_us;      /* monotonic */
+    uint64_t number;       /* the number that the heartbeat gave its report */
+    int64_t heard_us;      /* when a tracker received the report; monotonic */
     bool is_own;           /* the heartbeat came to this tracker */
     struct buf report;     /* encoded */
     struct home_load said; /* what the report says of the whole silo */
     uint64_t term_sum;
     /* For the balancer: */
     struct home_load planned; /* in the last round */
-    uint64_t held_term_sum;   /* by the mirror */
+    uint64_t held_term_sum;   /* the sum of the terms of the silo's slots, by the mirror */
     int64_t even_us;          /* when a round last found the silo near the mean, or could not tell */
 };
 

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-/* Of all types together. */
+/* The limit for all types together. */
 #define MOVES_MAX 1024u
 
 void past_moves_init(struct past_moves *past)
@@ -61,6 +61,7 @@ static enum proto_move_reason reason_of(const struct registry *registry, qvt_sli
     if (holder->status == SILO_STATUS_SHUTTING_DOWN || holder->scheduling == SCHEDULING_DRAINING) {
         return MOVE_REASON_LEAVING;
     }
+
     /* Without a state, the plan takes all versions of a type for equally good. */
     const bool is_for_version = registry_type_state(registry, actor_type) != NULL && version != NULL &&
                                 !placement_is(registry_silo_semver(registry, holder, actor_type), version);
@@ -74,6 +75,7 @@ static void add_move(struct past_moves *past, const struct past_move *draft)
     if (move == NULL) {
         return;
     }
+
     *move = *draft;
     qvt_slice *const texts[] = {&move->actor_type, &move->from_silo_id, &move->to_silo_id};
     uint8_t *next = move->texts;
@@ -81,20 +83,22 @@ static void add_move(struct past_moves *past, const struct past_move *draft)
         texts[i]->data = memcpy(next, texts[i]->data, texts[i]->len);
         next += texts[i]->len;
     }
+
     list_insert_before(past->moves.next, &move->node);
     if (++past->count > MOVES_MAX) {
         forget_oldest(past);
     }
 }
 
-static void note_slot(struct past_moves *past, const struct registry *registry, qvt_slice actor_type,
-                      const struct home_slot *slot, int64_t now_us)
+static void record_move(struct past_moves *past, const struct registry *registry, qvt_slice actor_type,
+                        const struct home_slot *slot, int64_t now_us)
 {
     const struct registry_silo *holder = registry_silo_with(registry, slot->holder);
     const struct registry_silo *target = registry_silo_with(registry, slot->target);
     if (holder == NULL || target == NULL) {
         return;
     }
+
     const enum proto_move_reason reason = reason_of(registry, actor_type, slot, holder, target);
     for (struct past_move *move = next_of_type(past, actor_type, NULL);
          move != NULL && move->target_term == slot->target_term; move = next_of_type(past, actor_type, move)) {
@@ -103,6 +107,7 @@ static void note_slot(struct past_moves *past, const struct registry *registry, 
             return;
         }
     }
+
     add_move(past, &(struct past_move){.actor_type = actor_type,
                                        .from_silo_id = holder->id,
                                        .to_silo_id = target->id,
@@ -114,9 +119,9 @@ static void note_slot(struct past_moves *past, const struct registry *registry, 
                                        .reason = reason});
 }
 
-/* Notes the moves that begin with this change, which are all of one type. The change also repeats moves that began
+/* Records the moves that begin with this change, which are all of one type. The change also repeats moves that began
  * earlier, but these have lower terms. */
-void past_moves_note(struct past_moves *past, const struct registry *registry, const struct change *change)
+void past_moves_on_change(struct past_moves *past, const struct registry *registry, const struct change *change)
 {
     struct home_slot slots[HOME_BLOCK_SLOTS];
     uint64_t known_term = UINT64_MAX;
@@ -127,14 +132,16 @@ void past_moves_note(struct past_moves *past, const struct registry *registry, c
             !home_key_read(image_key(change->puts[i]), &actor_type, &block)) {
             continue;
         }
+
         if (known_term == UINT64_MAX) {
             const struct past_move *last = next_of_type(past, actor_type, NULL);
             known_term = last == NULL ? 0 : last->target_term;
         }
+
         image_homes(change->puts[i], slots);
         for (const struct home_slot *slot = slots; slot < slots + HOME_BLOCK_SLOTS; slot++) {
             if (slot->target_term > known_term) {
-                note_slot(past, registry, actor_type, slot, change->time_us);
+                record_move(past, registry, actor_type, slot, change->time_us);
             }
         }
     }

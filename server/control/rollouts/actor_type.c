@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/type_state.h"
 
@@ -11,7 +12,7 @@
 
 static void wake_at(struct actor_types *types, int64_t at_us)
 {
-    types->next_us = at_us < types->next_us ? at_us : types->next_us;
+    types->next_us = earlier_of(at_us, types->next_us);
 }
 
 static void on_outcome(void *data, const struct replica_outcome *outcome)
@@ -39,7 +40,7 @@ static void submit_unless_busy(struct actor_types *types, struct image *image, c
 struct orphan {
     struct image *image; /* the state of the type, with a reference */
     int64_t due_us;
-    bool is_seen; /* by the look that is being made */
+    bool is_seen; /* the current turn has found the type still orphaned */
 };
 
 static bool is_orphan_of(const void *item, const void *key)
@@ -56,9 +57,12 @@ static int64_t orphaned_left_us(const struct actor_types *types, const struct re
 {
     const struct registry *registry = replica_registry(types->replica);
     int64_t died_us = registry_version_died_us(registry, state->actor_type, state->placement.current);
-    int64_t passed_us = died_us == 0 ? 0 : store_wall_us(types->store) - died_us;
-    passed_us = passed_us < 0 ? 0 : passed_us;
-    return passed_us > ACTOR_TYPES_ORPHANED_US ? 0 : ACTOR_TYPES_ORPHANED_US - passed_us;
+    if (died_us == 0) {
+        return ACTOR_TYPES_ORPHANED_US;
+    }
+
+    int64_t passed_us = longer_of(store_wall_us(types->store) - died_us, 0);
+    return longer_of(ACTOR_TYPES_ORPHANED_US - passed_us, 0);
 }
 
 /* Finds the type's entry, or adds it. NULL: out of memory. */
@@ -66,10 +70,20 @@ static struct orphan *find_orphan(struct actor_types *types, const struct regist
 {
     const uint64_t hash = table_hash(state->actor_type, 0);
     struct orphan *orphan = table_find(&types->orphans, hash, is_orphan_of, state);
-    if (orphan == NULL && table_reserve(&types->orphans, 1) == QVT_OK && (orphan = malloc(sizeof *orphan)) != NULL) {
-        *orphan = (struct orphan){.image = image_ref(state->image), .due_us = now_us + orphaned_left_us(types, state)};
-        table_add(&types->orphans, hash, orphan);
+    if (orphan != NULL) {
+        return orphan;
     }
+
+    if (table_reserve(&types->orphans, 1) != QVT_OK) {
+        return NULL;
+    }
+    orphan = malloc(sizeof *orphan);
+    if (orphan == NULL) {
+        return NULL;
+    }
+
+    *orphan = (struct orphan){.image = image_ref(state->image), .due_us = now_us + orphaned_left_us(types, state)};
+    table_add(&types->orphans, hash, orphan);
     return orphan;
 }
 
@@ -83,6 +97,7 @@ static void drop_unseen_orphans(struct actor_types *types)
             free(orphan);
         }
     }
+
     for (size_t cursor = 0; (orphan = table_next(&types->orphans, &cursor)) != NULL;) {
         orphan->is_seen = false;
     }
@@ -96,12 +111,14 @@ static void look_at_current(struct actor_types *types, const struct registry_typ
         registry_version_is_offered(registry, state->actor_type, state->placement.current)) {
         return;
     }
+
     struct orphan *orphan = find_orphan(types, state, now_us);
     if (orphan == NULL) {
         wake_at(types, now_us + RETRY_US);
         return;
     }
     orphan->is_seen = true;
+
     if (orphan->due_us > now_us) {
         wake_at(types, orphan->due_us);
     } else if (registry_next_current(registry, state).len > 0) {
@@ -121,6 +138,7 @@ static void look_at_shares(struct actor_types *types, const struct registry_type
     const bool is_older = replica_format(types->replica) < RECORD_FORMAT_SERVICES;
     struct type_shares shares = registry_type_shares(registry, state, is_older ? TYPE_REACH_OVERFLOW : TYPE_REACH_ALL);
     bool may_overflow = !is_older || acks_others_are_new(types->acks);
+
     if (is_older && shares.rollout == PLACEMENT_OVERFLOW) {
         bool is_known = acks_keep_fresh(types->acks, now_us);
         wake_at(types, now_us + (is_known ? RETRY_US : ASK_EVERY_US));
@@ -131,6 +149,7 @@ static void look_at_shares(struct actor_types *types, const struct registry_type
     } else if (shares.rollout == PLACEMENT_OVERFLOW && store_is_shared(types->store)) {
         wake_at(types, now_us + RETRY_US); /* an older tracker that joins makes no change */
     }
+
     const int64_t expires_us = type_state_expires_us(registry, state), wall_us = store_wall_us(types->store);
     if (expires_us <= wall_us || type_shares_have_changed(&shares, image_message(state->image))) {
         submit_unless_busy(types, state->image,
@@ -142,8 +161,8 @@ static void look_at_shares(struct actor_types *types, const struct registry_type
 
 /* ---- turns ---- */
 
-/* New shares need no look, for the reason that builds_note gives. */
-void actor_types_note(struct actor_types *types, const struct change *change)
+/* New shares need no look, for the reason that builds_on_change gives. */
+void actor_types_on_change(struct actor_types *types, const struct change *change)
 {
     types->has_changed = types->has_changed || change == NULL ||
                          (change->event != CHANGE_EVENT_SHARES_CHANGED && change_moves_offers(change));
@@ -154,7 +173,10 @@ int64_t actor_types_deadline_us(const struct actor_types *types)
     if (types->is_busy || replica_ready(types->replica, NULL) != QVT_OK) {
         return INT64_MAX;
     }
-    return types->has_changed && types->may_look_us < types->next_us ? types->may_look_us : types->next_us;
+    if (types->has_changed) {
+        return earlier_of(types->may_look_us, types->next_us);
+    }
+    return types->next_us;
 }
 
 void actor_types_turn(struct actor_types *types, int64_t now_us)
@@ -163,12 +185,14 @@ void actor_types_turn(struct actor_types *types, int64_t now_us)
     if (actor_types_deadline_us(types) > now_us) {
         return;
     }
+
     types->has_changed = false;
     /* After the store was emptied, silos are missing only because they have not registered again yet. */
     if (!replica_may_step(types->replica) || replica_may_lack_silos(types->replica)) {
         types->next_us = now_us + RETRY_US;
         return;
     }
+
     types->next_us = INT64_MAX;
     types->may_look_us = now_us + LOOK_EVERY_US;
     const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ACTOR_TYPE);

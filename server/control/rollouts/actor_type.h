@@ -1,6 +1,6 @@
-/* Lets the states of actor types follow their silos. It writes their sizes and shares (server/mirror/rollouts/type_state.h), and finds
- * a new current version for a type whose current one nobody offers. It also deletes the states of retired types. Every
- * tracker of the cluster does so. */
+/* Keeps the states of actor types up to date with their silos. This loop writes their sizes and shares
+ * (server/mirror/rollouts/type_state.h), and finds a new current version for a type whose current one nobody offers. It
+ * also deletes the states of retired types. Every tracker of the cluster runs it. */
 #ifndef QVT_SERVER_CONTROL_ROLLOUTS_ACTOR_TYPE_H
 #define QVT_SERVER_CONTROL_ROLLOUTS_ACTOR_TYPE_H
 
@@ -19,15 +19,15 @@ struct actor_types {
     int64_t may_look_us;
     int64_t next_us;     /* when to look even without a change */
     bool is_busy;        /* a command is under way */
-    struct image *image; /* what it borrows; may be NULL */
+    struct image *image; /* the record that the command borrows from; may be NULL */
 };
 
 /* Everything is borrowed. The types must stay until the replica is closed. */
 void actor_types_init(struct actor_types *types, struct replica *replica, struct store *store, struct acks *acks);
 void actor_types_deinit(struct actor_types *types);
 
-/* The mirror shows the change now. NULL: it was loaded anew. */
-void actor_types_note(struct actor_types *types, const struct change *change);
+/* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. */
+void actor_types_on_change(struct actor_types *types, const struct change *change);
 
 void actor_types_turn(struct actor_types *types, int64_t now_us);
 int64_t actor_types_deadline_us(const struct actor_types *types);

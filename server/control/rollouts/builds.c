@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/version_facts.h"
 
@@ -20,10 +21,20 @@
 static struct lineup_clock *find_clock(struct builds *builds, uint64_t key)
 {
     struct lineup_clock *clock = lineup_clock_of(&builds->clocks, key);
-    if (clock == NULL && table_reserve(&builds->clocks, 1) == QVT_OK && (clock = calloc(1, sizeof *clock)) != NULL) {
-        clock->key = key;
-        table_add(&builds->clocks, key, clock);
+    if (clock != NULL) {
+        return clock;
     }
+
+    if (table_reserve(&builds->clocks, 1) != QVT_OK) {
+        return NULL;
+    }
+    clock = calloc(1, sizeof *clock);
+    if (clock == NULL) {
+        return NULL;
+    }
+
+    clock->key = key;
+    table_add(&builds->clocks, key, clock);
     return clock;
 }
 
@@ -37,6 +48,7 @@ static void drop_unticked(struct builds *builds)
             free(clock);
         }
     }
+
     for (size_t cursor = 0; (clock = table_next(&builds->clocks, &cursor)) != NULL;) {
         clock->is_ticked = false;
     }
@@ -47,7 +59,7 @@ struct tick {
     struct builds *builds;
     const struct registry *registry;
     int64_t elapsed_us;
-    uint64_t rollout; /* the number of the one that the next member is about */
+    uint64_t rollout; /* the number of the rollout that lacks_silos is about */
     bool lacks_silos;
     bool is_restless; /* time matters to some lineup */
     bool is_due;
@@ -65,14 +77,15 @@ static bool lacks_silos(struct tick *tick, const rollout_message *rollout)
     return tick->lacks_silos;
 }
 
-/* Adds the elapsed time to the clocks of the lineup's builds, and notes whether a command is due. Clocks run only while
- * a rollout is open or about to start, while a service has lost silos, or while a proven build has silos and the current
- * one has none. */
+/* Adds the elapsed time to the clocks of the lineup's builds, and records whether a command is due. Clocks run only
+ * while a rollout is open or about to start, while a service has lost silos, or while a proven build has silos and the
+ * current one has none. */
 static void tick_lineup(struct tick *tick, const struct image *record)
 {
     const rollout_message *open = registry_open_rollout(tick->registry, record);
     struct lineup lineup;
     registry_read_lineup(&lineup, tick->registry, record);
+
     const bool is_waiting =
         image_kind(record) == RECORD_KIND_SERVICE && (lineup.is_settling || lineup_next_start(&lineup) != NULL);
     const bool is_reverted =
@@ -80,6 +93,7 @@ static void tick_lineup(struct tick *tick, const struct image *record)
     if (open == NULL && !is_waiting && !is_reverted && lineup.size >= lineup.remembered_size) {
         return;
     }
+
     lineup_set_clocks(&lineup, &tick->builds->clocks);
     for (struct build *build = lineup.builds; build < lineup.builds + lineup.count; build++) {
         const int64_t elapsed_us = lineup_clock_of(&tick->builds->clocks, build->key) == NULL ? 0 : tick->elapsed_us;
@@ -87,12 +101,15 @@ static void tick_lineup(struct tick *tick, const struct image *record)
         build_tick(build, &lineup, elapsed_us);
         if (clock != NULL) {
             clock->build = build->clock;
-            clock->lacked_us = open != NULL && lineup_is_target(&lineup, build) && lacks_silos(tick, open)
-                                   ? clock->lacked_us + elapsed_us
-                                   : 0;
+            if (open != NULL && lineup_is_target(&lineup, build) && lacks_silos(tick, open)) {
+                clock->lacked_us += elapsed_us;
+            } else {
+                clock->lacked_us = 0;
+            }
             clock->is_ticked = true;
         }
     }
+
     tick->is_restless = true;
     tick->is_due = tick->is_due || is_waiting || lineup_is_undone(&lineup) || lineup_has_shrunk(&lineup) ||
                    (lineup_is_stuck(&lineup) && lineup_next_start(&lineup) != NULL) ||
@@ -112,7 +129,8 @@ static int64_t tick_kind(struct tick *tick, uint32_t kind)
 {
     const struct image *record = registry_first_of_kind(tick->registry, kind);
     int64_t count = 0;
-    for (; record != NULL; record = registry_next_of_kind(tick->registry, record), count++) {
+    for (; record != NULL; record = registry_next_of_kind(tick->registry, record)) {
+        count++;
         if (kind == RECORD_KIND_SERVICE || !is_at_rest(tick->registry, record)) {
             tick_lineup(tick, record);
         }
@@ -120,19 +138,20 @@ static int64_t tick_kind(struct tick *tick, uint32_t kind)
     return count;
 }
 
-/* Ticks all lineups, and sets when to do so again. The clocks begin at zero after a time in which the tracker did not
- * hear silos. They stand while expiry is paused. */
+/* Ticks all lineups, and sets when to do so again. The clocks restart at zero after a time in which the tracker may
+ * have missed silos. They stand still while expiry is paused. */
 static void tick_all(struct builds *builds, int64_t now_us)
 {
     struct tick tick = {.builds = builds, .registry = replica_registry(builds->replica)};
     const int64_t every_us = registry_limits(tick.registry)->gone_after_us / 8;
-    const bool hears = replica_may_step(builds->replica) && !replica_may_lack_silos(builds->replica);
+    const bool knows_silos = replica_may_step(builds->replica) && !replica_may_lack_silos(builds->replica);
     size_t cursor = 0;
     int64_t lineups = 0;
     if (now_us - builds->ticked_us <= GAP_MAX_US && !registry_counts(tick.registry)->expiry_paused) {
         tick.elapsed_us = now_us - builds->ticked_us;
     }
-    if (hears) {
+
+    if (knows_silos) {
         lineups = tick_kind(&tick, RECORD_KIND_SERVICE) + tick_kind(&tick, RECORD_KIND_ACTOR_TYPE);
         tick.is_due =
             tick.is_due || (builds->has_changed && (registry_has_services(tick.registry) ||
@@ -140,11 +159,17 @@ static void tick_all(struct builds *builds, int64_t now_us)
         builds->has_changed = false;
     }
     drop_unticked(builds);
+
     builds->ticked_us = now_us;
     builds->may_tick_us = now_us + PAUSE_US + PAUSE_PER_LINEUP_US * lineups;
-    builds->tick_us =
-        hears && !tick.is_restless ? INT64_MAX : now_us + (every_us < TICK_EVERY_US ? every_us : TICK_EVERY_US);
-    builds->due_us = tick.is_due && builds->due_us == INT64_MAX ? now_us : builds->due_us;
+    if (knows_silos && !tick.is_restless) {
+        builds->tick_us = INT64_MAX;
+    } else {
+        builds->tick_us = now_us + shorter_of(every_us, TICK_EVERY_US);
+    }
+    if (tick.is_due && builds->due_us == INT64_MAX) {
+        builds->due_us = now_us;
+    }
 }
 
 /* ---- turns ---- */
@@ -182,8 +207,9 @@ static bool may_bring_build(const struct builds *builds, const struct change *ch
 }
 
 /* While this tracker may take no steps, a registration starts no rollout. So a command must follow later. No command
- * follows new shares, because trackers of two releases may compute different ones, and would overwrite each other without end. */
-void builds_note(struct builds *builds, const struct change *change)
+ * follows new shares, because trackers of two releases may compute different ones, and would overwrite each other
+ * without end. */
+void builds_on_change(struct builds *builds, const struct change *change)
 {
     const struct registry *registry = replica_registry(builds->replica);
     size_t cursor = 0;
@@ -193,6 +219,7 @@ void builds_note(struct builds *builds, const struct change *change)
         builds->has_changed |= change == NULL || change->event != CHANGE_EVENT_SHARES_CHANGED;
         builds->tick_us = 0;
     }
+
     if ((change == NULL || changes_rules(change) || may_bring_build(builds, change) ||
          !replica_may_step(builds->replica)) &&
         builds->due_us == INT64_MAX && registry_follows_builds(registry)) {
@@ -212,13 +239,15 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
 
 static int64_t next_tick_us(const struct builds *builds)
 {
-    return builds->tick_us > builds->may_tick_us ? builds->tick_us : builds->may_tick_us;
+    return later_of(builds->tick_us, builds->may_tick_us);
 }
 
 int64_t builds_deadline_us(const struct builds *builds)
 {
-    const int64_t due_us = builds->due_us < next_tick_us(builds) ? builds->due_us : next_tick_us(builds);
-    return builds->is_busy || replica_ready(builds->replica, NULL) != QVT_OK ? INT64_MAX : due_us;
+    if (builds->is_busy || replica_ready(builds->replica, NULL) != QVT_OK) {
+        return INT64_MAX;
+    }
+    return earlier_of(builds->due_us, next_tick_us(builds));
 }
 
 void builds_turn(struct builds *builds, int64_t now_us)
@@ -227,6 +256,7 @@ void builds_turn(struct builds *builds, int64_t now_us)
     if (builds_deadline_us(builds) > now_us) {
         return;
     }
+
     if (next_tick_us(builds) <= now_us) {
         tick_all(builds, now_us);
     }

@@ -1,5 +1,6 @@
-/* Keeps the clocks of builds (rules/rollouts/builds.h), and submits COMMAND_FOLLOW_BUILDS when something may be due for silos that are registered
- * already. A registration itself needs no such command: server/propose follows it in the same change. */
+/* Keeps the clocks of builds (rules/rollouts/builds.h), and submits COMMAND_FOLLOW_BUILDS when something may be due for
+ * silos that are registered already. A registration itself needs no such command: server/propose handles it in the same
+ * change. */
 #ifndef QVT_SERVER_CONTROL_ROLLOUTS_BUILDS_H
 #define QVT_SERVER_CONTROL_ROLLOUTS_BUILDS_H
 
@@ -13,7 +14,7 @@ struct builds {
     int64_t ticked_us;   /* store_monotonic_us, as are the next two */
     int64_t tick_us;     /* when to look at the lineups; INT64_MAX: after the next change */
     int64_t may_tick_us; /* not before this time, so that other work has its turn */
-    int64_t due_us;      /* of the command; INT64_MAX: there is nothing to catch up on */
+    int64_t due_us;      /* when to submit the command; INT64_MAX: there is nothing to catch up on */
     bool has_changed;    /* silos have changed since the last look */
     bool is_busy;        /* a command is under way */
 };
@@ -22,8 +23,8 @@ struct builds {
 void builds_init(struct builds *builds, struct replica *replica, struct store *store, struct rollout_witness *witness);
 void builds_deinit(struct builds *builds);
 
-/* The mirror shows the change now. NULL: it was loaded anew. */
-void builds_note(struct builds *builds, const struct change *change);
+/* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. */
+void builds_on_change(struct builds *builds, const struct change *change);
 
 void builds_turn(struct builds *builds, int64_t now_us);
 int64_t builds_deadline_us(const struct builds *builds);

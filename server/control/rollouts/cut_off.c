@@ -7,7 +7,8 @@
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 
-/* A caller that names a mode or a range of its own counts from so many finds on. Fewer may come from somebody who only looks. */
+/* A caller that names a mode or a range of its own counts from so many finds on. Fewer may come from somebody who only
+ * looks. */
 #define OWN_RULES_FINDS_MIN 10u
 
 /* The first caller with finds in the last 10 minutes, or NULL. *finds: those of all callers. */
@@ -17,7 +18,9 @@ static const struct demand_caller *find_caller(const struct demand_asked *asked,
     *finds = 0;
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         *finds += demand_finds(caller, now_us);
-        first = first == NULL && *finds > 0 ? caller : first;
+        if (first == NULL && *finds > 0) {
+            first = caller;
+        }
     }
     return first;
 }
@@ -43,6 +46,7 @@ static bool is_cut_off(const struct outlook *outlook, const struct demand_questi
         home_judge(&asked.question, &target) == EMPTY_REASON_UNSPECIFIED) {
         return false;
     }
+
     for (uint32_t i = 0; i < outlook->silo_count; i++) {
         if (home_judge(&asked.question, &outlook->silos[i]) == EMPTY_REASON_UNSPECIFIED) {
             return true;
@@ -69,6 +73,7 @@ static qvt_status check_demand(const struct outlook *outlook, struct demand *dem
                 UTF8_SHORT(question->range.len > 0 ? question->range : question->version));
         }
     }
+
     if (demand_has_rest(asked, now_us)) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
                              "\"%s\" has homes, and callers asked more different questions in the last 10 minutes than "
@@ -85,6 +90,7 @@ qvt_status cut_off_check(const struct registry *registry, struct demand *demand,
     if (!registry_type_has_homes(registry, actor_type) || !semver_read(&version, target)) {
         return QVT_OK;
     }
+
     struct outlook outlook = {
         .actor_type = actor_type,
         .state = {.target = &version, .basis_points = ROLLOUT_BASIS_POINTS_ALL},
@@ -96,6 +102,7 @@ qvt_status cut_off_check(const struct registry *registry, struct demand *demand,
     }
     registry_candidates(registry, actor_type, outlook.silos, (void *)(outlook.silos + outlook.silo_count));
     (void)registry_policy_for(registry, actor_type, &outlook.rules);
+
     qvt_status status = check_demand(&outlook, demand, error);
     free(outlook.silos);
     return status;
@@ -114,16 +121,23 @@ const struct demand_caller *cut_off_find_caller(struct demand *demand, qvt_slice
     return caller;
 }
 
+/* The key under which the traffic has the current build's calls of the offered type. */
+static struct traffic_key key_of_current_build(const rollout_message *rollout, const struct silo_view_version *offer)
+{
+    if (rollout->from_build->unnamed) {
+        return (struct traffic_key){version_text_key(offer->actor_type, offer->text)};
+    }
+    return traffic_key_of_build(offer->actor_type, qvt_slice_text(rollout->service),
+                                qvt_slice_text(build_name(rollout->from_build)));
+}
+
 qvt_slice cut_off_lacked_type(const struct registry *registry, struct demand *demand, const struct traffic *traffic,
                               const rollout_message *rollout)
 {
     qvt_slice rest = {NULL, 0};
     struct silo_view_version offer;
     while (rollout_next_lacked_type(registry, rollout, &rest, &offer)) {
-        const struct traffic_key key = rollout->from_build->unnamed
-                                           ? (struct traffic_key){version_text_key(offer.actor_type, offer.text)}
-                                           : traffic_key_of_build(offer.actor_type, qvt_slice_text(rollout->service),
-                                                                  qvt_slice_text(build_name(rollout->from_build)));
+        const struct traffic_key key = key_of_current_build(rollout, &offer);
         const struct rollout_baseline lately = traffic_baseline(traffic, key);
         if (comparison_count(&lately.calls) > 0 || cut_off_find_caller(demand, offer.actor_type) != NULL) {
             return offer.actor_type;

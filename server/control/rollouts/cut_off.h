@@ -11,8 +11,8 @@
 QVT_MUST_CHECK qvt_status cut_off_check(const struct registry *registry, struct demand *demand, qvt_slice actor_type,
                                         qvt_slice target, qvt_error *error);
 
-/* A type of the current build of the rollout's service that the target lacks, and that had finds or calls in the last 10 minutes. It is
- * borrowed until the next apply. Empty: there is none. */
+/* A type of the current build of the rollout's service that the target lacks, and that had finds or calls in the last
+ * 10 minutes. It is borrowed until the next apply. Empty: there is none. */
 qvt_slice cut_off_lacked_type(const struct registry *registry, struct demand *demand, const struct traffic *traffic,
                               const rollout_message *rollout);
 

@@ -23,12 +23,12 @@
 
 /* ---- measuring one rollout ---- */
 
-/* A measure follows the record of its rollout. A new step clears the counts, a crash of the target sets the step's time back, and a
- * suspicion begins the count of fresh calls.
+/* A measure is updated with each record of its rollout. A new step clears the counts, a crash of the target sets the
+ * step's time back, and a suspicion begins the count of fresh calls.
  *
- * Each tracker keeps the step's time itself, and the record only gets it now and then. The time runs only while the tracker can
- * count calls. It does not run while the store is out of reach, while silos register again after the store was emptied, or while
- * the process stands still. */
+ * Each tracker keeps the step's time itself, and the record only gets it now and then. The time runs only while the
+ * tracker can count calls. It does not run while the store is unreachable, while silos register again after the store
+ * was emptied, or while the process stands still. */
 
 #define GAP_MAX_US (3 * MEASURE_EVERY_US)
 #define NOTE_EVERY_MAX_US INT64_C(60000000)
@@ -47,20 +47,20 @@ struct measure {
     const struct proxies *proxies;
     struct image *image;
     struct image *first_image; /* calls borrow the names of the types from it */
-    struct position head;      /* of the mirror when the measure took the record */
+    struct position head;      /* the mirror's head when the measure got the record */
     struct calls_step step;
     struct ballot ballot;
     struct rollout_evidence evidence;
     bool time_runs;
-    bool may_step;            /* when the clock last advanced */
+    bool may_step;            /* replica_may_step when the clock last advanced */
     bool has_silos;           /* every type has a silo of the target */
-    uint32_t target_silos;    /* the most that a type had living at the last look */
+    uint32_t target_silos;    /* the most living silos of the target that a type had at the last look */
     uint32_t current_silos;   /* the same for the current version */
-    uint32_t offers;          /* of the target's silos at the last look, in all types together */
+    uint32_t offers;          /* the target's offered silos at the last look, summed over all types */
     int64_t step_began_us;    /* by counted_us */
-    int64_t changed_us;       /* the same: when the record last changed */
+    int64_t changed_us;       /* by counted_us: when the record last changed */
     int64_t ticked_us;        /* store_monotonic_us */
-    int64_t reports_since_us; /* the same: silos must report after it; INT64_MAX: they have */
+    int64_t reports_since_us; /* monotonic; silos must report after this time; INT64_MAX: they have */
     int64_t counted_us;       /* a clock that runs while the tracker counts */
     int64_t waits_since_us;   /* by that clock; INT64_MAX: the rollout waits for neither silos nor evidence */
     int64_t spared_since_us;  /* by that clock: since when evidence.is_fallback_worse is true */
@@ -89,7 +89,7 @@ static uint32_t count_crashed(const rollout_message *rollout)
 
 /* ---- time ---- */
 
-/* Adds the time since the last call. If the store was out of reach or has had a fail-over, the silos must report again
+/* Adds the time since the last call. If the store was unreachable or has had a fail-over, the silos must report again
  * before a step ends. */
 static void advance_clock(struct measure *measure)
 {
@@ -102,9 +102,12 @@ static void advance_clock(struct measure *measure)
     }
     measure->ticked_us = now_us;
     measure->may_step = may_step;
+
     if (!is_cut_off && gap_us <= GAP_MAX_US) {
         measure->counted_us += gap_us;
-        measure->evidence.time_us += measure->time_runs ? gap_us : 0;
+        if (measure->time_runs) {
+            measure->evidence.time_us += gap_us;
+        }
         measure->evidence.target_run_us += gap_us * measure->target_silos;
         measure->evidence.current_run_us += gap_us * measure->current_silos;
     }
@@ -129,13 +132,14 @@ static void set_clock(struct measure *measure)
     rollout_view_deinit(&view);
 }
 
-/* ---- following the record ---- */
+/* ---- updates from the record ---- */
 
-static void begin_step(struct measure *measure, bool takes_calls)
+static void begin_step(struct measure *measure, bool restores_calls)
 {
     const rollout_message *rollout = rollout_of(measure);
     measure->step.step = rollout->step;
     measure->step_began_us = measure->counted_us;
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         struct measured_type *type = &measure->types[i];
         const struct rollout_past past = rollout_read_past(rollout->actor_types[i], rollout->step);
@@ -143,17 +147,18 @@ static void begin_step(struct measure *measure, bool takes_calls)
         type->calls.own = type->calls.others = (struct verdict_counts){.interval_us = 0};
         type->calls.suspicion = 0;
         type->calls.suspected_us = INT64_MAX;
-        if (takes_calls) {
+        if (restores_calls) {
             type->calls.own.step = past.step;
         }
+
         verdict_begin_step(&type->memory, &past.carried, measure->counted_us);
-        if (!takes_calls && rollout_noted_us(rollout) > 0) {
+        if (!restores_calls && rollout_noted_us(rollout) > 0) {
             verdict_recall_silence(&type->memory, &past.step);
         }
     }
 }
 
-static void follow_suspicion(struct measure *measure, struct measured_type *type, const comparison_message *suspicion,
+static void update_suspicion(struct measure *measure, struct measured_type *type, const comparison_message *suspicion,
                              bool has_just_frozen)
 {
     const struct comparison_sides none = {.target = {.ok = 0}};
@@ -161,35 +166,37 @@ static void follow_suspicion(struct measure *measure, struct measured_type *type
     if ((suspicion == NULL ? 0 : suspicion->revision) == calls->suspicion) {
         return;
     }
+
     if (suspicion != NULL) {
         verdict_begin_suspicion(&type->memory, measure->counted_us);
     } else if (!has_just_frozen) {
         const struct verdict_counts counts = calls_sum(calls);
         verdict_clear_suspicion(&type->memory, &counts);
     }
+
     calls->suspicion = suspicion == NULL ? 0 : suspicion->revision;
     calls->suspected_us = suspicion == NULL ? INT64_MAX : measure->ticked_us;
     calls->own.doubted = calls->own.fresh = calls->others.doubted = calls->others.fresh = none;
 }
 
-static void follow_suspicions(struct measure *measure, bool has_just_frozen)
+static void update_suspicions(struct measure *measure, bool has_just_frozen)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
-        follow_suspicion(measure, &measure->types[i], rollout_of(measure)->actor_types[i]->suspicion, has_just_frozen);
+        update_suspicion(measure, &measure->types[i], rollout_of(measure)->actor_types[i]->suspicion, has_just_frozen);
     }
 }
 
 /* A type may get its baseline in the middle of a step. */
-static void follow_baselines(struct measure *measure)
+static void update_baselines(struct measure *measure)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
         measure->types[i].past.baseline = rollout_read_past(rollout_of(measure)->actor_types[i], 0).past.baseline;
     }
 }
 
-/* Takes the run times of the record if another tracker has counted for longer. Both come from one tracker, because
+/* Copies the run times of the record if another tracker has counted for longer. Both come from one tracker, because
  * crashes are judged by their ratio. */
-static void follow_run_times(struct measure *measure)
+static void update_run_times(struct measure *measure)
 {
     struct rollout_evidence *evidence = &measure->evidence;
     int64_t target_us = duration_us(rollout_of(measure)->target_run_time);
@@ -200,9 +207,9 @@ static void follow_run_times(struct measure *measure)
     }
 }
 
-/* Takes a new record of the rollout. After a loss of data, only the time in the record counts, because the step may
+/* Applies a new record of the rollout. After a loss of data, only the time in the record counts, because the step may
  * have begun a second time. */
-static void measure_follow(struct measure *measure, struct image *image)
+static void measure_update(struct measure *measure, struct image *image)
 {
     struct image *old = measure->image;
     const rollout_message *before = image_message(old), *rollout = image_message(image);
@@ -210,9 +217,11 @@ static void measure_follow(struct measure *measure, struct image *image)
     bool has_crashed = count_crashed(rollout) != count_crashed(before);
     const struct position *head = registry_head(registry_of(measure));
     bool is_new_history = strcmp(head->store_id, measure->head.store_id) != 0;
+
     advance_clock(measure);
     measure->head = *head;
     measure->image = image_ref(image);
+
     if (is_new_step) {
         begin_step(measure, false);
     } else if (rollout_noted_us(rollout) - measure->evidence.time_us > EXCHANGE_EVERY_US) {
@@ -221,6 +230,7 @@ static void measure_follow(struct measure *measure, struct image *image)
             measure->types[i].memory.served = measure->types[i].memory.seen;
         }
     }
+
     if (is_new_step || has_crashed || is_new_history || rollout_noted_us(rollout) > measure->evidence.time_us) {
         measure->evidence.time_us = rollout_noted_us(rollout);
     }
@@ -228,12 +238,16 @@ static void measure_follow(struct measure *measure, struct image *image)
         measure->waits_since_us = INT64_MAX;
         cool_down(measure);
     }
+
     measure->changed_us = measure->counted_us;
-    follow_baselines(measure);
-    follow_run_times(measure);
-    follow_suspicions(measure, rollout_state_of(image) == ROLLOUT_STATE_FROZEN && rollout->state != before->state);
+    update_baselines(measure);
+    update_run_times(measure);
+    update_suspicions(measure, rollout_state_of(image) == ROLLOUT_STATE_FROZEN && rollout->state != before->state);
     ballot_follow(&measure->ballot, rollout);
-    measure->offers = has_crashed ? 0 : measure->offers;
+    if (has_crashed) {
+        measure->offers = 0;
+    }
+
     image_unref(old);
     set_clock(measure);
 }
@@ -265,6 +279,7 @@ static qvt_status measure_new(struct measure **out, const struct rollouts *rollo
         free(types);
         return QVT_NO_MEMORY;
     }
+
     measure->calls = calls;
     measure->demand = rollouts->demand;
     measure->proxies = rollouts->proxies;
@@ -275,10 +290,11 @@ static qvt_status measure_new(struct measure **out, const struct rollouts *rollo
     measure->evidence = (struct rollout_evidence){.time_us = rollout_noted_us(rollout), .types = types};
     measure->ticked_us = store_monotonic_us(store_of(measure));
     measure->reports_since_us = measure->waits_since_us = INT64_MAX;
+
     cool_down(measure);
     begin_step(measure, !store_is_shared(store_of(measure)));
-    follow_run_times(measure);
-    follow_suspicions(measure, false);
+    update_run_times(measure);
+    update_suspicions(measure, false);
     ballot_follow(&measure->ballot, rollout);
     if (rollout_has_service(rollout)) {
         measure->step.ballot = &measure->ballot;
@@ -287,12 +303,14 @@ static qvt_status measure_new(struct measure **out, const struct rollouts *rollo
     if (was_open) {
         join_late(measure);
     }
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         measure->types[i].calls.step = &measure->step;
         measure->types[i].calls.index = (uint32_t)i;
         measure->types[i].calls.actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
         calls_add(calls, &measure->types[i].calls);
     }
+
     set_clock(measure);
     *out = measure;
     return QVT_OK;
@@ -306,6 +324,7 @@ static void measure_free(struct measure *measure)
     if (measure->step.ballot != NULL) {
         ballot_deinit(&measure->ballot);
     }
+
     image_unref(measure->image);
     image_unref(measure->first_image);
     free(measure->evidence.types);
@@ -318,7 +337,7 @@ static struct image *measure_image(const struct measure *measure)
     return measure->image;
 }
 
-/* Whether the record is of the measured rollout. Its number alone does not tell, because a store may lose a rollout. */
+/* Whether the record belongs to the measured rollout. The number is not enough, because a store may lose a rollout. */
 static bool measure_is_of(const struct measure *measure, const rollout_message *rollout)
 {
     return rollout->number == measure->step.rollout && rollout->n_actor_types == rollout_of(measure)->n_actor_types &&
@@ -344,12 +363,14 @@ static bool lacks_reports(struct measure *measure)
     if (measure->reports_since_us == INT64_MAX || measure->reports_since_us == measure->ticked_us) {
         return measure->reports_since_us != INT64_MAX;
     }
+
     const struct registry_silo *silo = registry_capable_after(registry_of(measure), qvt_slice_make(NULL, 0));
     for (; silo != NULL; silo = registry_capable_next(silo)) {
         if (!reports_are_in(&measure->calls->reports, silo, measure->reports_since_us) && is_of_target(measure, silo)) {
             return true;
         }
     }
+
     measure->reports_since_us = INT64_MAX;
     return false;
 }
@@ -361,7 +382,7 @@ static uint32_t count_actors(const struct measure *measure, const rollout_type_m
     uint32_t before = type->baseline == NULL ? 0 : type->baseline->actors;
     uint32_t lately =
         traffic_baseline(&measure->calls->traffic, traffic_key_of_side(rollout_of(measure), type, false)).actors;
-    return lately > before ? lately : before;
+    return max_u32(lately, before);
 }
 
 static void judge_type(struct measure *measure, size_t index)
@@ -389,6 +410,7 @@ static void judge_type(struct measure *measure, size_t index)
     };
     measure->evidence.types[index] =
         (struct rollout_type_evidence){counts.step, verdict_make(&type->memory, &question)};
+
     /* At 0 %, the target's calls come from testers, who have no vote. */
     if (question.basis_points == 0) {
         verdict_spare_target(&measure->evidence.types[index].verdict, record->suspicion != NULL, true);
@@ -410,8 +432,12 @@ static void judge_fallback(struct measure *measure)
         fallback_add(&sum, &type);
         interval_us = later_of(interval_us, counts.interval_us);
     }
-    measure->spared_since_us = sum.has_failed_more ? measure->spared_since_us : measure->counted_us;
+
+    if (!sum.has_failed_more) {
+        measure->spared_since_us = measure->counted_us;
+    }
     evidence->is_fallback_worse = fallback_fails_more(&sum);
+
     const bool has_lasted =
         interval_us > 0 && measure->counted_us - measure->spared_since_us >= 2 * interval_us + EXCHANGE_EVERY_US;
     for (size_t i = 0; evidence->is_fallback_worse && i < rollout->n_actor_types; i++) {
@@ -429,6 +455,7 @@ static void judge_votes(struct measure *measure, bool needs_newest)
         measure->evidence.is_proxied |=
             proxies_next(measure->proxies, rollout->actor_types[i]->actor_type, &(size_t){0}) != NULL;
     }
+
     const int64_t settle_us = 2 * (interval_us > 0 ? interval_us : USUAL_INTERVAL_US) + EXCHANGE_EVERY_US;
     const struct ballot_question question = {.now_us = measure->counted_us,
                                              .settle_us = settle_us,
@@ -456,6 +483,7 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
     if (rollout->step != measure->step.step || count_crashed(rollout) != count_crashed(rollout_of(measure))) {
         return NULL;
     }
+
     advance_clock(measure);
     measure->evidence.is_note_due = is_note_due(measure);
     measure->evidence.lacks_reports = lacks_reports(measure);
@@ -463,6 +491,7 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
         cut_off_lacked_type(registry_of(measure), measure->demand, &measure->calls->traffic, rollout);
     measure->evidence.holds_steps = !replica_may_step(measure->calls->exchange.replica);
     measure->evidence.may_lack_silos = replica_may_lack_ready_silos(measure->calls->exchange.replica);
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         judge_type(measure, i);
     }
@@ -478,9 +507,13 @@ static void adjust_ballot(struct measure *measure, bool has_new_silo)
     struct ballot *ballot = &measure->ballot;
     ballot->is_open = measure->has_silos && rollout_basis_points(rollout) > 0 &&
                       !rollout_bars_target(rollout_state_of(measure->image), rollout->decision != NULL);
+
     ballot->cold.time_us = measure->step.cold.time_us;
-    ballot->cold.since_us =
-        has_new_silo ? measure->ticked_us : later_of(ballot->cold.since_us, measure->step.cold.since_us);
+    if (has_new_silo) {
+        ballot->cold.since_us = measure->ticked_us;
+    } else {
+        ballot->cold.since_us = later_of(ballot->cold.since_us, measure->step.cold.since_us);
+    }
 }
 
 /* Sets has_silos before calls are judged, because a target without silos must not count as silent. */
@@ -489,6 +522,7 @@ static void look_for_silos(struct measure *measure)
     const rollout_message *rollout = rollout_of(measure);
     const uint32_t offers_before = measure->offers;
     advance_clock(measure);
+
     measure->has_silos = true;
     measure->target_silos = measure->current_silos = measure->offers = 0;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -498,26 +532,29 @@ static void look_for_silos(struct measure *measure)
             .current =
                 rollout_side_facts(registry_of(measure), rollout, rollout->actor_types[i], ROLLOUT_SIDE_CURRENT).silos};
         measure->has_silos = measure->has_silos && type.target.offered > 0;
-        measure->target_silos = type.target.living > measure->target_silos ? type.target.living : measure->target_silos;
-        measure->current_silos =
-            type.current.living > measure->current_silos ? type.current.living : measure->current_silos;
+        measure->target_silos = max_u32(type.target.living, measure->target_silos);
+        measure->current_silos = max_u32(type.current.living, measure->current_silos);
         measure->types[i].is_alone = type.current.offered == 0;
         measure->offers += type.target.offered;
     }
+
     adjust_ballot(measure, measure->offers > offers_before);
 }
 
-/* Makes the view of the rollout, as rollout_view_init does. The plan in it decides whether the step's time runs from now on. */
+/* Makes the view of the rollout, as rollout_view_init does. The plan in it decides whether the step's time runs from
+ * now on. */
 static qvt_status measure_view(struct measure *measure, struct rollout_view *view)
 {
     const rollout_message *rollout = rollout_of(measure);
     *view = (struct rollout_view){.types = NULL};
     look_for_silos(measure);
     QVT_TRY(rollout_view_init(view, registry_of(measure), rollout, measure_evidence(measure, rollout, false)));
+
     measure->time_runs = view->plan.time_runs;
     if (!measure->has_silos) {
         cool_down(measure);
     }
+
     /* A deployment may start the next silo only when an old one has lost its pinned users. */
     const bool awaits_pins = view->plan.waits_for == ROLLOUT_WAITS_FOR_SILOS &&
                              registry_service_awaits_pins(registry_of(measure), qvt_slice_text(rollout->service));
@@ -551,7 +588,7 @@ static int64_t measure_waited_us(const struct measure *measure)
 struct open_rollout {
     uint64_t number;
     struct measure *measure;
-    int64_t retry_us; /* no command before, unless the record changes */
+    int64_t retry_us; /* no command is submitted before this time, unless the record changes */
 };
 
 static bool has_number(const void *item, const void *key)
@@ -570,7 +607,7 @@ static struct measure *find_measure(const struct rollouts *rollouts, const rollo
     return open != NULL && measure_is_of(open->measure, rollout) ? open->measure : NULL;
 }
 
-/* ---- following the mirror ---- */
+/* ---- changes of the mirror ---- */
 
 static void drop_open(struct rollouts *rollouts, struct open_rollout *open)
 {
@@ -585,6 +622,7 @@ static qvt_status add_open(struct rollouts *rollouts, struct image *image, bool 
     struct measure *measure = NULL;
     QVT_TRY(table_reserve(&rollouts->open, 1));
     QVT_TRY(measure_new(&measure, rollouts, image, was_open));
+
     struct open_rollout *open = malloc(sizeof *open);
     if (open == NULL) {
         measure_free(measure);
@@ -595,24 +633,31 @@ static qvt_status add_open(struct rollouts *rollouts, struct image *image, bool 
     return QVT_OK;
 }
 
-/* Follows a record of a rollout: begins its measure, goes on with it, or ends it. */
-static void take_record(struct rollouts *rollouts, struct image *image, bool was_open)
+/* Applies a record of a rollout: starts, updates or ends its measure. */
+static void apply_record(struct rollouts *rollouts, struct image *image, bool was_open)
 {
     const rollout_message *rollout = image_message(image);
     struct open_rollout *open = find_number(rollouts, rollout->number);
     bool is_open = rollout_is_open(rollout_state_of(image));
     if (is_open && find_measure(rollouts, rollout) != NULL) {
-        measure_follow(open->measure, image);
+        measure_update(open->measure, image);
         open->retry_us = INT64_MIN;
         return;
     }
+
     if (open != NULL) {
-        /* If types have joined, the measure begins anew. It only waits for reports if it did so before. */
+        /* If types have joined, the measure restarts. It only waits for reports if it did so before. */
         bool is_extended = timestamp_us(rollout->started_at) == open->measure->step.started_at_us;
         was_open = was_open && (!is_extended || open->measure->reports_since_us != INT64_MAX);
         drop_open(rollouts, open);
     }
-    rollouts->is_stale |= is_open && add_open(rollouts, image, was_open) != QVT_OK;
+
+    if (!is_open) {
+        return;
+    }
+    if (add_open(rollouts, image, was_open) != QVT_OK) {
+        rollouts->is_stale = true;
+    }
 }
 
 /* Drops the measures of rollouts that the registry no longer has, or all if it is NULL. */
@@ -635,35 +680,39 @@ static void read_all(struct rollouts *rollouts)
     rollouts->is_stale = false;
     drop_gone(rollouts, registry);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        take_record(rollouts, image, true);
+        apply_record(rollouts, image, true);
     }
 }
 
-void rollouts_note(struct rollouts *rollouts, const struct change *change)
+void rollouts_on_change(struct rollouts *rollouts, const struct change *change)
 {
     rollouts->has_changed = true;
     if (change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         read_all(rollouts);
         return;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT) {
             const rollout_message *rollout = image_message(change->puts[i]);
-            take_record(rollouts, change->puts[i], timestamp_us(rollout->started_at) != change->time_us);
+            apply_record(rollouts, change->puts[i], timestamp_us(rollout->started_at) != change->time_us);
         }
     }
 }
 
 /* ---- what commands and operators ask ---- */
 
-static const struct rollout_evidence *tell_evidence(void *data, const rollout_message *rollout, bool needs_newest)
+static const struct rollout_evidence *get_evidence(void *data, const rollout_message *rollout, bool needs_newest)
 {
     struct measure *measure = find_measure(data, rollout);
-    return measure == NULL ? NULL : measure_evidence(measure, rollout, needs_newest);
+    if (measure == NULL) {
+        return NULL;
+    }
+    return measure_evidence(measure, rollout, needs_newest);
 }
 
-static struct rollout_baseline tell_baseline(void *data, const rollout_message *rollout,
-                                             const rollout_type_message *type)
+static struct rollout_baseline get_baseline(void *data, const rollout_message *rollout,
+                                            const rollout_type_message *type)
 {
     const struct rollouts *rollouts = data;
     return traffic_baseline(&rollouts->calls->traffic, traffic_key_of_side(rollout, type, false));
@@ -683,6 +732,7 @@ qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rol
     if (measure == NULL) {
         return QVT_NOT_FOUND;
     }
+
     QVT_TRY(measure_view(measure, &status->view));
     status->is_stalled = measure_waited_us(measure) > registry_limits(registry)->stalled_after_us;
     return QVT_OK;
@@ -707,7 +757,7 @@ static void submit_move(struct rollouts *rollouts, struct open_rollout *open, in
     replica_submit(rollouts->replica, &command, on_outcome, NULL);
 }
 
-static void look_at(struct rollouts *rollouts, struct open_rollout *open, int64_t now_us)
+static void check_rollout(struct rollouts *rollouts, struct open_rollout *open, int64_t now_us)
 {
     struct rollout_view view;
     if (measure_view(open->measure, &view) == QVT_OK) {
@@ -715,6 +765,7 @@ static void look_at(struct rollouts *rollouts, struct open_rollout *open, int64_
         if (is_due && open->retry_us <= now_us && replica_may_step(rollouts->replica)) {
             submit_move(rollouts, open, now_us);
         }
+
         int64_t left_us = view.question.left_us;
         if (view.plan.time_runs && left_us > 0 && now_us + left_us < rollouts->next_us) {
             rollouts->next_us = now_us + left_us;
@@ -728,8 +779,10 @@ int64_t rollouts_deadline_us(const struct rollouts *rollouts)
     if (rollouts->open.count == 0 && !rollouts->is_stale) {
         return INT64_MAX;
     }
-    bool has_changed = rollouts->has_changed || rollouts->calls->has_changed;
-    return has_changed && rollouts->may_look_us < rollouts->next_us ? rollouts->may_look_us : rollouts->next_us;
+    if (rollouts->has_changed || rollouts->calls->has_changed) {
+        return earlier_of(rollouts->may_look_us, rollouts->next_us);
+    }
+    return rollouts->next_us;
 }
 
 void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
@@ -739,14 +792,16 @@ void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
     if (rollouts_deadline_us(rollouts) > now_us) {
         return;
     }
+
     if (rollouts->is_stale) {
         read_all(rollouts);
     }
     rollouts->has_changed = rollouts->calls->has_changed = false;
     rollouts->may_look_us = now_us + PAUSE_US + PAUSE_PER_TYPE_US * (int64_t)rollouts->calls->types.count;
     rollouts->next_us = now_us + MEASURE_EVERY_US;
+
     while ((open = table_next(&rollouts->open, &cursor)) != NULL) {
-        look_at(rollouts, open, now_us);
+        check_rollout(rollouts, open, now_us);
     }
 }
 
@@ -755,7 +810,7 @@ void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct st
 {
     *rollouts = (struct rollouts){
         .replica = replica, .store = store, .calls = calls, .demand = demand, .proxies = proxies, .is_stale = true};
-    rollouts->witness = (struct rollout_witness){tell_evidence, tell_baseline, check_callers, rollouts, NULL};
+    rollouts->witness = (struct rollout_witness){get_evidence, get_baseline, check_callers, rollouts, NULL};
 }
 
 void rollouts_deinit(struct rollouts *rollouts)

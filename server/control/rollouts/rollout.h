@@ -1,5 +1,6 @@
-/* Measures the open rollouts of a cluster, and submits a command when one of them has something to do. Every tracker of the cluster
- * does so. The command names the record that the tracker saw, and the log skips it if another tracker was faster. */
+/* Measures the open rollouts of a cluster, and submits a command when one of them has something to do. Every tracker of
+ * the cluster does so. The command names the record that the tracker saw, and the log skips it if another tracker was
+ * faster. */
 #ifndef QVT_SERVER_CONTROL_ROLLOUTS_ROLLOUT_H
 #define QVT_SERVER_CONTROL_ROLLOUTS_ROLLOUT_H
 
@@ -15,7 +16,7 @@ struct rollouts {
     const struct proxies *proxies;
     struct rollout_witness witness; /* for commands */
     struct table open;              /* struct open_rollout, by number */
-    bool is_stale;                  /* they must be read anew from the registry */
+    bool is_stale;                  /* the open rollouts must be read again from the registry */
     bool has_changed;               /* the mirror has changed since the last look */
     int64_t may_look_us;
     int64_t next_us; /* when to look even without a change */
@@ -26,8 +27,8 @@ void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct st
                    struct demand *demand, const struct proxies *proxies);
 void rollouts_deinit(struct rollouts *rollouts);
 
-/* The mirror shows the change now. NULL: it was loaded anew. */
-void rollouts_note(struct rollouts *rollouts, const struct change *change);
+/* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. */
+void rollouts_on_change(struct rollouts *rollouts, const struct change *change);
 
 void rollouts_turn(struct rollouts *rollouts, int64_t now_us);
 int64_t rollouts_deadline_us(const struct rollouts *rollouts);
@@ -38,7 +39,7 @@ struct rollout_status {
     bool is_stalled;
 };
 
-/* End status->view with rollout_view_deinit, also after a failure. NOT_FOUND: the rollout is not measured. NO_MEMORY,
+/* End status->view with rollout_view_deinit, even after a failure. NOT_FOUND: the rollout is not measured. NO_MEMORY,
  * DATA_LOSS. */
 QVT_MUST_CHECK qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout,
                                           struct rollout_status *status);

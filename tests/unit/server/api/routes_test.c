@@ -119,7 +119,7 @@ static void calls_that_ask_the_same_share_a_look_and_all_get_the_change(void)
         ask(&calls[i]);
     }
     const uint64_t looks = fixture.api->finds_placed;
-    route_waits_note(&fixture.api->route_waits, cluster_find(fixture.api, "default"), NULL);
+    route_waits_on_change(&fixture.api->route_waits, cluster_find(fixture.api, "default"), NULL);
     api_turn(fixture.api);
     fixture_settle(&fixture);
     CU_ASSERT(fixture.api->finds_placed > looks);

@@ -121,7 +121,7 @@ void asking_ask(struct asking *asking, const char *questions)
             .mode = mode_of(parts[3]),
         };
         qvt_slice caller = qvt_slice_text(strcmp(parts[0], "?") == 0 ? "" : parts[0]);
-        demand_note(&asking->demand, asking->scene.registry, &asked, caller, 1, demand_now_us(&asking->demand));
+        demand_record(&asking->demand, asking->scene.registry, &asked, caller, 1, demand_now_us(&asking->demand));
     }
 }
 

@@ -140,8 +140,8 @@ static void a_type_that_no_silo_may_have_is_not_kept(void)
     memset(name, 'x', sizeof name);
     const struct demand_question question = {.actor_type = qvt_slice_make(name, sizeof name)};
     asking_open(&asking);
-    demand_note(&asking.demand, asking.scene.registry, &question, qvt_slice_text("web"), 1,
-                demand_now_us(&asking.demand));
+    demand_record(&asking.demand, asking.scene.registry, &question, qvt_slice_text("web"), 1,
+                  demand_now_us(&asking.demand));
     CU_ASSERT_TRUE(has_rest(&asking.demand, ""));
     CU_ASSERT_TRUE(told_bytes(&asking.demand) < 100);
     asking_close(&asking);
@@ -174,7 +174,7 @@ static void tell(struct demand *from, struct demand *to)
         CU_ASSERT_NOT_EQUAL(value.len, 0);
     }
     const struct store_value heard = {.replica = "other", .value = buf_slice(&value)};
-    demand_hear(to, asking.scene.registry, &heard, from == NULL ? 0 : 1);
+    demand_apply_others(to, asking.scene.registry, &heard, from == NULL ? 0 : 1);
     buf_deinit(&value);
 }
 

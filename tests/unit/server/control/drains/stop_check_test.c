@@ -402,7 +402,7 @@ static void a_type_retires_only_if_it_is_known_that_nobody_calls_it(void)
     begin_rollout(100, 0);
     CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     EXPECT_TEXT(stop(ALL_OLD), "DEGRADED: DEGRADED Order (0 of 6 silos left) assumed");
-    demand_begin_anew(&asking.demand);
+    demand_restart(&asking.demand);
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) nowhere");
     asking_ask(&asking, "web Order 1.0.0");
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) web");

@@ -1,0 +1,44 @@
+#include "server/api/find/home.h"
+
+#include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/homes/homes.h"
+#include "server/mirror/many.h"
+#include "server/api/find/response.h"
+
+qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
+                     const struct placement_question *question, qvt_error *error)
+{
+    if (request->actor_id[0] == '\0' || !registry_has_homes(read->registry)) {
+        return QVT_NOT_FOUND;
+    }
+
+    qvt_slice actor_type = qvt_slice_text(request->actor_type);
+    uint32_t index = rollout_slot(actor_type, qvt_slice_text(request->actor_id));
+    struct home_slot slot;
+    qvt_status status = registry_home(read->registry, actor_type, index, &slot);
+    if (status == QVT_NOT_FOUND) {
+        return status;
+    }
+    if (status != QVT_OK) {
+        return registry_homes_error(status, request->actor_type, error);
+    }
+
+    struct placement_candidate candidate;
+    const struct registry_silo *silo = registry_silo_with(read->registry, slot.holder);
+    const struct registry_version *version = NULL;
+    if (silo != NULL) {
+        version = registry_candidate(read->registry, silo, actor_type, &candidate);
+    }
+    bool is_known = version != NULL;
+    enum proto_empty_reason empty = home_judge(question, is_known ? &candidate : NULL);
+
+    encode_uint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, empty);
+    if (is_known && empty == EMPTY_REASON_UNSPECIFIED) {
+        find_encode_chosen(&read->encoder, silo, version);
+    } else if (is_known && request->explain) {
+        find_encode_dropped(&read->encoder, silo, version,
+                            empty == EMPTY_REASON_NO_HOME ? DROP_REASON_DEAD : DROP_REASON_VERSION);
+    }
+    find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->registry, index, &slot);
+    return QVT_OK;
+}
