@@ -1,7 +1,7 @@
 /* Calls of the tracker, and the commands that consist of one call.
  *
- * A call gets all pages of a list, and warns if the cluster does not exist. With --watch, a list is asked for each second. If the
- * tracker goes away meanwhile, qvtctl tries again for a minute. */
+ * A call gets all pages of a list, and warns if the cluster does not exist. With --watch, a list is asked for each
+ * second. If the tracker becomes unreachable meanwhile, qvtctl tries again for a minute. */
 #include "client/qvtctl/cli/ask.h"
 
 #include <inttypes.h>
@@ -41,22 +41,25 @@ static bool has_only_other_clusters(struct session *session)
 
 void ask_warn_of_cluster(const struct settings *settings)
 {
-    (void)report(EXIT_DONE, "warning: the cluster '%s' does not exist yet; `qvtctl cluster list` shows those that do",
-                 settings->cluster[0] != '\0' ? UTF8_SHORT_TEXT(settings->cluster) : "default");
+    report_notice("warning: the cluster '%s' does not exist yet; `qvtctl cluster list` shows those that do",
+                  settings->cluster[0] != '\0' ? UTF8_SHORT_TEXT(settings->cluster) : "default");
 }
 
-/* Warns if the position in the answer shows that the cluster does not exist. An error has no position, so NOT_FOUND takes another
- * call. A user who names no cluster gets no warning from a tracker that has none at all, because that tracker is only new. */
+/* Warns if the position in the answer shows that the cluster does not exist. An error has no position, so NOT_FOUND
+ * takes another call. A user who names no cluster gets no warning from a tracker that has none at all, because that
+ * tracker is only new. */
 static void check_cluster(struct session *session, const struct rpc *rpc, const ProtobufCMessage *answer)
 {
     if (session->error.status == QVT_NOT_FOUND && !session->has_checked_cluster) {
         rpc = &command_policy_get.rpc;
         answer = ask_aside(session, rpc);
     }
+
     const Quark__Version__V1__Position *position = answer != NULL ? request_read_pointer(answer, "position") : NULL;
     if (position == NULL || rpc->method->idempotency != QVT_RPC_NO_SIDE_EFFECTS) {
         return;
     }
+
     if (position->revision > 0) {
         session->lacks_cluster = false;
     } else if (!session->has_checked_cluster &&
@@ -82,6 +85,7 @@ static void gather(struct arena *memory, struct gathered *all, ProtobufCMessage 
     if (all->field == NULL) {
         return;
     }
+
     void ***items = (void *)((char *)page + all->field->offset);
     size_t *count = (void *)((char *)page + all->field->quantifier_offset);
     for (size_t i = 0; i < *count; i++) {
@@ -112,6 +116,7 @@ static void *ask_pages(struct session *session, const struct rpc *rpc, ProtobufC
     struct gathered warnings = {.field = protobuf_c_message_descriptor_get_field_by_name(type, "warnings")};
     char **page_token = request_field(&session->memory, request, "page_token").member;
     ProtobufCMessage *page;
+
     do {
         page = ask_once(session, rpc, request);
         if (page == NULL) {
@@ -121,6 +126,7 @@ static void *ask_pages(struct session *session, const struct rpc *rpc, ProtobufC
         gather(&session->memory, &warnings, page);
         *page_token = *(char **)request_field(&session->memory, page, "next_page_token").member;
     } while (**page_token != '\0');
+
     *page_token = command_or_empty(NULL);
     return page;
 }
@@ -129,7 +135,9 @@ static void fill_cluster(struct session *session, ProtobufCMessage *request)
 {
     if (has_field(request->descriptor, "cluster")) {
         char **cluster = request_field(&session->memory, request, "cluster").member;
-        *cluster = **cluster != '\0' ? *cluster : session->settings->cluster;
+        if (**cluster == '\0') {
+            *cluster = session->settings->cluster;
+        }
     }
 }
 
@@ -143,8 +151,14 @@ void *ask_new_request(struct session *session, const struct rpc *rpc)
 void *ask_tracker(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
     fill_cluster(session, request);
-    void *answer =
-        has_field(rpc->request, "page_token") ? ask_pages(session, rpc, request) : ask_once(session, rpc, request);
+
+    void *answer;
+    if (has_field(rpc->request, "page_token")) {
+        answer = ask_pages(session, rpc, request);
+    } else {
+        answer = ask_once(session, rpc, request);
+    }
+
     check_cluster(session, rpc, answer);
     return answer;
 }
@@ -172,6 +186,7 @@ enum exit_code ask_show(const struct session *session, const struct rpc *rpc, co
     if (!session->lacks_cluster || !output_is_terminal()) {
         return rpc->show(answer);
     }
+
     /* For a person, the warning replaces a table of zeros. The exit code stays. */
     struct output_view unseen = {0};
     output_view_begin(&unseen);
@@ -187,9 +202,12 @@ enum exit_code ask_on(struct session *session, const struct rpc *rpc, ProtobufCM
     if (answer == NULL) {
         return ask_report(session);
     }
-    enum exit_code code = ask_show(session, rpc, answer);
-    bool is_missed = session->settings->fail_empty && rpc->list != NULL && count_items(rpc, answer) == 0;
-    return code == EXIT_DONE && is_missed ? EXIT_NOT_FOUND : code;
+
+    EXIT_TRY(ask_show(session, rpc, answer));
+    if (session->settings->fail_empty && rpc->list != NULL && count_items(rpc, answer) == 0) {
+        return EXIT_NOT_FOUND;
+    }
+    return EXIT_DONE;
 }
 
 /* Whether the list differs from the last view. Both are printed without ages, which change all the time. */
@@ -211,6 +229,7 @@ static enum exit_code show_change(const struct session *session, const struct rp
 {
     bool is_for_people = !session->settings->json;
     bool is_first = view->last == NULL;
+
     if (is_for_people && output_is_terminal()) {
         output_clear();
         if (session->lacks_cluster && fflush(stdout) == 0) {
@@ -221,6 +240,7 @@ static enum exit_code show_change(const struct session *session, const struct rp
     } else if (is_for_people && !is_first) {
         fputc('\n', stdout);
     }
+
     return ask_show(session, rpc, answer);
 }
 
@@ -229,14 +249,23 @@ static enum exit_code watch(struct session *session, const struct rpc *rpc, Prot
     const struct timespec pause = {.tv_sec = 1};
     struct output_view view = {0};
     enum exit_code code = EXIT_DONE;
+
     while (code == EXIT_DONE && !output_is_unread()) {
         const ProtobufCMessage *answer = ask_tracker(session, rpc, request);
-        code = answer != NULL ? show_change(session, rpc, answer, &view) : ask_report(session);
-        code = fflush(stdout) == 0 ? code : EXIT_REFUSED;
+        if (answer != NULL) {
+            code = show_change(session, rpc, answer, &view);
+        } else {
+            code = ask_report(session);
+        }
+        if (fflush(stdout) != 0) {
+            code = EXIT_REFUSED;
+        }
+
         arena_reset(&session->memory);
         session->is_patient = true;
         (void)nanosleep(&pause, NULL);
     }
+
     output_view_free(&view);
     return code;
 }
@@ -244,10 +273,15 @@ static enum exit_code watch(struct session *session, const struct rpc *rpc, Prot
 enum exit_code ask(const struct settings *settings, const struct rpc *rpc, ProtobufCMessage *request)
 {
     struct session session;
-    enum exit_code code = session_open(&session, settings);
-    if (code == EXIT_DONE) {
-        code = (settings->watch ? watch : ask_on)(&session, rpc, request);
-        session_close(&session);
+    EXIT_TRY(session_open(&session, settings));
+
+    enum exit_code code;
+    if (settings->watch) {
+        code = watch(&session, rpc, request);
+    } else {
+        code = ask_on(&session, rpc, request);
     }
+
+    session_close(&session);
     return code;
 }

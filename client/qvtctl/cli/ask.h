@@ -13,9 +13,9 @@ enum exit_code ask_on(struct session *session, const struct rpc *rpc, ProtobufCM
 /* Returns a request for the RPC that has only the session's cluster. It lives in the session's memory. */
 void *ask_new_request(struct session *session, const struct rpc *rpc);
 
-/* Sends the request and returns the answer, which lives in the session's memory. A request without a cluster gets the session's.
- * The answer to a list has the items of all pages. NULL: the call failed, and session->error says why.
- * If a read or a NOT_FOUND shows that the cluster does not exist, this prints a warning, once in a session. */
+/* Sends the request and returns the answer, which lives in the session's memory. A request without a cluster gets the
+ * session's. The answer to a list has the items of all pages. NULL: the call failed, and session->error says why. If a
+ * read or a NOT_FOUND shows that the cluster does not exist, this prints a warning, once in a session. */
 void *ask_tracker(struct session *session, const struct rpc *rpc, ProtobufCMessage *request);
 
 /* Prints the warning that the cluster of the settings does not exist. */

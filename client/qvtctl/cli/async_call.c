@@ -25,7 +25,7 @@ static void close_session(struct async_call *call)
 
 void async_call_deinit(struct async_call *call)
 {
-    (void)async_call_take(call, true);
+    (void)async_call_finish(call, true);
     close_session(call);
     arena_deinit(&call->memory);
 }
@@ -56,6 +56,7 @@ static void *run_call(void *data)
             call->answer = NULL;
         }
     }
+
     atomic_store(&call->is_done, true);
     call->on_done(call->data);
     return NULL;
@@ -69,17 +70,19 @@ void async_call_send(struct async_call *call, const qvt_rpc_method *method, cons
     call->request = request;
     call->type = type;
     atomic_store(&call->is_done, false);
+
     call->is_running = pthread_create(&call->thread, NULL, run_call, call) == 0;
     if (!call->is_running) {
         arena_reset(&call->memory);
     }
 }
 
-bool async_call_take(struct async_call *call, bool waits)
+bool async_call_finish(struct async_call *call, bool waits)
 {
     if (!call->is_running || (!waits && !atomic_load(&call->is_done))) {
         return false;
     }
+
     (void)pthread_join(call->thread, NULL);
     call->is_running = false;
     arena_reset(&call->memory);

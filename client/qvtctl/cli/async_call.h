@@ -11,8 +11,8 @@ struct async_call {
     struct settings settings;
     void (*on_done)(void *data); /* set it before async_call_send; it runs on the thread of the call */
     void *data;
-    struct arena memory; /* holds the request; async_call_take empties it */
-    bool is_running;     /* true from async_call_send until async_call_take has returned true */
+    struct arena memory; /* holds the request; async_call_finish empties it */
+    bool is_running;     /* true from async_call_send until async_call_finish has returned true */
     atomic_bool is_done;
     pthread_t thread;
     struct session session;
@@ -30,13 +30,13 @@ void async_call_init(struct async_call *call, const struct invocation *invocatio
 /* Waits for the call that runs, which takes 2 s at most. */
 void async_call_deinit(struct async_call *call);
 
-/* Begins a call whose answer has this type, unless no thread can start. No call may be running. The request must stay as it is
- * until async_call_take returns true. */
+/* Begins a call whose answer has this type, unless no thread can start. No call may be running. The request must stay
+ * as it is until async_call_finish returns true. */
 void async_call_send(struct async_call *call, const qvt_rpc_method *method, const ProtobufCMessage *request,
                      const ProtobufCMessageDescriptor *type);
 
-/* True: a call has ended. Then call->answer is its answer, or NULL, and call->error says why. Both are valid until the next
- * async_call_send. If `waits` is set, this waits for a running call to end. */
-bool async_call_take(struct async_call *call, bool waits);
+/* True: a call has ended. Then call->answer is its answer, or NULL, and call->error says why. Both are valid until the
+ * next async_call_send. If `waits` is set, this waits for a running call to end. */
+bool async_call_finish(struct async_call *call, bool waits);
 
 #endif

@@ -88,6 +88,7 @@ const char *command_group_begun_by(const struct command *command)
         {&command_find, "callers and actors"},  {&command_status, "clusters"}, {&command_health, "trackers"},
         {&command_completion, "your shell"},
     };
+
     for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++) {
         if (groups[i].first == command) {
             return groups[i].subject;

@@ -19,14 +19,14 @@ enum exit_code {
     EXIT_USAGE = 2,       /* wrong flags or arguments, nothing was sent */
     EXIT_NOT_FOUND = 3,   /* what was named is not there */
     EXIT_UNREACHABLE = 4, /* no answer in time, or no connection */
-    /* of `silo can-stop` */
+    /* The results of `silo can-stop`. */
     EXIT_DEGRADED = 10,
     EXIT_BLOCKED = 11,
-    /* of `rollout wait` */
+    /* The results of `rollout wait`. */
     EXIT_FROZEN = 20,
     EXIT_ROLLED_BACK = 21, /* or replaced */
     EXIT_TIME_OVER = 22,
-    /* of `release` */
+    /* A further result of `release`. */
     EXIT_REPLACED = 23
 };
 
@@ -46,12 +46,12 @@ struct settings {
     char *output;
     char *token_file; /* NULL: what the environment says */
     Google__Protobuf__Duration *timeout;
-    bool has_timeout; /* it was given, so it also limits the wait for a slow look-up */
-    bool json;        /* from output: programs read it, as JSON or YAML */
+    bool has_timeout; /* --timeout was given, so it also limits the wait for a slow look-up */
+    bool json;        /* `output` is JSON or YAML, for programs to read */
     char *sort_by;    /* this and the next two: only for lists. NULL: in the tracker's order */
     protobuf_c_boolean watch;
     protobuf_c_boolean fail_empty;
-    protobuf_c_boolean tls; /* also when one of the next is not NULL */
+    protobuf_c_boolean tls; /* TLS is used too if one of the next members is not NULL */
     char *tls_ca;
     char *tls_cert;
     char *tls_key;
@@ -79,24 +79,24 @@ struct invocation {
     const struct settings *settings;
     struct arena *memory;
     char *argument;   /* NULL: not given */
-    char **arguments; /* all of them, the first one too */
+    char **arguments; /* all arguments, including the first */
     size_t argument_count;
     char **program;            /* the words behind --, and NULL, if the command takes a program */
-    ProtobufCMessage *request; /* of the command's RPC, with cluster, argument and flags; NULL: no RPC */
+    ProtobufCMessage *request; /* the request of the command's RPC, with cluster, argument and flags; NULL: no RPC */
     void *options;
 };
 
 struct command {
     const char *words;    /* "silo list" */
     const char *argument; /* "SILO-ID", for the help; "[SILO-ID]": may be left out; "": the command takes none */
-    bool takes_more;      /* than one argument */
-    bool takes_program;   /* behind --, with its arguments */
+    bool takes_more;      /* the command takes more than one argument */
+    bool takes_program;   /* the command takes a program and its arguments after -- */
     /* An empty argument or --cluster would mean the default, and the command would replace what that has. */
     bool refuses_empty_names;
     const char *summary; /* one line */
     const char *details; /* more lines, each ending in \n, for the command's own help */
     const struct flag *flags;
-    size_t options_size; /* of the struct that has the flags' options; starts zeroed */
+    size_t options_size; /* the size of the struct that has the flags' options; that struct starts zeroed */
     struct rpc rpc;
     const char *argument_field; /* what the argument sets in the request; NULL: nothing */
     int preset;                 /* for a `run` that several commands share */
@@ -118,7 +118,7 @@ extern const struct command command_capabilities, command_cluster_create, comman
     command_snapshot_show, command_status, command_store_inspect, command_store_reset, command_store_upgrade,
     command_token_new, command_watch;
 
-/* All of them, in the order of the help. Those of one group stand together, and so do those with the same first word.
+/* All commands, in the order of the help. Those of one group stand together, and so do those with the same first word.
  * Among these, a command that has no second word comes last. */
 extern const struct command *const commands[];
 extern const size_t command_count;
@@ -133,8 +133,8 @@ extern const struct flag command_list_flags[];
 /* Whether the command shows a list, and so has the flags of lists. */
 bool command_is_list(const struct command *command);
 
-/* What every write may carry: who does it and why, for the audit log, and what guards it. As rows of a table, and as a whole
- * table. */
+/* The flags that every write may have: who writes and why, for the audit log, and the conditions of the write. The
+ * macros are rows for a table of flags, and command_audit_flags is a whole table. */
 #define WHO_FLAGS                                                                                                      \
     {"--who", "NAME", "who makes this change; kept in the audit log", .field = "who"},                                 \
     {                                                                                                                  \

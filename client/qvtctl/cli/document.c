@@ -1,7 +1,7 @@
 /* Builds the tree from the events of libyaml. JSON takes the same way, because it is nearly a part of YAML.
  *
- * Reading stops at wrong syntax, at a key that is given twice, at an unknown tag, and at the limits below. An alias counts
- * as all the values and bytes that it stands for, so a small file cannot grow into a huge tree. */
+ * Reading stops at wrong syntax, at a key that is given twice, at an unknown tag, and at the limits below. An alias
+ * counts as all the values and bytes that it stands for, so a small file cannot grow into a huge tree. */
 #include "client/qvtctl/cli/document.h"
 
 #include <errno.h>
@@ -28,18 +28,18 @@ struct anchor {
     struct anchor *next;
     const char *name;
     struct document_node node;
-    struct extent extent; /* of the node and all in it */
+    struct extent extent; /* covers the node and its descendants */
 };
 
 struct parser {
     yaml_parser_t yaml;
-    yaml_event_t event; /* the one at hand */
+    yaml_event_t event; /* the current event */
     const char *text;
     struct arena *memory;
     struct document_error *error;
     struct anchor *anchors; /* newest first */
     size_t anchor_count;
-    struct extent extent; /* of all that was read */
+    struct extent extent; /* covers all that was read */
 };
 
 bool document_fail(struct document_error *error, size_t line, const char *format, ...)
@@ -58,7 +58,9 @@ static size_t line_at(const char *text, size_t offset)
 {
     size_t line = 1;
     for (size_t i = 0; i < offset; i++) {
-        line += text[i] == '\n';
+        if (text[i] == '\n') {
+            line++;
+        }
     }
     return line;
 }
@@ -68,6 +70,7 @@ static bool read_text(FILE *file, struct buf *text, struct document_error *error
 {
     struct text_source source;
     text_source_init(&source, file);
+
     for (int byte = 1; byte != EOF;) {
         byte = text_source_next(&source);
         if (byte == 0 || byte == TEXT_SOURCE_BROKEN) {
@@ -81,7 +84,11 @@ static bool read_text(FILE *file, struct buf *text, struct document_error *error
             command_end_without_memory();
         }
     }
-    return !ferror(file) || document_fail(error, 0, "%s", strerror(errno));
+
+    if (ferror(file)) {
+        return document_fail(error, 0, "%s", strerror(errno));
+    }
+    return true;
 }
 
 /* The number in an escape such as \ud83d; 0: the text does not begin with one. */
@@ -106,6 +113,7 @@ static void json_to_yaml(char *text)
             at += 12;
             continue;
         }
+
         for (int left = at[0] == '\\' && at[1] != '\0' ? 2 : 1; left > 0; left--, at++) {
             *out++ = *at == '\t' ? ' ' : *at;
         }
@@ -115,7 +123,7 @@ static void json_to_yaml(char *text)
 
 /* ---- events ---- */
 
-/* A usual cause of errors that this line has, where libyaml's words do not help. NULL: it has none. */
+/* Looks in the line for a usual cause of errors that libyaml explains badly. NULL: the line has none. */
 static const char *hint_for(const char *text, size_t number)
 {
     static const char *const hints[][2] = {
@@ -127,9 +135,13 @@ static const char *hint_for(const char *text, size_t number)
         {": *\n", "the value *, which must be in quotes"},
         {": !", "a value that begins with !, which must be in quotes"},
     };
+
     for (; number > 1 && *text != '\0'; text++) {
-        number -= *text == '\n';
+        if (*text == '\n') {
+            number--;
+        }
     }
+
     for (size_t i = 0; i < sizeof hints / sizeof hints[0]; i++) {
         const char *found = strstr(text, hints[i][0]);
         if (found != NULL && found < text + strcspn(text, "\n")) {
@@ -149,14 +161,19 @@ static bool fail_syntax(const struct parser *parser)
         return document_fail(parser->error, line_at(parser->text, yaml->problem_offset),
                              "%s; save the file as UTF-8 text", yaml->problem);
     }
+
     struct document_error *error = parser->error;
     (void)document_fail(error, yaml->problem_mark.line + 1, "%s", yaml->problem);
     if (yaml->context != NULL) {
         (void)utf8_append(error->message, sizeof error->message, " %s that begins in line %zu", yaml->context,
                           yaml->context_mark.line + 1);
     }
+
     /* libyaml may see an error only in the line after its cause. */
-    size_t line = error->line > 1 && hint_for(parser->text, error->line) == NULL ? error->line - 1 : error->line;
+    size_t line = error->line;
+    if (line > 1 && hint_for(parser->text, line) == NULL) {
+        line--;
+    }
     const char *hint = hint_for(parser->text, line);
     if (hint != NULL) {
         (void)utf8_append(error->message, sizeof error->message, "; line %zu has %s", line, hint);
@@ -167,14 +184,20 @@ static bool fail_syntax(const struct parser *parser)
 static bool next_event(struct parser *parser)
 {
     yaml_event_delete(&parser->event);
-    return yaml_parser_parse(&parser->yaml, &parser->event) != 0 || fail_syntax(parser);
+    if (yaml_parser_parse(&parser->yaml, &parser->event) == 0) {
+        return fail_syntax(parser);
+    }
+    return true;
 }
 
 /* NULL stays NULL. */
 static char *copy_text(struct parser *parser, const yaml_char_t *text)
 {
-    size_t size = text == NULL ? 0 : strlen((const char *)text) + 1;
-    return text == NULL ? NULL : memcpy(command_alloc(parser->memory, size), text, size);
+    if (text == NULL) {
+        return NULL;
+    }
+    size_t size = strlen((const char *)text) + 1;
+    return memcpy(command_alloc(parser->memory, size), text, size);
 }
 
 /* ---- nodes ---- */
@@ -187,11 +210,15 @@ static bool read_scalar(struct parser *parser, struct document_node *node)
     node->kind = DOCUMENT_TEXT;
     node->text = copy_text(parser, parser->event.data.scalar.value);
     parser->extent.text_bytes += parser->event.data.scalar.length;
+
     for (size_t i = 0; i < sizeof nulls / sizeof nulls[0]; i++) {
         node->is_null |= parser->event.data.scalar.plain_implicit && strcmp(node->text, nulls[i]) == 0;
     }
-    return strlen(node->text) == parser->event.data.scalar.length ||
-           document_fail(parser->error, node->line, "a text must not contain NUL");
+
+    if (strlen(node->text) != parser->event.data.scalar.length) {
+        return document_fail(parser->error, node->line, "a text must not contain NUL");
+    }
+    return true;
 }
 
 static bool read_alias(struct parser *parser, struct document_node *node)
@@ -207,6 +234,7 @@ static bool read_alias(struct parser *parser, struct document_node *node)
             return true;
         }
     }
+
     return document_fail(parser->error, line, "no value before this one has the anchor &%s", UTF8_SHORT_TEXT(name));
 }
 
@@ -217,6 +245,7 @@ static bool read_list(struct parser *parser, struct document_node *list, unsigne
         if (parser->event.type == YAML_SEQUENCE_END_EVENT) {
             return true;
         }
+
         *end = command_alloc(parser->memory, sizeof **end);
         if (!read_node(parser, *end, depth + 1)) {
             return false;
@@ -232,14 +261,18 @@ static bool add_member(struct parser *parser, struct document_node *map, const s
     struct document_node **end = &map->first;
     for (size_t count = 1; *end != NULL; end = &(*end)->next) {
         if (strcmp((*end)->key, member->key) == 0) {
-            return is_merged ||
-                   document_fail(parser->error, member->line, "the key '%s' is given twice, first in line %zu",
+            if (is_merged) {
+                return true;
+            }
+            return document_fail(parser->error, member->line, "the key '%s' is given twice, first in line %zu",
                                  UTF8_SHORT_TEXT(member->key), (*end)->line);
         }
+
         if (++count > KEYS_MAX) {
             return document_fail(parser->error, member->line, "a map has more than %d keys", KEYS_MAX);
         }
     }
+
     *end = command_alloc(parser->memory, sizeof **end);
     **end = *member;
     (*end)->next = NULL;
@@ -254,6 +287,7 @@ static bool merge(struct parser *parser, struct document_node *map, const struct
         if (source->kind != DOCUMENT_MAP) {
             return document_fail(parser->error, from->line, "<< needs a map, or a list of maps");
         }
+
         for (const struct document_node *member = source->first; member != NULL; member = member->next) {
             if (!add_member(parser, map, member, true)) {
                 return false;
@@ -269,9 +303,13 @@ static bool read_member(struct parser *parser, struct document_node *member, uns
     if (!read_node(parser, &key, depth) || !next_event(parser) || !read_node(parser, member, depth)) {
         return false;
     }
+
     member->key = key.text;
     member->line = key.line;
-    return key.kind == DOCUMENT_TEXT || document_fail(parser->error, key.line, "a key must be text");
+    if (key.kind != DOCUMENT_TEXT) {
+        return document_fail(parser->error, key.line, "a key must be text");
+    }
+    return true;
 }
 
 /* Merges last, because the map's own keys win. */
@@ -281,8 +319,12 @@ static bool read_map(struct parser *parser, struct document_node *map, unsigned 
     map->kind = DOCUMENT_MAP;
     while (next_event(parser)) {
         if (parser->event.type == YAML_MAPPING_END_EVENT) {
-            return merges.first == NULL || merge(parser, map, merges.first);
+            if (merges.first == NULL) {
+                return true;
+            }
+            return merge(parser, map, merges.first);
         }
+
         if (!read_member(parser, &member, depth + 1) ||
             !add_member(parser, strcmp(member.key, "<<") == 0 ? &merges : map, &member, false)) {
             return false;
@@ -298,25 +340,33 @@ static bool add_anchor(struct parser *parser, const char *name, const struct doc
     struct anchor *anchor = command_alloc(parser->memory, sizeof *anchor);
     *anchor = (struct anchor){parser->anchors, name, *node, extent};
     parser->anchors = anchor;
-    return ++parser->anchor_count <= ANCHORS_MAX ||
-           document_fail(parser->error, node->line, "the file has more than %d anchors", ANCHORS_MAX);
+
+    parser->anchor_count++;
+    if (parser->anchor_count > ANCHORS_MAX) {
+        return document_fail(parser->error, node->line, "the file has more than %d anchors", ANCHORS_MAX);
+    }
+    return true;
 }
 
-/* Refuses a tag, unless it only names one of YAML's own types. YAML takes each word that begins with ! for a tag. If the tag
- * were dropped, `!=1.2.0 <2.0.0` would mean `<2.0.0`. */
+/* Refuses a tag, unless it only names one of YAML's own types. YAML takes each word that begins with ! for a tag. If
+ * the tag were dropped, `!=1.2.0 <2.0.0` would mean `<2.0.0`. */
 static bool check_tag(struct parser *parser, const yaml_char_t *tag)
 {
     static const char *const harmless[] = {YAML_STR_TAG, YAML_INT_TAG, YAML_FLOAT_TAG,           YAML_BOOL_TAG,
                                            YAML_SEQ_TAG, YAML_MAP_TAG, "tag:yaml.org,2002:merge"};
+
     bool is_harmless = tag == NULL;
     for (size_t i = 0; !is_harmless && i < sizeof harmless / sizeof harmless[0]; i++) {
         is_harmless = strcmp((const char *)tag, harmless[i]) == 0;
     }
-    return is_harmless ||
-           document_fail(
-               parser->error, parser->event.start_mark.line + 1,
-               "'%s' is a tag of YAML, which qvtctl does not know; a value that begins with ! must be in quotes",
-               UTF8_SHORT_TEXT((const char *)tag));
+
+    if (is_harmless) {
+        return true;
+    }
+    return document_fail(
+        parser->error, parser->event.start_mark.line + 1,
+        "'%s' is a tag of YAML, which qvtctl does not know; a value that begins with ! must be in quotes",
+        UTF8_SHORT_TEXT((const char *)tag));
 }
 
 static bool check_extent(struct parser *parser, size_t line)
@@ -325,23 +375,27 @@ static bool check_extent(struct parser *parser, size_t line)
         return document_fail(parser->error, line, "the file has more than %d MiB of text, with that of its aliases",
                              FILE_MIB_MAX);
     }
-    return parser->extent.values <= VALUES_MAX ||
-           document_fail(parser->error, line, "the file has more than %d values, with those of its aliases",
-                         VALUES_MAX);
+    if (parser->extent.values > VALUES_MAX) {
+        return document_fail(parser->error, line, "the file has more than %d values, with those of its aliases",
+                             VALUES_MAX);
+    }
+    return true;
 }
 
-/* The event at hand is the node's first. Afterwards it is its last. */
+/* On entry, the current event is the node's first. On return, it is the node's last. */
 static bool read_node(struct parser *parser, struct document_node *node, unsigned depth)
 {
     const yaml_event_t *event = &parser->event;
     const struct extent before = parser->extent;
     const char *anchor = NULL;
     bool is_read;
+
     parser->extent.values++;
     *node = (struct document_node){.line = event->start_mark.line + 1};
     if (depth > DEPTH_MAX) {
         return document_fail(parser->error, node->line, "lists and maps are nested more than %d deep", DEPTH_MAX);
     }
+
     switch (event->type) {
     case YAML_ALIAS_EVENT: is_read = read_alias(parser, node); break;
     case YAML_SEQUENCE_START_EVENT:
@@ -357,7 +411,14 @@ static bool read_node(struct parser *parser, struct document_node *node, unsigne
         is_read = check_tag(parser, event->data.scalar.tag) && read_scalar(parser, node);
         break;
     }
-    return is_read && check_extent(parser, node->line) && (anchor == NULL || add_anchor(parser, anchor, node, before));
+
+    if (!is_read || !check_extent(parser, node->line)) {
+        return false;
+    }
+    if (anchor != NULL) {
+        return add_anchor(parser, anchor, node, before);
+    }
+    return true;
 }
 
 static bool read_documents(struct parser *parser, struct document_node **end)
@@ -366,6 +427,7 @@ static bool read_documents(struct parser *parser, struct document_node **end)
         if (parser->event.type == YAML_STREAM_END_EVENT) {
             return true;
         }
+
         if (parser->event.type == YAML_DOCUMENT_START_EVENT) {
             *end = command_alloc(parser->memory, sizeof **end);
             if (!next_event(parser) || !read_node(parser, *end, 0)) {
@@ -383,10 +445,12 @@ static bool parse_text(char *text, struct arena *memory, struct document_node *l
     if (text[strspn(text, " \t\n")] == '{') {
         json_to_yaml(text);
     }
+
     if (yaml_parser_initialize(&parser.yaml) == 0) {
         command_end_without_memory();
     }
     yaml_parser_set_input_string(&parser.yaml, (const unsigned char *)text, strlen(text));
+
     bool is_read = read_documents(&parser, &list->first);
     yaml_event_delete(&parser.event);
     yaml_parser_delete(&parser.yaml);

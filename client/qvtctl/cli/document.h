@@ -14,10 +14,10 @@ enum document_kind { DOCUMENT_TEXT, DOCUMENT_LIST, DOCUMENT_MAP };
 struct document_node {
     enum document_kind kind;
     size_t line;                 /* from 1; a member of a map has the line of its key */
-    const char *key;             /* of a member of a map; else NULL */
-    char *text;                  /* UTF-8; NULL: it is a list or a map */
+    const char *key;             /* NULL unless the node is a member of a map */
+    char *text;                  /* UTF-8; NULL: the node is a list or a map */
     bool is_null;                /* the text is empty, `~` or `null`, without quotes */
-    struct document_node *first; /* item or member; aliases share them */
+    struct document_node *first; /* the first item or member; aliases share their children */
     struct document_node *next;
 };
 

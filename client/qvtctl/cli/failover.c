@@ -1,14 +1,14 @@
 /* Asks the trackers of a session in turn, all within one timeout.
  *
- * The next tracker is asked when one fails, gives an old answer, or is silent for a second. The call to a silent tracker stays
- * open, because that tracker may only be slow. The first current answer or refusal cancels the other calls. If none comes, the
- * caller gets the most useful result.
+ * The next tracker is asked when one fails, gives an old answer, or is silent for a second. The call to a silent
+ * tracker stays open, because that tracker may only be slow. The first current answer or refusal cancels the other
+ * calls. If none comes, the caller gets the most useful result.
  *
- * A name or a load balancer may stand for several trackers. So when each endpoint has had its turn, the endpoints are asked
- * again on new connections, as far as the session's pace allows.
+ * A name or a load balancer may stand for several trackers. So when each endpoint has had its turn, the endpoints are
+ * asked again on new connections, as far as the session's pace allows.
  *
- * All trackers get the same request id, so a write acts once. Trackers do not remember the id of a write that changed nothing.
- * But a tracker that wakes later drops such a write too, because its call was cancelled. */
+ * All trackers get the same request id, so a write acts once. Trackers do not remember the id of a write that changed
+ * nothing. But a tracker that wakes later drops such a write too, because its call was cancelled. */
 #include "client/qvtctl/cli/failover.h"
 
 #include <inttypes.h>
@@ -31,16 +31,17 @@ enum {
     ATTEMPTS_MAX = 2 * SESSION_CHANNELS_MAX
 };
 
-/* The later in this list, the more useful. After SILENT and UNCERTAIN a write may be in force, so no other failure hides them. */
+/* The outcomes, least useful first. After SILENT and UNCERTAIN a write may be in force, so no other failure hides
+ * them. */
 enum outcome { UNREACHABLE, NO_TRACKER, UNABLE, SILENT, UNCERTAIN, OLD, CURRENT };
 
 /* The call to one tracker. */
 struct attempt {
     struct failover *failover;
     size_t channel;
-    qvt_rpc_client_call *call; /* NULL: it has ended */
-    size_t repeats;            /* how many attempts on this channel came before it */
-    int64_t asked_ms;          /* its silence counts from then */
+    qvt_rpc_client_call *call; /* NULL: the call has ended */
+    size_t repeats;            /* how many attempts on this channel came before this one */
+    int64_t asked_ms;          /* the tracker's silence counts from this time */
     bool has_awaited_lookup;
     ProtobufCMessage *answer;
     qvt_error error;
@@ -58,11 +59,11 @@ struct failover {
     uv_timer_t tick;
 
     size_t turn;     /* the channel that was asked last */
-    int64_t turn_ms; /* when */
+    int64_t turn_ms; /* when that channel was asked */
     struct attempt attempts[ATTEMPTS_MAX];
     struct attempt *latest[SESSION_CHANNELS_MAX]; /* by channel; NULL: it was not asked */
     size_t started, running;
-    const struct attempt *best; /* NULL: none has ended */
+    const struct attempt *best; /* NULL: no attempt has ended */
 };
 
 /* ---- the result of one tracker ---- */
@@ -107,6 +108,7 @@ static void judge_attempt(struct attempt *attempt)
         attempt->age_ms = error->status == QVT_OK ? age_of_answer_ms(attempt->answer) : age_of_refusal_ms(error);
         attempt->outcome = attempt->age_ms > 0 ? OLD : CURRENT;
     }
+
     if (best == NULL || attempt->outcome > best->outcome ||
         (attempt->outcome == best->outcome && attempt->age_ms < best->age_ms)) {
         attempt->failover->best = attempt;
@@ -124,7 +126,9 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice wire, void *data)
 static void keep_error(qvt_error *out, const qvt_error *error, struct arena *memory)
 {
     *out = *error;
-    out->reason = error->reason != NULL ? request_copy_text(memory, error->reason) : NULL;
+    if (error->reason != NULL) {
+        out->reason = request_copy_text(memory, error->reason);
+    }
     for (size_t i = 0; i < error->fact_count; i++) {
         out->facts[i].name = request_copy_text(memory, error->facts[i].name);
     }
@@ -151,11 +155,13 @@ static void on_end(qvt_rpc_client_call *call, const qvt_rpc_result *result, void
     const qvt_rpc_channel *channel = session->channels[attempt->channel];
     const bool is_late = result->error->status == QVT_DEADLINE_EXCEEDED;
     (void)call;
+
     attempt->call = NULL;
     failover->running--;
     qvt_rpc_runtime_stop(session->runtime);
 
-    /* One silent name server takes as long as the default timeout. So that timeout begins again after a slow look-up. */
+    /* One silent name server takes as long as the default timeout. So that timeout begins again after a slow
+     * look-up. */
     if (is_late && attempt->has_awaited_lookup && !session->settings->has_timeout) {
         attempt->has_awaited_lookup = false;
         start_timeout(failover);
@@ -316,7 +322,8 @@ static void cancel_open_calls(struct failover *failover)
         if (each->call == NULL) {
             continue;
         }
-        each->has_awaited_lookup = false; /* it must not begin again */
+
+        each->has_awaited_lookup = false; /* on_end must not send the request again */
         qvt_rpc_client_call_cancel(each->call);
         if (each == failover->latest[each->channel] && each->channel != failover->best->channel) {
             qvt_rpc_channel_try_next(failover->session->channels[each->channel]);
@@ -339,6 +346,7 @@ static const ProtobufCMessage *with_request_id(struct arena *memory, const Proto
     if (given == NULL || given[0] != '\0') {
         return request;
     }
+
     ProtobufCMessage *copy = memcpy(command_alloc(memory, size), request, size);
     snprintf(id, sizeof id, "qvtctl-%016" PRIx64, entropy_u64(entropy_system()));
     *(char **)request_field(memory, copy, "request_id").member = request_copy_text(memory, id);
@@ -373,7 +381,7 @@ qvt_status failover_call(struct session *session, const qvt_rpc_method *method, 
     session->current = best->channel;
     *answer = best->answer;
     *error = best->error;
-    if (sent != request && session_is_away(error->status)) {
+    if (sent != request && session_is_unreachable(error->status)) {
         qvt_error_fact(error, "request_id", "%s", (const char *)request_read_pointer(sent, "request_id"));
     }
     return error->status;

@@ -4,7 +4,8 @@
 
 #include "client/qvtctl/cli/session.h"
 
-/* As session_call, but it never waits for a tracker to come back. The channel whose answer it returns becomes session->current. */
+/* As session_call, but it never waits for a tracker to come back. The channel whose answer it returns becomes
+ * session->current. */
 QVT_MUST_CHECK qvt_status failover_call(struct session *session, const qvt_rpc_method *method,
                                         const ProtobufCMessage *request, const ProtobufCMessageDescriptor *type,
                                         ProtobufCMessage **answer, qvt_error *error);

@@ -15,6 +15,7 @@
 
 #include "base/amount.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/command.h"
 #include "client/qvtctl/cli/help.h"
@@ -32,10 +33,13 @@ static bool read_number(struct flag_parse *parse, const struct flag *flag, const
 {
     uint64_t max = flag->max != 0 ? flag->max : most;
     size_t len = strspn(text, digits);
+
     errno = 0;
     *out = strtoull(text, NULL, 10);
-    return (len > 0 && text[len] == '\0' && errno == 0 && *out <= max) ||
-           flags_fail(parse, "%s: '%s' is not a number from 0 to %" PRIu64, flag->name, UTF8_SHORT_TEXT(text), max);
+    if (len > 0 && text[len] == '\0' && errno == 0 && *out <= max) {
+        return true;
+    }
+    return flags_fail(parse, "%s: '%s' is not a number from 0 to %" PRIu64, flag->name, UTF8_SHORT_TEXT(text), max);
 }
 
 /* "12", "12.5" or ".5", without a sign or an exponent. A flag whose value is a PERCENT also takes "12%" and "12 %". */
@@ -45,9 +49,12 @@ static bool read_decimal(struct flag_parse *parse, const struct flag *flag, cons
     size_t fraction = text[whole] == '.' ? strspn(text + whole + 1, digits) : 0;
     const char *rest = text + whole + (fraction > 0 ? fraction + 1 : 0);
     bool is_percent = strcmp(flag->value, "PERCENT") == 0 && strcmp(rest + strspn(rest, " "), "%") == 0;
+
     *out = strtod(text, NULL);
-    return (rest > text && (*rest == '\0' || is_percent)) ||
-           flags_fail(parse, "%s: '%s' is not a number such as 12 or 12.5", flag->name, UTF8_SHORT_TEXT(text));
+    if (rest > text && (*rest == '\0' || is_percent)) {
+        return true;
+    }
+    return flags_fail(parse, "%s: '%s' is not a number such as 12 or 12.5", flag->name, UTF8_SHORT_TEXT(text));
 }
 
 static bool read_duration(struct flag_parse *parse, const struct flag *flag, const char *text,
@@ -57,6 +64,7 @@ static bool read_duration(struct flag_parse *parse, const struct flag *flag, con
     if (!amount_read_duration(text, &ms)) {
         return flags_fail(parse, "%s: '%s' is not " AMOUNT_DURATION, flag->name, UTF8_SHORT_TEXT(text));
     }
+
     /* A duration without a unit is in seconds, but people think of latencies in milliseconds. */
     if (strstr(flag->name, "latency") != NULL && ms > 0 && strspn(text, "0123456789.") == strlen(text)) {
         return flags_fail(parse, "%s: '%s' needs a unit, as in 50ms", flag->name, UTF8_SHORT_TEXT(text));
@@ -67,6 +75,7 @@ static bool read_duration(struct flag_parse *parse, const struct flag *flag, con
     if (ms > UINT32_MAX) {
         return flags_fail(parse, "%s: '%s' is longer than 49 days", flag->name, UTF8_SHORT_TEXT(text));
     }
+
     *out = request_new_duration(parse->memory, ms);
     return true;
 }
@@ -86,12 +95,13 @@ static bool read_enum(struct flag_parse *parse, const struct flag *flag, const P
         len += (size_t)snprintf(names + len, sizeof names - len, "%s%s", i > 1 ? ", " : "", name);
         QVT_ASSERT(len < sizeof names);
     }
+
     parse->says_values = true;
     return flags_fail(parse, "%s: '%s' is not one of %s", flag->name, UTF8_SHORT_TEXT(text), names);
 }
 
-/* Removes 'v' and leading zeros, because older trackers refuse them. Returns the text itself if nothing has to be removed,
- * or if it is not a version. */
+/* Removes 'v' and leading zeros, because older trackers refuse them. Returns the text itself if nothing has to be
+ * removed, or if it is not a version. */
 static char *plain_version(struct arena *memory, char *text)
 {
     struct semver version;
@@ -99,10 +109,12 @@ static char *plain_version(struct arena *memory, char *text)
     if (!semver_read(&version, qvt_slice_text(text))) {
         return text;
     }
+
     semver_texts(&texts, qvt_slice_text(text), qvt_slice_make(NULL, 0));
     if (qvt_slice_equal(texts.plain, qvt_slice_text(text))) {
         return text;
     }
+
     char *plain = command_alloc(memory, texts.plain.len + 1);
     memcpy(plain, texts.plain.data, texts.plain.len);
     plain[texts.plain.len] = '\0';
@@ -119,6 +131,7 @@ static bool read_entry(struct flag_parse *parse, const struct flag *flag, struct
     if (value.type == PROTOBUF_C_TYPE_MESSAGE) {
         value = request_field(parse->memory, entry, "value.version");
     }
+
     if (strchr(flag->value, '=') == NULL || (equals == NULL && strstr(flag->value, "[=") != NULL)) {
         equals = NULL;
     } else if (equals == NULL) {
@@ -127,6 +140,7 @@ static bool read_entry(struct flag_parse *parse, const struct flag *flag, struct
     } else {
         *equals++ = '\0';
     }
+
     char **key = request_field(parse->memory, entry, "key").member;
     *key = text;
     for (size_t i = 1; i <= field.index; i++) {
@@ -136,6 +150,7 @@ static bool read_entry(struct flag_parse *parse, const struct flag *flag, struct
             return flags_fail(parse, "%s: '%s' is given twice", flag->name, UTF8_SHORT_TEXT(text));
         }
     }
+
     *(char **)value.member = equals;
     if (field.descriptor == &quark__version__v1__silo_info__actor_type_versions_entry__descriptor && equals != NULL) {
         *(char **)value.member = plain_version(parse->memory, equals);
@@ -149,7 +164,10 @@ static bool read_entry(struct flag_parse *parse, const struct flag *flag, struct
 static bool read_switch(struct flag_parse *parse, const struct flag *flag, const char *text, protobuf_c_boolean *out)
 {
     *out = text == NULL || strcmp(text, "true") == 0;
-    return *out || strcmp(text, "false") == 0 || flags_fail(parse, "%s takes no value but true or false", flag->name);
+    if (*out || strcmp(text, "false") == 0) {
+        return true;
+    }
+    return flags_fail(parse, "%s takes no value but true or false", flag->name);
 }
 
 bool value_read(struct flag_parse *parse, const struct flag *flag, struct request_field field, char *text)
@@ -161,9 +179,12 @@ bool value_read(struct flag_parse *parse, const struct flag *flag, struct reques
         if (*text == '\0' && strcmp(flag->value, "ETAG") == 0) {
             return flags_fail(parse, "%s is empty; leave it out to write without a condition", flag->name);
         }
+
         /* A find stores nothing, so it need not keep how the version was typed. */
-        *(char **)field.member =
-            flag->field != NULL && strcmp(flag->field, "version") == 0 ? plain_version(parse->memory, text) : text;
+        if (flag->field != NULL && strcmp(flag->field, "version") == 0) {
+            text = plain_version(parse->memory, text);
+        }
+        *(char **)field.member = text;
         return true;
     case PROTOBUF_C_TYPE_BOOL: return read_switch(parse, flag, text, field.member);
     case PROTOBUF_C_TYPE_ENUM: return read_enum(parse, flag, field.descriptor, text, field.member);
@@ -176,9 +197,10 @@ bool value_read(struct flag_parse *parse, const struct flag *flag, struct reques
         return true;
     case PROTOBUF_C_TYPE_DOUBLE: return read_decimal(parse, flag, text, field.member);
     case PROTOBUF_C_TYPE_MESSAGE:
-        return field.descriptor == &google__protobuf__duration__descriptor
-                   ? read_duration(parse, flag, text, field.member)
-                   : read_entry(parse, flag, field, text);
+        if (field.descriptor == &google__protobuf__duration__descriptor) {
+            return read_duration(parse, flag, text, field.member);
+        }
+        return read_entry(parse, flag, field, text);
     default: QVT_ASSERT(false); return false;
     }
 }
@@ -209,13 +231,18 @@ bool flags_fail(struct flag_parse *parse, const char *format, ...)
     return false;
 }
 
-/* Cuts the text behind its first actor type. Returns the rest, or NULL at the end. The names of generic types have commas
- * too, but only in brackets. */
+/* Cuts the text behind its first actor type. Returns the rest, or NULL at the end. The names of generic types have
+ * commas too, but only in brackets. */
 static char *cut_type(char *text)
 {
     int depth = 0;
     for (; *text != '\0'; text++) {
-        depth += strchr("[(<", *text) != NULL ? 1 : strchr("])>", *text) != NULL ? -1 : 0;
+        if (strchr("[(<", *text) != NULL) {
+            depth++;
+        } else if (strchr("])>", *text) != NULL) {
+            depth--;
+        }
+
         if (*text == ',' && depth <= 0) {
             *text = '\0';
             return text + 1 + strspn(text + 1, " ");
@@ -226,7 +253,7 @@ static char *cut_type(char *text)
 
 struct flag_given {
     const struct flag *flag;
-    const char *text; /* its value; "": it takes none */
+    const char *text; /* the flag's value; "": the flag takes none */
     struct flag_given *next;
 };
 
@@ -240,36 +267,45 @@ bool flags_is_given(const struct flag_parse *parse, const char *name)
     return false;
 }
 
-/* False: it was given before with another value. An alias and a pasted command may well both name the same cluster. */
-static bool note_given(struct flag_parse *parse, const struct flag *flag, const char *text)
+/* False: the flag was given before with another value. An alias and a pasted command may well both name the same
+ * cluster. */
+static bool record_given(struct flag_parse *parse, const struct flag *flag, const char *text)
 {
     for (const struct flag_given *given = parse->given; given != NULL; given = given->next) {
         if (strcmp(given->flag->name, flag->name) == 0 && strcmp(given->text, text) != 0) {
             return flags_fail(parse, "%s is given twice", flag->name);
         }
     }
+
     struct flag_given *now = command_alloc(parse->memory, sizeof *now);
     *now = (struct flag_given){flag, text, parse->given};
     parse->given = now;
     return true;
 }
 
-static bool set(struct flag_parse *parse, const struct flag *flag, void *options, char *text)
+static bool set_flag(struct flag_parse *parse, const struct flag *flag, void *options, char *text)
 {
-    char *rest = flag->takes_types ? cut_type(text) : NULL;
-    if (rest != NULL) {
-        return set(parse, flag, options, text) && set(parse, flag, options, rest);
+    if (flag->takes_types) {
+        char *rest = cut_type(text);
+        if (rest != NULL) {
+            return set_flag(parse, flag, options, text) && set_flag(parse, flag, options, rest);
+        }
     }
+
     struct request_field field = {flag->type, &google__protobuf__duration__descriptor, (char *)options + flag->offset,
                                   0, false};
     if (flag->field != NULL) {
         field = request_field(parse->memory, parse->request, flag->field);
     }
-    if (!(field.is_repeated || note_given(parse, flag, text == NULL ? "" : text)) ||
-        !value_read(parse, flag, field, text)) {
+
+    if (!field.is_repeated && !record_given(parse, flag, text == NULL ? "" : text)) {
         return false;
     }
-    if (flag->field != NULL && flag->notes_zero && json_value_is_default(field.type, field.member)) {
+    if (!value_read(parse, flag, field, text)) {
+        return false;
+    }
+
+    if (flag->field != NULL && flag->records_zero && json_value_is_default(field.type, field.member)) {
         char path[64];
         snprintf(path, sizeof path, "%.*s.zero_keys.paths", (int)(strrchr(flag->field, '.') - flag->field),
                  flag->field);
@@ -278,7 +314,7 @@ static bool set(struct flag_parse *parse, const struct flag *flag, void *options
     return true;
 }
 
-static const struct flag *find(const struct flag_parse *parse, const char *name, size_t len, void **options)
+static const struct flag *find_flag(const struct flag_parse *parse, const char *name, size_t len, void **options)
 {
     for (size_t i = 0; i < FLAG_TABLES; i++) {
         const struct flag *flag = flags_find(parse->tables[i].flags, name, len);
@@ -290,36 +326,50 @@ static const struct flag *find(const struct flag_parse *parse, const char *name,
     return NULL;
 }
 
-/* Takes a flag with its value, which may be the next argument. Returns how many arguments it took; 0: failed. */
-static int take(struct flag_parse *parse, int left, char **argv)
+/* Parses a flag with its value, which may be the next argument. Returns how many arguments it used; 0: failed. */
+static int parse_flag(struct flag_parse *parse, int left, char **argv)
 {
     char *word = argv[0];
     size_t len = word[1] == '-' ? strcspn(word, "=") : 2;
-    char *attached = word[len] == '\0' ? NULL : word + len + (word[len] == '=' ? 1 : 0); /* --output=x, -o=x, -ox */
+    char *attached = NULL; /* --output=x, -o=x, -ox */
+    if (word[len] == '=') {
+        attached = word + len + 1;
+    } else if (word[len] != '\0') {
+        attached = word + len;
+    }
+
     void *options = NULL;
-    const struct flag *flag = find(parse, word, len, &options);
+    const struct flag *flag = find_flag(parse, word, len, &options);
     if (flag == NULL) {
-        /* Its value is not repeated: it may be a password. */
+        /* The error leaves out the flag's value, which may be a password. */
         len = strcspn(word, "=");
         const struct flag *nearest = nearest_flag(parse, word, len);
-        return nearest != NULL ? flags_fail(parse, "unknown flag '%s'; did you mean %s?",
-                                            UTF8_SHORT(qvt_slice_make(word, len)), nearest->name)
-                               : flags_fail(parse, "unknown flag '%s'", UTF8_SHORT(qvt_slice_make(word, len)));
+        if (nearest != NULL) {
+            return flags_fail(parse, "unknown flag '%s'; did you mean %s?", UTF8_SHORT(qvt_slice_make(word, len)),
+                              nearest->name);
+        }
+        return flags_fail(parse, "unknown flag '%s'", UTF8_SHORT(qvt_slice_make(word, len)));
     }
+
     if (flag->value == NULL && attached != NULL && flag->field == NULL) {
         return flags_fail(parse, "%s takes no value", flag->name);
     }
     if (flag->value != NULL && attached == NULL && left < 2) {
         return flags_fail(parse, "%s needs a value: %s", flag->name, flag->value);
     }
+
     int taken = flag->value == NULL || attached != NULL ? 1 : 2;
-    return set(parse, flag, options, taken == 2 ? argv[1] : attached) ? taken : 0;
+    if (!set_flag(parse, flag, options, taken == 2 ? argv[1] : attached)) {
+        return 0;
+    }
+    return taken;
 }
 
 bool flags_parse(struct flag_parse *parse, int argc, char **argv)
 {
     bool only_arguments = false;
     int taken = 1;
+
     for (int i = 0; i < argc && taken > 0; i += taken) {
         char *word = argv[i];
         taken = 1;
@@ -333,14 +383,14 @@ bool flags_parse(struct flag_parse *parse, int argc, char **argv)
         } else if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {
             parse->wants_help = true;
         } else {
-            taken = take(parse, argc - i, &argv[i]);
+            taken = parse_flag(parse, argc - i, &argv[i]);
         }
     }
     return taken > 0;
 }
 
-/* "-o, --output table|json"; returns how long it is. */
-static int describe(const struct flag *flag, char *out, size_t cap)
+/* Writes a text such as "-o, --output table|json", and returns its length. */
+static int describe_flag(const struct flag *flag, char *out, size_t cap)
 {
     return snprintf(out, cap, "%s%s%s%s%s", flag->short_name != NULL ? flag->short_name : "",
                     flag->short_name != NULL ? ", " : "", flag->name, flag->value != NULL ? " " : "",
@@ -352,11 +402,12 @@ void flags_help(const struct flag *flags, FILE *out)
     char text[128];
     int widest = 0;
     for (const struct flag *flag = flags; flag->name != NULL; flag++) {
-        int width = describe(flag, text, sizeof text);
-        widest = width > widest ? width : widest;
+        int width = describe_flag(flag, text, sizeof text);
+        widest = max_int(widest, width);
     }
+
     for (const struct flag *flag = flags; flag->name != NULL; flag++) {
-        describe(flag, text, sizeof text);
+        describe_flag(flag, text, sizeof text);
         fprintf(out, "  %-*s  %s\n", widest, text, flag->help);
     }
 }

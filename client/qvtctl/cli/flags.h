@@ -20,13 +20,13 @@ struct flag {
     const char *value;      /* "PORT", for the help; NULL: a switch */
     const char *help;       /* one line */
     const char *field;      /* "silo.port"; NULL: an option */
-    ProtobufCType type;     /* of the option: STRING, BOOL, UINT32, or MESSAGE for a pointer to a Duration */
-    size_t offset;          /* of the option in its struct */
-    uint64_t max;           /* of a number; 0: what its type can hold */
+    ProtobufCType type;     /* the option's type: STRING, BOOL, UINT32, or MESSAGE for a pointer to a Duration */
+    size_t offset;          /* the option's offset in its struct */
+    uint64_t max;           /* the largest number allowed; 0: what the type can hold */
     const char *short_name; /* "-o"; NULL: none */
     bool takes_types;       /* several actor types with commas between, as if the flag were repeated */
     bool takes_no_time;     /* a Duration may be 0; other flags refuse 0 */
-    bool notes_zero;        /* the value false or 0 adds the field to the `zero_keys` beside it */
+    bool records_zero;      /* the value false or 0 adds the field to the `zero_keys` beside it */
 };
 
 #define OPTION(kind, options, member) .type = PROTOBUF_C_TYPE_##kind, .offset = offsetof(options, member)
@@ -42,13 +42,14 @@ struct flag_parse {
     struct arena *memory;
     ProtobufCMessage *request;             /* NULL: no flag sets a field */
     struct flag_table tables[FLAG_TABLES]; /* searched in order */
-    char **arguments;                      /* what is no flag, in order; room for argc of them; the caller's */
+    /* the words that are not flags, in order; the caller provides room for argc of them */
+    char **arguments;
     size_t argument_count;
     bool takes_program;       /* the words behind -- are no arguments */
     char **program;           /* these words, in argv; NULL: there was no -- */
-    struct flag_given *given; /* those so far that may be given once */
-    bool wants_help;          /* --help or -h was among them */
-    char error[512];          /* why it failed, one line */
+    struct flag_given *given; /* the flags seen so far, except those that may be repeated */
+    bool wants_help;          /* --help or -h was given */
+    char error[512];          /* why parsing failed, in one line */
     bool says_values;         /* the error lists what is allowed, so that nobody needs the help */
 };
 
@@ -61,7 +62,7 @@ bool flags_is_given(const struct flag_parse *parse, const char *name);
 /* Sets the error; returns false. */
 bool flags_fail(struct flag_parse *parse, const char *format, ...) QVT_PRINTF(2, 3);
 
-/* Writes one aligned line a flag. */
+/* Writes one aligned line for each flag. */
 void flags_help(const struct flag *flags, FILE *out);
 
 /* The flag with that name or short name; NULL: none. */
@@ -70,8 +71,8 @@ const struct flag *flags_find(const struct flag *flags, const char *name, size_t
 /* ---- values as people type them ---- */
 
 /* Reads the text into the field, as its type demands. An enum's value is a name in any case. A Duration is read by
- * amount_read_duration, and fits into 32 bits of milliseconds. A map's entry is KEY=VALUE. text is NULL for a switch, and the field may point
- * into it afterwards. False: parse->error says what is allowed. */
+ * amount_read_duration, and fits into 32 bits of milliseconds. A map's entry is KEY=VALUE. text is NULL for a switch,
+ * and the field may point into it afterwards. False: parse->error says what is allowed. */
 bool value_read(struct flag_parse *parse, const struct flag *flag, struct request_field field, char *text);
 
 #endif

@@ -1,8 +1,8 @@
 /* Prints the help of qvtctl from the tables of commands and flags, and suggests a command or flag for a word that
  * qvtctl does not know.
  *
- * A suggestion comes from the habits of those who use kubectl or Argo Rollouts, or else from the edit distance. Nothing is suggested if
- * more than a third of the letters are wrong. */
+ * A suggestion comes from the habits of those who use kubectl or Argo Rollouts, or else from the edit distance. Nothing
+ * is suggested if more than a third of the letters are wrong. */
 #include "client/qvtctl/cli/help.h"
 
 #include <stdio.h>
@@ -36,11 +36,13 @@ void help_all(void)
         &command_release,   &command_rollout_approve, &command_rollout_rollback, &command_apply,
         &command_silo_list, &command_silo_drain,
     };
+
     puts("usage: " PROGRAM " COMMAND [ARGUMENT...] [FLAG...]\n       " PROGRAM
          " --version\n\nCommands of a usual day (" PROGRAM " COMMAND --help tells more):");
     for (size_t i = 0; i < sizeof usual / sizeof usual[0]; i++) {
         print_command(usual[i]);
     }
+
     for (size_t i = 0; i < command_count; i++) {
         const char *subject = command_group_begun_by(commands[i]);
         if (subject != NULL) {
@@ -48,6 +50,7 @@ void help_all(void)
         }
         print_command(commands[i]);
     }
+
     print_tail();
 }
 
@@ -78,6 +81,7 @@ void help_one(const struct command *command)
 {
     printf("usage: " PROGRAM " %s%s%s [FLAG...]%s\n\n%s\n%s", command->words, command->argument[0] != '\0' ? " " : "",
            command->argument, command->takes_program ? " -- PROGRAM [ARG...]" : "", command->summary, command->details);
+
     if (command->flags != NULL) {
         puts("\nFlags:");
         flags_help(command->flags, stdout);
@@ -102,6 +106,7 @@ static size_t distance(const char *a, const char *b)
     for (size_t j = 0; j <= b_len; j++) {
         before[j] = last[j] = j;
     }
+
     for (size_t i = 1; i <= a_len; i++) {
         now[0] = i;
         for (size_t j = 1; j <= b_len; j++) {
@@ -110,6 +115,7 @@ static size_t distance(const char *a, const char *b)
                 now[j] = min_size(now[j], before[j - 2] + 1);
             }
         }
+
         size_t *free_row = before;
         before = last;
         last = now;
@@ -131,6 +137,7 @@ static const char *translate(const char *word)
     static const char *const pairs[][2] = {{"abort", "rollback"}, {"promote", "approve"}, {"retry", "start"},
                                            {"describe", "get"},   {"ls", "list"},         {"policies", "policy"},
                                            {"rm", "delete"},      {"undo", "rollback"}};
+
     for (size_t i = 0; word != NULL && i < sizeof pairs / sizeof pairs[0]; i++) {
         if (strcmp(word, pairs[i][0]) == 0) {
             return pairs[i][1];
@@ -188,6 +195,7 @@ static const struct command *nearest_by_letters(const char *first, const char *s
         } else {
             letters = misses(first, word[0]);
         }
+
         if (letters < least) {
             least = letters;
             nearest = commands[i];
@@ -199,20 +207,29 @@ static const struct command *nearest_by_letters(const char *first, const char *s
 const struct command *nearest_command(const char *first, const char *second)
 {
     const struct command *meant = habit(first, second);
-    meant = meant != NULL ? meant : nearest_by_letters(translate(first), translate(second));
+    if (meant == NULL) {
+        meant = nearest_by_letters(translate(first), translate(second));
+    }
     if (meant != NULL || named(first, "list") != NULL) {
         return meant;
     }
+
     /* The user may have left out the first word: `cordon ID`, `abort SERVICE`. */
-    return named("silo", first) != NULL ? named("silo", first) : named("rollout", translate(first));
+    meant = named("silo", first);
+    if (meant != NULL) {
+        return meant;
+    }
+    return named("rollout", translate(first));
 }
 
 bool help_is_nearer(const char *typed, const char *word, size_t *least)
 {
     size_t letters = misses(typed, word);
-    bool is_nearer = letters < min_size(*least, WORD_MAX);
-    *least = is_nearer ? letters : *least;
-    return is_nearer;
+    if (letters >= min_size(*least, WORD_MAX)) {
+        return false;
+    }
+    *least = letters;
+    return true;
 }
 
 static void choose_flag(const struct flag *flags, const char *name, size_t *least, const struct flag **nearest)
@@ -229,12 +246,14 @@ const struct flag *nearest_flag(const struct flag_parse *parse, const char *name
     const struct flag *nearest = NULL;
     size_t least = WORD_MAX;
     char typed[WORD_MAX + 1];
+
     if ((len == 2 && name[1] == 'n') || (len == 11 && strncmp(name, "--namespace", len) == 0)) {
         return flags_find(command_shared_flags, "--cluster", strlen("--cluster"));
     }
     if (len <= 3 || name[1] != '-') {
         return NULL;
     }
+
     snprintf(typed, sizeof typed, "%.*s", (int)min_size(len - 2, WORD_MAX), name + 2);
     for (size_t i = 0; i < FLAG_TABLES; i++) {
         choose_flag(parse->tables[i].flags, typed, &least, &nearest);

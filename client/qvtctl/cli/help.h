@@ -13,18 +13,19 @@ void help_one(const struct command *command);
 /* Whether the command has this first word, and another one behind it. */
 bool help_is_in_group(const struct command *command, const char *word);
 
-/* The commands that begin with this word, such as "silo". False, and nothing is printed: no command needs another word behind
- * this one. */
+/* Prints the commands that begin with this word, such as "silo". If no command has a second word after this one, prints
+ * nothing and returns false. */
 bool help_group(const char *word);
 
-/* The command whose words are nearest to the first two that were typed, in either order. second: NULL: none was typed.
- * NULL: none is near. */
+/* The command whose words are nearest to the first two that were typed, in either order. `second` is NULL if only one
+ * word was typed. Returns NULL if no command is near. */
 const struct command *nearest_command(const char *first, const char *second);
 
 /* The nearest of the flags that the parse knows; NULL: none is near. */
 const struct flag *nearest_flag(const struct flag_parse *parse, const char *name, size_t len);
 
-/* Whether the word is near to what was typed, and nearer than *least says. If so, it lowers *least. Start with SIZE_MAX. */
+/* Whether the word is near to what was typed, and nearer than *least says. If so, it lowers *least. Start with
+ * SIZE_MAX. */
 bool help_is_nearer(const char *typed, const char *word, size_t *least);
 
 #endif

@@ -29,6 +29,7 @@ enum exit_code library_options(qvt_client_options *out, const struct invocation 
 {
     const struct settings *settings = invocation->settings;
     qvt_error error;
+
     *out = (qvt_client_options)QVT_CLIENT_OPTIONS_INIT;
     read_endpoints(out, invocation->memory, settings->endpoints);
     if (out->endpoint_count == 0) {
@@ -38,10 +39,12 @@ enum exit_code library_options(qvt_client_options *out, const struct invocation 
         (void)report_error(&error);
         return EXIT_USAGE;
     }
+
     out->cluster = settings->cluster;
     out->default_timeout_ms = command_milliseconds(settings->timeout, 0);
     out->token_file = settings->token_file != NULL ? settings->token_file : settings->environment->token_file;
     out->token = out->token_file == NULL ? settings->environment->token : NULL;
+
     out->tls = settings->tls;
     out->tls_authority_file = settings->tls_ca;
     out->tls_certificate_file = settings->tls_cert;

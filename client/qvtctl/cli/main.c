@@ -27,19 +27,22 @@ static void warn_of_unknown(void)
     qvt_slice name;
     for (size_t cursor = 0; environment_next_misspelt(&cursor, &name);) {
         if (!environment_is_variable(name)) {
-            (void)report(EXIT_DONE, "warning: unknown variable %s is ignored", UTF8_SHORT(name));
+            report_notice("warning: unknown variable %s is ignored", UTF8_SHORT(name));
         }
     }
 }
 
-/* Reads them into the settings, which borrow from `environment`. Prints a warning for each unknown variable whose name resembles
- * one of qvtctl's. INVALID_ARGUMENT. */
+/* Reads the environment variables into the settings, which borrow from `environment`. Prints a warning for each unknown
+ * variable whose name resembles one of qvtctl's. Fails with INVALID_ARGUMENT. */
 static qvt_status variables_read(struct environment *environment, struct settings *settings, qvt_error *error)
 {
     warn_of_unknown();
     QVT_TRY(environment_read(environment, error));
+
     settings->environment = environment;
-    settings->endpoints = environment->endpoints != NULL ? environment->endpoints : settings->endpoints;
+    if (environment->endpoints != NULL) {
+        settings->endpoints = environment->endpoints;
+    }
     settings->tls = environment->tls;
     settings->tls_ca = environment->tls_ca;
     settings->tls_cert = environment->tls_cert;
@@ -50,7 +53,7 @@ static qvt_status variables_read(struct environment *environment, struct setting
 
 /* ---- the command line ---- */
 
-/* The command that the first words name; *taken: how many they are. NULL: none. */
+/* Returns the command that the first words name, or NULL. *taken is the number of these words. */
 static const struct command *find_command(char *const *words, size_t count, size_t *taken)
 {
     for (size_t i = 0; i < command_count; i++) {
@@ -66,8 +69,8 @@ static const struct command *find_command(char *const *words, size_t count, size
     return NULL;
 }
 
-/* What is wrong with words that name no command. A first word such as "silo" needs another one after it. second: NULL: nothing
- * else was typed */
+/* Says what is wrong with words that name no command. A first word such as "silo" needs another one after it. `second`
+ * is NULL if nothing else was typed. */
 static void describe_unknown(const char *first, const char *second, char out[512])
 {
     /* `promote` of Argo Rollouts does the work of three commands. */
@@ -80,6 +83,7 @@ static void describe_unknown(const char *first, const char *second, char out[512
                  nearest == &command_rollout_approve ? other_ways : "");
         return;
     }
+
     int len = snprintf(out, 512, "'%s' must be followed by one of:", UTF8_SHORT_TEXT(first)), none = len;
     for (size_t i = 0; i < command_count; i++) {
         if (help_is_in_group(commands[i], first) && len < 400) {
@@ -98,6 +102,7 @@ static bool read_output(struct settings *settings, struct table_view *view)
     bool is_yaml = strcmp(output, "yaml") == 0;
     settings->json = is_yaml || strcmp(output, "json") == 0;
     *view = (struct table_view){strcmp(output, "wide") == 0, strcmp(output, "name") == 0, settings->sort_by};
+
     if (is_yaml) {
         json_output_as_yaml();
     }
@@ -108,15 +113,22 @@ static bool read_output(struct settings *settings, struct table_view *view)
 static const char *find_conflict(const struct command *command, const struct settings *settings,
                                  const struct table_view *view)
 {
-    return view->has_names_only && !command_is_list(command) ? "--output name is for lists"
-           : settings->sort_by != NULL && settings->json     ? "--sort-by sorts tables, not JSON or YAML"
-           : settings->watch && command == &command_find
-               ? "find has no --watch: each find counts as a caller's, and the silos would seem to be needed"
-           : settings->watch && settings->fail_empty ? "--watch does not end by itself, so --fail-empty cannot be met"
-                                                     : NULL;
+    if (view->has_names_only && !command_is_list(command)) {
+        return "--output name is for lists";
+    }
+    if (settings->sort_by != NULL && settings->json) {
+        return "--sort-by sorts tables, not JSON or YAML";
+    }
+    if (settings->watch && command == &command_find) {
+        return "find has no --watch: each find counts as a caller's, and the silos would seem to be needed";
+    }
+    if (settings->watch && settings->fail_empty) {
+        return "--watch does not end by itself, so --fail-empty cannot be met";
+    }
+    return NULL;
 }
 
-/* Parses everything, and fills the invocation. NULL: it can run. */
+/* Parses the command line, and fills the invocation. Returns what is wrong, or NULL if the command can run. */
 static const char *find_fault(struct invocation *invocation, struct flag_parse *parse, int argc, char **argv)
 {
     const struct command *command = invocation->command;
@@ -131,15 +143,18 @@ static const char *find_fault(struct invocation *invocation, struct flag_parse *
     if (parse->wants_help) {
         return NULL;
     }
+
     invocation->argument = parse->argument_count > taken ? parse->arguments[taken] : NULL;
     if (invocation->argument == NULL && command->argument[0] != '\0' && command->argument[0] != '[') {
         (void)flags_fail(parse, "an argument is missing: %s", command->argument);
         return parse->error;
     }
+
     invocation->program = parse->program;
     if (command->takes_program && (parse->program == NULL || parse->program[0] == NULL)) {
         return "write -- and then the program, behind all flags";
     }
+
     invocation->arguments = parse->arguments + taken;
     invocation->argument_count = parse->argument_count - taken;
     if (!command->takes_more && invocation->argument_count > (command->argument[0] != '\0' ? 1 : 0)) {
@@ -157,10 +172,12 @@ static const char *find_lost_name(const struct invocation *invocation, const str
     if (flags_is_given(parse, "--cluster") && invocation->settings->cluster[0] == '\0') {
         return "--cluster is empty; name a cluster, or leave the flag out";
     }
+
     bool is_optional = invocation->command->argument[0] == '[';
-    return is_optional && invocation->argument != NULL && invocation->argument[0] == '\0'
-               ? "the argument is empty; leave it out for the cluster's default"
-               : NULL;
+    if (is_optional && invocation->argument != NULL && invocation->argument[0] == '\0') {
+        return "the argument is empty; leave it out for the cluster's default";
+    }
+    return NULL;
 }
 
 /* The flag comes first, and then the variable. But a command whose argument is a cluster works only on that one. */
@@ -178,7 +195,7 @@ static void warn_of_odd_ends(const struct invocation *invocation)
     qvt_error error;
     for (size_t i = 0; i < invocation->argument_count; i++) {
         if (validate_bare(qvt_slice_text(invocation->arguments[i]), "", &error) != QVT_OK) {
-            (void)report(EXIT_DONE, "warning: %s", error.message);
+            report_notice("warning: %s", error.message);
         }
     }
 }
@@ -196,9 +213,12 @@ static enum exit_code run_command(const struct command *command, struct settings
         .command = command,
         .settings = settings,
         .memory = memory,
-        .request = type != NULL ? request_new_message(memory, type) : NULL,
         .options = command_alloc(memory, command->options_size),
     };
+    if (type != NULL) {
+        invocation.request = request_new_message(memory, type);
+    }
+
     struct flag_parse parse = {
         .memory = memory,
         .request = invocation.request,
@@ -209,33 +229,46 @@ static enum exit_code run_command(const struct command *command, struct settings
         .takes_program = command->takes_program,
     };
     struct table_view view;
+
     const char *fault = find_fault(&invocation, &parse, argc, argv);
     if (fault != NULL) {
-        return parse.says_values ? report(EXIT_USAGE, "%s", fault) : usage_error(command->words, fault);
+        if (parse.says_values) {
+            return report(EXIT_USAGE, "%s", fault);
+        }
+        return usage_error(command->words, fault);
     }
     if (parse.wants_help) {
         help_one(command);
         return EXIT_DONE;
     }
+
     if (!read_output(settings, &view)) {
         return usage_error(command->words, "--output is table, wide, name, json or yaml");
     }
     fault = find_conflict(command, settings, &view);
-    fault = fault != NULL ? fault : find_lost_name(&invocation, &parse);
+    if (fault == NULL) {
+        fault = find_lost_name(&invocation, &parse);
+    }
     if (fault != NULL) {
         return usage_error(command->words, fault);
     }
+
     (void)table_set_view(view);
     choose_cluster(command, &parse, settings);
     settings->has_timeout = flags_is_given(&parse, "--timeout");
     warn_of_odd_ends(&invocation);
+
     if (type != NULL && protobuf_c_message_descriptor_get_field_by_name(type, "cluster") != NULL) {
         *(char **)request_field(memory, invocation.request, "cluster").member = settings->cluster;
     }
     if (command->argument_field != NULL && invocation.argument != NULL) {
         *(char **)request_field(memory, invocation.request, command->argument_field).member = invocation.argument;
     }
-    return command->run != NULL ? command->run(&invocation) : ask(settings, &command->rpc, invocation.request);
+
+    if (command->run != NULL) {
+        return command->run(&invocation);
+    }
+    return ask(settings, &command->rpc, invocation.request);
 }
 
 enum { WORDS_MAX = 3 }; /* help silo list */
@@ -257,17 +290,24 @@ static size_t collect_words(char *words[WORDS_MAX], bool *wants_help, int argc, 
     return count;
 }
 
+static bool wants_version(char *const words[2], int argc, char **argv)
+{
+    if (words[0] == NULL) {
+        return argc == 1 && strcmp(argv[0], "--version") == 0;
+    }
+    return words[1] == NULL && strcmp(words[0], "version") == 0;
+}
+
 /* Handles a command line without a command: prints the help or the version, or reports wrong usage. words: what
  * stands where the command should be, padded with NULL. */
 static enum exit_code run_without_command(char *const words[2], int argc, char **argv)
 {
     char text[512];
-    bool wants_version = words[0] == NULL ? argc == 1 && strcmp(argv[0], "--version") == 0
-                                          : words[1] == NULL && strcmp(words[0], "version") == 0;
-    if (wants_version) {
+    if (wants_version(words, argc, argv)) {
         puts(PROGRAM " " QVT_VERSION);
         return EXIT_DONE;
     }
+
     if (words[0] == NULL && argc > 0) {
         return usage_error("", "a command is missing");
     }
@@ -278,6 +318,7 @@ static enum exit_code run_without_command(char *const words[2], int argc, char *
     if (words[1] == NULL && help_group(words[0])) {
         return EXIT_DONE;
     }
+
     describe_unknown(words[0], words[1], text);
     return usage_error("", text);
 }
@@ -309,11 +350,13 @@ static enum exit_code run(struct arena *memory, int argc, char **argv)
         .output = default_output,
         .timeout = &timeout,
     };
+
     char *words[WORDS_MAX] = {NULL};
     bool wants_help = false;
     size_t taken, count = collect_words(words, &wants_help, argc, argv);
     const struct command *command = find_command(words, count, &taken);
     timeout.seconds = 5;
+
     if (command != NULL) {
         struct environment environment;
         qvt_error error;
@@ -324,10 +367,14 @@ static enum exit_code run(struct arena *memory, int argc, char **argv)
         environment_free(&environment);
         return code;
     }
+
     if (count > 0 && strcmp(words[0], "help") == 0) {
         return help(words + 1, count - 1);
     }
-    return wants_help ? help(words, count) : run_without_command(words, argc, argv);
+    if (wants_help) {
+        return help(words, count);
+    }
+    return run_without_command(words, argc, argv);
 }
 
 int main(int argc, char **argv)

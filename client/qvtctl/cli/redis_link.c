@@ -14,7 +14,7 @@
 struct redis_link {
     redisContext *context;
     struct tls_session *tls; /* NULL: cleartext */
-    const char *fault;       /* why it failed; NULL: hiredis says it */
+    const char *fault;       /* why the link failed; NULL: hiredis has the reason */
     struct buf out;          /* TLS: what is to be sent */
     char in[TLS_RECORD_BYTES];
     char plain[TLS_RECORD_BYTES];
@@ -46,8 +46,11 @@ static bool send_out(struct redis_link *link)
         if (count < 0 && errno != EINTR) {
             return fail_errno(link);
         }
-        sent += count > 0 ? (size_t)count : 0;
+        if (count > 0) {
+            sent += (size_t)count;
+        }
     }
+
     buf_clear(&link->out);
     return true;
 }
@@ -58,9 +61,13 @@ static bool receive(struct redis_link *link, qvt_slice *out)
     do {
         count = read(link->context->fd, link->in, sizeof link->in);
     } while (count < 0 && errno == EINTR);
-    if (count <= 0) {
-        return count < 0 ? fail_errno(link) : fail(link, "Server closed the connection");
+    if (count < 0) {
+        return fail_errno(link);
     }
+    if (count == 0) {
+        return fail(link, "Server closed the connection");
+    }
+
     *out = qvt_slice_make(link->in, (size_t)count);
     return true;
 }
@@ -82,6 +89,7 @@ static bool shake_hands(struct redis_link *link)
         if (!send_out(link)) {
             return false;
         }
+
         if (link->tls->open) {
             return true;
         }
@@ -105,12 +113,14 @@ qvt_status redis_link_new(struct redis_link **out, const char *host, int port, s
         redis_link_free(link);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     if (link->context->err != 0 || redisSetTimeout(link->context, timeout) != REDIS_OK ||
         (tls != NULL && !shake_hands(link))) {
         qvt_status status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "%s", redis_link_fault(link));
         redis_link_free(link);
         return status;
     }
+
     *out = link;
     return QVT_OK;
 }
@@ -136,6 +146,7 @@ static bool read_more(struct redis_link *link)
     if (!receive(link, &bytes)) {
         return false;
     }
+
     while (len > 0) {
         if (tls_session_read(link->tls, &bytes, link->plain, sizeof link->plain, &len, &link->out) != QVT_OK) {
             return fail_session(link);
@@ -154,16 +165,18 @@ static redisReply *ask_sealed(struct redis_link *link, const char *command, size
         (void)fail_session(link);
         return NULL;
     }
-    bool well = send_out(link);
-    if (!well && errno != EAGAIN) {
+
+    bool is_ok = send_out(link);
+    if (!is_ok && errno != EAGAIN) {
         /* A server that does not accept our certificate closes the connection. Its reason was sent before that. */
         (void)read_more(link);
     }
-    while (well && reply == NULL) {
+
+    while (is_ok && reply == NULL) {
         if (redisReaderGetReply(link->context->reader, &reply) != REDIS_OK) {
-            well = fail(link, link->context->reader->errstr);
+            is_ok = fail(link, link->context->reader->errstr);
         } else if (reply == NULL) {
-            well = read_more(link);
+            is_ok = read_more(link);
         }
     }
     return reply;
@@ -173,6 +186,7 @@ redisReply *redis_link_ask(struct redis_link *link, const char *format, ...)
 {
     va_list arguments;
     redisReply *reply = NULL;
+
     va_start(arguments, format);
     if (link->tls == NULL) {
         reply = redisvCommand(link->context, format, arguments);

@@ -29,7 +29,10 @@ void *request_append(struct arena *memory, void **items, size_t *count, size_t s
     /* There is room for the next power of two. */
     if ((*count & (*count - 1)) == 0) {
         void *grown = command_alloc(memory, (*count + 1) * 2 * size);
-        *items = *count == 0 ? grown : memcpy(grown, *items, *count * size);
+        if (*count > 0) {
+            memcpy(grown, *items, *count * size);
+        }
+        *items = grown;
     }
     return (char *)*items + (*count)++ * size;
 }
@@ -41,6 +44,7 @@ struct request_field request_field(struct arena *memory, ProtobufCMessage *messa
     snprintf(name, sizeof name, "%.*s", (int)strcspn(path, "."), path);
     const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name);
     QVT_ASSERT(field != NULL);
+
     void *member = (char *)message + field->offset;
     void *quantifier = (char *)message + field->quantifier_offset;
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
@@ -49,15 +53,18 @@ struct request_field request_field(struct arena *memory, ProtobufCMessage *messa
     } else if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
         *(uint32_t *)quantifier = field->id;
     }
+
     if (dot == NULL) {
         bool is_repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
         return (struct request_field){field->type, field->descriptor, member,
                                       is_repeated ? *(size_t *)quantifier - 1 : 0, is_repeated};
     }
+
     if (strcmp(name, "update_mask") != 0 &&
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "update_mask") != NULL) {
         *(const char **)request_field(memory, message, "update_mask.paths").member = dot + 1;
     }
+
     ProtobufCMessage **child = member;
     if (*child == NULL) {
         *child = request_new_message(memory, field->descriptor);

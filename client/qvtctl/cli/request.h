@@ -12,9 +12,9 @@
 /* Where a value goes, as protobuf-c stores values of the type. */
 struct request_field {
     ProtobufCType type;
-    const void *descriptor; /* of an enum or a message */
+    const void *descriptor; /* describes the type, if that is an enum or a message */
     void *member;
-    size_t index; /* of a repeated field's element; the others are in front of it */
+    size_t index; /* the element's index, if the field is repeated; the other elements come before `member` */
     bool is_repeated;
 };
 
@@ -22,7 +22,8 @@ struct request_field {
  * a repeated field. The field then counts as set, and is added to the request's update_mask if there is one. */
 struct request_field request_field(struct arena *memory, ProtobufCMessage *message, const char *path);
 
-/* Returns the text or message in the field with that name, also of an answer. NULL: there is no such field, or no message in it. */
+/* Returns the text or message in the field with that name. Works for answers too. NULL: there is no such field, or no
+ * message in it. */
 const void *request_read_pointer(const ProtobufCMessage *message, const char *name);
 
 char *request_copy_text(struct arena *memory, const char *text);

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/secrets.h"
 #include "base/trace.h"
 #include "base/trim.h"
@@ -32,6 +33,7 @@ static qvt_status read_tls(qvt_rpc_tls **out, const struct settings *settings, q
     if (!command_uses_tls(settings)) {
         return QVT_OK;
     }
+
     options.authority_file = settings->tls_ca;
     options.certificate_file = settings->tls_cert;
     options.key_file = settings->tls_key;
@@ -66,6 +68,7 @@ static qvt_status open_channels(struct session *session, qvt_error *error)
     char header[AUTHORIZATION_MAX];
     const struct trace trace = trace_read(qvt_slice_text(getenv("TRACEPARENT")));
     qvt_rpc_metadata_entry entries[2];
+
     QVT_TRY(read_tls(&options.tls, session->settings, error));
     qvt_status status = environment_authorize(header, session->settings->environment, NULL,
                                               session->settings->token_file, options.tls != NULL, error);
@@ -73,6 +76,7 @@ static qvt_status open_channels(struct session *session, qvt_error *error)
         qvt_rpc_tls_unref(options.tls);
         return status;
     }
+
     options.user_agent = "qvtctl";
     options.max_message_bytes = MESSAGE_BYTES_MAX;
     options.metadata.entries = entries;
@@ -84,6 +88,7 @@ static qvt_status open_channels(struct session *session, qvt_error *error)
         entries[options.metadata.count++] =
             (qvt_rpc_metadata_entry){qvt_slice_text(TRACE_HEADER), qvt_slice_text(trace.parent)};
     }
+
     status = add_channels(session, options, error);
     secrets_wipe(header, sizeof header);
     qvt_rpc_tls_unref(options.tls);
@@ -95,11 +100,13 @@ enum exit_code session_open(struct session *session, const struct settings *sett
     qvt_error error;
     *session = (struct session){.settings = settings};
     arena_init(&session->memory, SIZE_MAX);
+
     qvt_status status = qvt_rpc_runtime_new(&session->runtime, NULL);
     if (status != QVT_OK) {
         qvt_error_set(&error, status, NULL, "no event loop: %s", qvt_status_text(status));
         return report_error(&error);
     }
+
     status = open_channels(session, &error);
     if (status != QVT_OK) {
         enum exit_code code = report_error(&error);
@@ -155,14 +162,14 @@ int64_t session_now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-bool session_is_away(qvt_status status)
+bool session_is_unreachable(qvt_status status)
 {
     return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
 }
 
 bool session_may_ask_another(const qvt_error *error)
 {
-    return session_is_away(error->status) || refusal_of(error) == REFUSAL_OF_ENDPOINT;
+    return session_is_unreachable(error->status) || refusal_of(error) == REFUSAL_OF_ENDPOINT;
 }
 
 size_t session_reconnect_burst(const struct session *session, size_t channel)
@@ -188,10 +195,11 @@ qvt_status session_call(struct session *session, const qvt_rpc_method *method, c
     const struct timespec pause = {.tv_nsec = 250000000};
     int64_t end_ms = session_now_ms() + (session->is_patient ? SESSION_PATIENCE_S * 1000 : 0);
     qvt_status status = failover_call(session, method, request, type, answer, error);
-    if (session->is_patient && session_is_away(status)) {
-        (void)report(EXIT_DONE, "warning: the tracker does not answer; trying again for %d s", SESSION_PATIENCE_S);
+    if (session->is_patient && session_is_unreachable(status)) {
+        report_notice("warning: the tracker does not answer; trying again for %d s", SESSION_PATIENCE_S);
     }
-    while (session_is_away(status) && session_now_ms() < end_ms) {
+
+    while (session_is_unreachable(status) && session_now_ms() < end_ms) {
         (void)nanosleep(&pause, NULL);
         status = failover_call(session, method, request, type, answer, error);
     }

@@ -16,14 +16,15 @@ struct session {
     size_t channel_count;
     size_t current;                                    /* the channel that the next call tries first */
     struct reconnect_pace paces[SESSION_CHANNELS_MAX]; /* by channel */
-    struct arena memory;                               /* of requests on their way and of answers */
+    struct arena memory;                               /* holds the requests in flight, and the answers */
     qvt_error error;                                   /* why the last ask_tracker failed */
     bool has_checked_cluster; /* ask_tracker no longer warns of a cluster that does not exist */
-    bool lacks_cluster;       /* it has warned, and no answer has shown the cluster since */
-    bool is_patient; /* if the tracker goes away, session_call asks again for a minute; only for calls that read */
+    bool lacks_cluster;       /* ask_tracker has warned, and no answer has shown the cluster since */
+    /* If the tracker becomes unreachable, session_call asks again for a minute. Only for calls that read. */
+    bool is_patient;
 };
 
-/* Prepares channels to the endpoints of the settings. EXIT_DONE; otherwise the failure was reported. */
+/* Prepares channels to the endpoints of the settings. Returns EXIT_DONE, or reports the failure. */
 enum exit_code session_open(struct session *session, const struct settings *settings);
 
 /* Frees the answers too. */
@@ -34,14 +35,14 @@ typedef enum exit_code session_work(struct session *session, const struct invoca
 /* Opens a session, does the work, and closes the session. Returns the exit code of what failed. */
 enum exit_code session_run(const struct invocation *invocation, session_work *work);
 
-/* Calls the method at any tracker that works, within the timeout of the settings. OK: *answer is of the type. Otherwise error says
- * why; what it borrows lives in the session's memory. */
+/* Calls the method at any tracker that works, within the timeout of the settings. OK: *answer is of the type. Otherwise
+ * error says why; what it borrows lives in the session's memory. */
 QVT_MUST_CHECK qvt_status session_call(struct session *session, const qvt_rpc_method *method,
                                        const ProtobufCMessage *request, const ProtobufCMessageDescriptor *type,
                                        ProtobufCMessage **answer, qvt_error *error);
 
 /* Whether a call failed because no tracker answered, so that it may succeed later. */
-bool session_is_away(qvt_status status);
+bool session_is_unreachable(qvt_status status);
 
 /* Whether a call failed because its tracker is unavailable or silent, or is no tracker. Another one may answer it. */
 bool session_may_ask_another(const qvt_error *error);
@@ -52,7 +53,7 @@ size_t session_reconnect_burst(const struct session *session, size_t channel);
 /* How long the channel should keep its connection, because it has reconnected often. 0: it may reconnect now. */
 int64_t session_reconnect_wait_ms(const struct session *session, size_t channel);
 
-/* Lets the channel look its name up again and connect anew, to another address if there is one. */
+/* Lets the channel look its name up again and reconnect, to another address if there is one. */
 void session_reconnect(struct session *session, size_t channel);
 
 /* The monotonic clock. */

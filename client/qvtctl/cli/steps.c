@@ -29,6 +29,7 @@ static bool read_wait(struct arena *memory, const char *text, step_message *step
         step->approval = true;
         return true;
     }
+
     if (step->time != NULL || !amount_read_duration(text, &ms)) {
         return false;
     }
@@ -44,6 +45,7 @@ qvt_status steps_read_one(struct arena *memory, const char *text, step_message *
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "the step '%s' does not begin with %s",
                              UTF8_SHORT_TEXT(text), AMOUNT_SHARE);
     }
+
     for (const char *at = text + len; *at == ':'; at += len) {
         len = strcspn(++at, ":");
         if (!read_wait(memory, copy_part(memory, at, len), step)) {
@@ -52,6 +54,7 @@ qvt_status steps_read_one(struct arena *memory, const char *text, step_message *
                                  UTF8_SHORT_TEXT(text));
         }
     }
+
     *out = step;
     return QVT_OK;
 }
@@ -89,15 +92,21 @@ qvt_status steps_read(struct arena *memory, const char *text, step_message ***ou
         QVT_TRY(steps_read_one(memory, copy_part(memory, at, len), step, error));
         at += len;
     }
+
     *out = steps;
     *out_count = count;
-    return count > 0 ? QVT_OK : qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "no step is given");
+    if (count == 0) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "no step is given");
+    }
+    return QVT_OK;
 }
 
 void steps_fill_times(step_message **steps, size_t count, Google__Protobuf__Duration *time)
 {
     for (size_t i = 0; i < count; i++) {
-        steps[i]->time = steps[i]->time != NULL ? steps[i]->time : time;
+        if (steps[i]->time == NULL) {
+            steps[i]->time = time;
+        }
     }
 }
 

@@ -1,7 +1,8 @@
-/* Slots with the same build and schema form a group. Each server gets a tier and a rank for the group. The servers of each rank then
- * ask for its slots as in rules/routes.c, until the slots are full. Nothing here can fail. */
+/* Slots with the same build and schema form a group. Each server gets a tier and a rank for the group. The servers of
+ * each rank then ask for its slots as in rules/routes.c, until the slots are full. Nothing here can fail. */
 #include "client/qvtctl/proxy/choice.h"
 
+#include "base/minmax.h"
 #include "rules/routes.h"
 
 /* The tiers of the servers for one slot, best first. */
@@ -32,9 +33,9 @@ struct choosing {
     double capacity; /* how many slots maxLoad allows a silo */
     struct {
         uint64_t key;
-        uint32_t load; /* it is the first server of so many slots */
+        uint32_t load; /* the number of slots that list this server first */
         uint8_t rank;
-        uint8_t tier; /* for the group */
+        uint8_t tier; /* the server's tier for the group that is being filled */
     } of[PLAN_SERVERS_MAX];
     bool is_in_group[QVT_ROUTES_SLOTS]; /* the slots that are being filled; they have the same build and schema */
 };
@@ -65,13 +66,17 @@ static void rank_silos(struct choosing *choosing)
                 heard += counts && other->silo->contact == CONTACT_HEARD;
             }
         }
+
         const bool is_needed = silo->was_heard && all > choosing->known->max_load * heard;
-        choosing->of[i].rank = silo->contact != CONTACT_HEARD && !is_needed ? RANK_LOST
-                               : silo->is_unhealthy                         ? RANK_UNHEALTHY
-                                                                            : RANK_HEALTHY;
+        if (silo->contact != CONTACT_HEARD && !is_needed) {
+            choosing->of[i].rank = RANK_LOST;
+        } else {
+            choosing->of[i].rank = silo->is_unhealthy ? RANK_UNHEALTHY : RANK_HEALTHY;
+        }
         choosing->of[i].key = routes_key(qvt_slice_text(silo->id));
-        size = all > size ? all : size;
+        size = max_u32(size, all);
     }
+
     choosing->capacity = choosing->known->max_load * QVT_ROUTES_SLOTS / size;
 }
 
@@ -80,8 +85,12 @@ static enum tier tier_of(const struct known *known, uint32_t slot, const struct 
     static const enum tier by_grade[] = {TIER_CURRENT, TIER_PROVEN, TIER_UNTRIED, TIER_REJECTED};
     const struct known_silo *silo = server->silo, *owner = owner_of(known, slot);
     if (silo == NULL) {
-        return known->is_one_way ? TIER_NONE : server->is_failing ? TIER_FAILING_FALLBACK : TIER_FALLBACK;
+        if (known->is_one_way) {
+            return TIER_NONE;
+        }
+        return server->is_failing ? TIER_FAILING_FALLBACK : TIER_FALLBACK;
     }
+
     if (silo->is_closed || !known_reads_slot(known, silo, slot)) {
         return TIER_NONE;
     }
@@ -91,6 +100,7 @@ static enum tier tier_of(const struct known *known, uint32_t slot, const struct 
     if (known_is_for_testers(known, silo)) {
         return TIER_FOR_TESTERS;
     }
+
     const bool may_be_lost = silo->contact != CONTACT_HEARD || known->is_stale;
     if (may_be_lost && silo->grade != GRADE_REJECTED && owner != NULL) {
         if (owner->grade == GRADE_REJECTED) {
@@ -112,7 +122,7 @@ static bool lists(const struct plan_slot *slot, uint16_t server)
     return place < slot->count;
 }
 
-/* Adds the servers of one tier and rank to the group's slots, until each has so many places. */
+/* Adds the servers of one tier and rank to the group's slots, until each slot has `places` servers. */
 static void add_servers(struct choosing *choosing, unsigned tier, unsigned rank, unsigned places)
 {
     uint16_t asking[PLAN_SERVERS_MAX], count = 0;
@@ -123,9 +133,13 @@ static void add_servers(struct choosing *choosing, unsigned tier, unsigned rank,
             asking[count++] = i;
         }
     }
+
     for (uint32_t number = 0; count > 0 && number < QVT_ROUTES_SLOTS; number++) {
-        open += choosing->is_in_group[number] && choosing->slots[number].count < places;
+        if (choosing->is_in_group[number] && choosing->slots[number].count < places) {
+            open++;
+        }
     }
+
     for (uint32_t round = 0; round < QVT_ROUTES_SLOTS && open > 0; round++) {
         for (uint16_t i = 0; i < count; i++) {
             const uint32_t number = routes_wish(choosing->of[asking[i]].key, round);
@@ -133,29 +147,38 @@ static void add_servers(struct choosing *choosing, unsigned tier, unsigned rank,
             uint32_t *load = &choosing->of[asking[i]].load;
             const bool is_full = tier == TIER_RESCUER && slot->count == 0 && *load >= choosing->capacity;
             if (choosing->is_in_group[number] && slot->count < places && !is_full && !lists(slot, asking[i])) {
-                *load += slot->count == 0;
+                if (slot->count == 0) {
+                    (*load)++;
+                }
                 slot->servers[slot->count++] = asking[i];
-                open -= slot->count == places;
+                if (slot->count == places) {
+                    open--;
+                }
             }
         }
     }
+
     /* Beyond maxLoad, a rescuer still serves if the rejected build does not answer. */
     for (uint16_t i = 0; tier == TIER_RESCUER && i < count; i++) {
         choosing->of[asking[i]].tier = TIER_NEVER_HEARD;
     }
 }
 
-/* The best tier leaves a place for the next one, and all leave one for the fallback. So a request gets an answer even if a whole
- * build has died since the last check. */
+/* The best tier leaves a place for the next one, and all leave one for the fallback. So a request gets an answer even
+ * if a whole build has died since the last check. */
 static void fill_group(struct choosing *choosing, uint32_t first)
 {
     unsigned best = TIER_NONE, worst = 0, for_fallback = 0;
     for (uint16_t i = 0; i < choosing->count; i++) {
-        const unsigned tier = choosing->of[i].tier = (uint8_t)tier_of(choosing->known, first, &choosing->servers[i]);
-        best = tier < best ? tier : best;
-        worst = tier > worst && tier < TIER_FALLBACK ? tier : worst;
+        const unsigned tier = tier_of(choosing->known, first, &choosing->servers[i]);
+        choosing->of[i].tier = (uint8_t)tier;
+        best = min_u32(best, tier);
+        if (tier < TIER_FALLBACK) {
+            worst = max_u32(worst, tier);
+        }
         for_fallback |= tier == TIER_FALLBACK;
     }
+
     for (unsigned tier = best; tier < TIER_NONE; tier++) {
         const unsigned left = tier < TIER_FALLBACK ? for_fallback + (tier == best && best < worst) : 0;
         for (unsigned rank = 0; rank < RANKS; rank++) {
@@ -179,10 +202,12 @@ void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *k
 {
     struct choosing choosing = {.slots = slots, .known = known, .servers = servers, .count = count};
     bool is_done[QVT_ROUTES_SLOTS] = {false};
+
     rank_silos(&choosing);
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
         slots[number] = (struct plan_slot){.blamed = PLAN_NO_SERVER, .move = known->slots[number].move};
     }
+
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
         const struct known_silo *owner = owner_of(known, number);
         struct plan_slot *slot = &slots[number];
@@ -197,6 +222,7 @@ void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *k
             }
             fill_group(&choosing, number);
         }
+
         if (slot->count > 0 && !is_same_build(owner, servers[slot->servers[0]].silo)) {
             const uint16_t left = server_of(&choosing, owner);
             slot->blamed = left != PLAN_NO_SERVER && servers[left].is_failing ? left : PLAN_NO_SERVER;

@@ -1,10 +1,11 @@
 /* Chooses the servers of each slot from what the tracker says and what the proxy's checks say. Pure.
  *
- * A slot lists the silos that answer: those of its owner's build, and then the others by the grade of their builds. Then comes the
- * fallback, a target at 0 %, and the silos that fail their checks. Equally good silos have the order of rules/routes.h.
+ * A slot lists the silos that answer: those of its owner's build, and then the others by the grade of their builds.
+ * Then comes the fallback, a target at 0 %, and the silos that fail their checks. Equally good silos have the order of
+ * rules/routes.h.
  *
- * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within maxLoad, lost silos
- * also take the slots of a rejected build. A slot of a type with homes lists only its holder. */
+ * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within maxLoad,
+ * lost silos also take the slots of a rejected build. A slot of a type with homes lists only its holder. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
 #define QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
 
@@ -16,8 +17,8 @@ struct choice_server {
     bool is_failing;
 };
 
-/* Fills the slots with indexes into `servers`. These are at most PLAN_SERVERS_MAX, in the order of known->silos. The fallback
- * comes last, if there is one. */
+/* Fills the slots with indexes into `servers`. These are at most PLAN_SERVERS_MAX, in the order of known->silos. The
+ * fallback comes last, if there is one. */
 void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *known,
                  const struct choice_server *servers, uint16_t count);
 

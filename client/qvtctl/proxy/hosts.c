@@ -38,13 +38,14 @@ static void choose_ip(struct host_name *host, const struct net_answer *answer)
             memcpy(best, ip, sizeof best);
         }
     }
+
     memcpy(host->ip, best, sizeof best);
 }
 
-static void note_failure(struct host_name *host, const char *why)
+static void record_failure(struct host_name *host, const char *why)
 {
     if (!host->has_failed) {
-        (void)report(EXIT_DONE, "warning: cannot look up the address \"%s\": %s", host->name, why);
+        report_notice("warning: cannot look up the address \"%s\": %s", host->name, why);
     }
     host->has_failed = true;
 }
@@ -61,7 +62,7 @@ static void on_answer(void *data, const struct net_answer *answer)
     if (answer->failure == NULL) {
         choose_ip(host, answer);
     } else {
-        note_failure(host, answer->failure);
+        record_failure(host, answer->failure);
     }
     host->hosts->on_looked_up(host->hosts->data);
 }
@@ -82,10 +83,12 @@ static struct host_name *find_name(struct hosts *hosts, const char *name, uint64
             return host;
         }
     }
+
     struct host_name *host = malloc(sizeof *host);
     if (host == NULL) {
         command_end_without_memory();
     }
+
     *host = (struct host_name){.hosts = hosts, .incarnation = incarnation};
     memcpy(host->name, name, strlen(name) + 1);
     list_push_back(&hosts->names, &host->node);
@@ -106,6 +109,7 @@ enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool
     if (read_ip(AF_INET, name, ip) || read_ip(AF_INET6, name, ip)) {
         return HOST_KNOWN;
     }
+
     struct host_name *host = find_name(hosts, name, silo->incarnation);
     const bool is_known = host->ip[0] != '\0';
     const int64_t age_ms = session_now_ms() - host->asked_ms;
@@ -113,8 +117,12 @@ enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool
     if (host->lookup == NULL && age_ms >= (is_known && !is_failing ? REFRESH_MS : RETRY_MS)) {
         look_up(host);
     }
+
     memcpy(ip, host->ip, sizeof host->ip);
-    return is_known ? HOST_KNOWN : !host->has_failed && age_ms < PATIENCE_MS ? HOST_PENDING : HOST_UNKNOWN;
+    if (is_known) {
+        return HOST_KNOWN;
+    }
+    return !host->has_failed && age_ms < PATIENCE_MS ? HOST_PENDING : HOST_UNKNOWN;
 }
 
 void hosts_forget_unused(struct hosts *hosts)

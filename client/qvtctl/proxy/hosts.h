@@ -1,4 +1,5 @@
-/* The IP addresses of silos. A proxy may not look up the names of servers that are added while it runs, so qvtctl does. */
+/* The IP addresses of silos. A proxy may not look up the names of servers that are added while it runs, so qvtctl
+ * does. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HOSTS_H
 #define QVT_CLIENT_QVTCTL_PROXY_HOSTS_H
 
@@ -20,9 +21,9 @@ enum host_state {
     HOST_UNKNOWN  /* the name has no address, or its first look-up takes long */
 };
 
-/* Writes the silo's IP address if it is known. Never waits. It looks a name up for each new incarnation, and again from time to
- * time, or soon if the silo is failing its checks.
- * If a later look-up fails, the last address stays. If a name has both kinds of addresses, it gets the one for IPv4. */
+/* Writes the silo's IP address if it is known. Never waits. It looks a name up for each new incarnation, and again from
+ * time to time, or soon if the silo is failing its checks. If a later look-up fails, the last address stays. If a name
+ * has both kinds of addresses, it gets the one for IPv4. */
 enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN]);
 
 /* Forgets the names that nobody has asked for since the last call. Names that are being looked up stay. */

@@ -21,7 +21,7 @@ struct keeper {
     qvt_rpc_channel *channel; /* NULL until the first call */
     bool is_asking, has_answer, is_late, has_failed;
     int64_t asked_ms;
-    struct roster_word word;
+    struct roster_keep_answer word;
 };
 
 static void remove_keeper(const struct keepers *keepers, struct keeper **place)
@@ -51,11 +51,13 @@ void keepers_add(struct keepers *keepers, uint64_t incarnation, uint32_t port, c
     while (keeper != NULL && keeper->incarnation != incarnation) {
         keeper = keeper->next;
     }
+
     options.authority_pem = qvt_slice_text(certificate);
     options.server_name = HOME_PEER_NAME;
     if (keeper != NULL || port == 0 || qvt_rpc_tls_new_client(&tls, &options, NULL) != QVT_OK) {
         return;
     }
+
     keeper = malloc(sizeof *keeper);
     if (keeper == NULL) {
         command_end_without_memory();
@@ -83,13 +85,15 @@ static void on_end(qvt_rpc_client_call *call, const qvt_rpc_result *result, void
     struct keeper *keeper = data;
     const qvt_status status = result->error->status;
     (void)call;
+
     if (status == QVT_DEADLINE_EXCEEDED && qvt_rpc_channel_get_state(keeper->channel) == QVT_RPC_CHANNEL_READY) {
         qvt_rpc_channel_try_next(keeper->channel);
     }
+
     if (status != QVT_OK && status != QVT_CANCELLED && !keeper->has_failed) {
-        (void)report(EXIT_DONE, "warning: a silo does not say on its peer port which slots it keeps: %s",
-                     result->error->message);
+        report_notice("warning: a silo does not say on its peer port which slots it keeps: %s", result->error->message);
     }
+
     keeper->has_failed = status != QVT_OK;
     keeper->is_asking = false;
 }
@@ -100,6 +104,7 @@ static qvt_status start_call(const struct keepers *keepers, struct keeper *keepe
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_kept, .on_end = on_end};
     static const qvt_rpc_call_options options = {.size = sizeof options, .timeout_ms = FRESH_MS};
     qvt_rpc_client_call *call;
+
     if (keeper->channel == NULL) {
         qvt_rpc_channel_options channel = QVT_RPC_CHANNEL_OPTIONS_INIT;
         char endpoint[2 * INET6_ADDRSTRLEN];
@@ -108,6 +113,7 @@ static qvt_status start_call(const struct keepers *keepers, struct keeper *keepe
         channel.connect_timeout_ms = channel.backoff_max_ms = FRESH_MS;
         QVT_TRY(qvt_rpc_channel_new(&keeper->channel, keepers->runtime, &(const char *){endpoint}, 1, &channel, NULL));
     }
+
     QVT_TRY(wire_put_text(request, KEEP_REQUEST_FIELD_ACTOR_TYPE, qvt_slice_text(keepers->actor_type)));
     QVT_TRY(wire_put_uint(request, KEEP_REQUEST_FIELD_INCARNATION, keeper->incarnation));
     QVT_TRY(wire_put_bytes(request, KEEP_REQUEST_FIELD_BUSY, busy));
@@ -116,47 +122,54 @@ static qvt_status start_call(const struct keepers *keepers, struct keeper *keepe
                                      buf_slice(request), &options, &callbacks, keeper);
 }
 
-/* A tracker may answer again before the routes are new. So the calls go on while the plan has a slot that the silo does not keep. */
-static void follow_keeper(const struct keepers *keepers, struct keeper *keeper, struct roster *roster,
-                          const struct plan *plan, size_t server, int64_t now_ms)
+/* A tracker may answer again before the routes are new. So the calls go on while the plan has a slot that the silo does
+ * not keep. */
+static void advance_keeper(const struct keepers *keepers, struct keeper *keeper, struct roster *roster,
+                           const struct proxy_plan *plan, size_t server, int64_t now_ms)
 {
     struct roster_entry *entry = roster_find(roster, plan->servers[server].name);
     bool is_wanted = roster->is_cut_off || entry->is_draining;
     uint8_t busy[HOME_SLOTS];
+
     if (keeper->has_answer) {
         keeper->has_answer = false;
         entry->word = keeper->word;
         entry->cuts_requests = keeper->is_late;
     }
+
     for (size_t slot = 0; slot < HOME_SLOTS; slot++) {
         const bool is_own = plan->slots[slot].count > 0 && plan->slots[slot].servers[0] == server;
         busy[slot] = is_own && roster->may_write[slot];
         is_wanted |= is_own && entry->word.until_ms != 0 && !entry->word.kept[slot];
     }
+
     if (is_wanted && !keeper->is_asking && now_ms - keeper->asked_ms >= ASK_EVERY_MS) {
         struct buf request = BUF_INIT;
         keeper->asked_ms = now_ms;
-        keeper->word = (struct roster_word){.until_ms = now_ms + FRESH_MS, .is_promise = roster->is_cut_off};
+        keeper->word = (struct roster_keep_answer){.until_ms = now_ms + FRESH_MS, .is_promise = roster->is_cut_off};
         keeper->is_asking = start_call(keepers, keeper, plan->servers[server].address,
                                        qvt_slice_make(busy, roster->is_cut_off ? sizeof busy : 0), &request) == QVT_OK;
         buf_deinit(&request);
     }
 }
 
-void keepers_ask(struct keepers *keepers, struct roster *roster, const struct plan *plan, int64_t now_ms)
+void keepers_ask(struct keepers *keepers, struct roster *roster, const struct proxy_plan *plan, int64_t now_ms)
 {
     (void)uv_run(qvt_rpc_runtime_loop(keepers->runtime), UV_RUN_NOWAIT);
+
     for (struct keeper **place = &keepers->first; *place != NULL;) {
         size_t server = 0;
         while (server < plan->server_count && plan->servers[server].incarnation != (*place)->incarnation) {
             server++;
         }
+
         if (server == plan->server_count) {
             remove_keeper(keepers, place);
         } else {
-            follow_keeper(keepers, *place, roster, plan, server, now_ms);
+            advance_keeper(keepers, *place, roster, plan, server, now_ms);
             place = &(*place)->next;
         }
     }
+
     (void)uv_run(qvt_rpc_runtime_loop(keepers->runtime), UV_RUN_NOWAIT);
 }

@@ -1,4 +1,5 @@
-/* Calls KeepSlots at the wrappers whose slots have state, and writes their answers into the roster. Nothing here waits. */
+/* Calls KeepSlots at the wrappers whose slots have state, and writes their answers into the roster. Nothing here
+ * waits. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_KEEPERS_H
 #define QVT_CLIENT_QVTCTL_PROXY_KEEPERS_H
 
@@ -6,7 +7,7 @@
 #include "client/qvtctl/proxy/roster.h"
 
 struct keepers {
-    qvt_rpc_runtime *runtime; /* it has a loop of its own, which runs only in these functions */
+    qvt_rpc_runtime *runtime; /* the runtime has a loop of its own, which runs only in these functions */
     const char *actor_type;
     struct keeper *first;
 };
@@ -14,10 +15,10 @@ struct keepers {
 /* Frees the runtime too. */
 void keepers_deinit(struct keepers *keepers);
 
-/* Notes how to reach the wrapper of a silo, unless the port is 0. */
+/* Records how to reach the wrapper of a silo, unless the port is 0. */
 void keepers_add(struct keepers *keepers, uint64_t incarnation, uint32_t port, const char *certificate);
 
-/* Takes the answers that have come, begins the calls that are due, and forgets the silos that the plan lacks. */
-void keepers_ask(struct keepers *keepers, struct roster *roster, const struct plan *plan, int64_t now_ms);
+/* Applies the answers that have come, begins the calls that are due, and forgets the silos that the plan lacks. */
+void keepers_ask(struct keepers *keepers, struct roster *roster, const struct proxy_plan *plan, int64_t now_ms);
 
 #endif

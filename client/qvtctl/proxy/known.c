@@ -43,8 +43,14 @@ static bool may_serve(const struct placement_question *question, struct placemen
     uint32_t order, chosen;
     enum proto_drop_reason drop;
     enum proto_empty_reason empty;
-    silo.status = silo.status == SILO_STATUS_DEAD && silo.suspect ? SILO_STATUS_ACTIVE : silo.status;
-    silo.scheduling = is_closed(&silo) ? SCHEDULING_SCHEDULABLE : silo.scheduling;
+
+    if (silo.status == SILO_STATUS_DEAD && silo.suspect) {
+        silo.status = SILO_STATUS_ACTIVE;
+    }
+    if (is_closed(&silo)) {
+        silo.scheduling = SCHEDULING_SCHEDULABLE;
+    }
+
     placement_answer(question, &silo, 1, &order, &drop, &chosen, &empty);
     return chosen == 1;
 }
@@ -67,10 +73,12 @@ static void add_silo(struct known *known, const struct type_table *table, uint32
     const struct cached_silo *record = table->hosts[index].silo;
     const char *version = table->hosts[index].version->version;
     struct known_silo *silo = &known->silos[known->count++];
+
     snprintf(silo->id, sizeof silo->id, "%s", record->silo_id);
     snprintf(silo->address, sizeof silo->address, "%s", record->address);
     silo->port = record->port;
     silo->incarnation = record->incarnation;
+
     silo->build = placement_follows_type(candidate) ? text_hash(version, strlen(version)) : record->build_key;
     silo->pinned_build = record->build_key ^ text_hash(version, strlen(version));
     silo->grade = grade_of(rollout_state_placement(table->state), candidate);
@@ -78,13 +86,28 @@ static void add_silo(struct known *known, const struct type_table *table, uint32
     silo->is_target = candidate->build != NULL && candidate->build->is_target;
     silo->is_unhealthy = record->unhealthy;
     silo->is_closed = is_closed(candidate);
-    silo->contact = record->status == SILO_STATUS_DEAD        ? CONTACT_EXPIRED
-                    : record->suspect && table->slots == NULL ? CONTACT_SUSPECT
-                                                              : CONTACT_HEARD;
+
+    if (record->status == SILO_STATUS_DEAD) {
+        silo->contact = CONTACT_EXPIRED;
+    } else if (record->suspect && table->slots == NULL) {
+        silo->contact = CONTACT_SUSPECT;
+    } else {
+        silo->contact = CONTACT_HEARD;
+    }
+
     const uint32_t before = index_of(earlier, silo->id);
     const bool is_same = before != KNOWN_NONE && earlier->silos[before].incarnation == silo->incarnation;
     silo->was_heard = silo->contact != CONTACT_EXPIRED || (is_same && earlier->silos[before].was_heard);
     silo->is_forgotten = silo->contact != CONTACT_HEARD && is_same && earlier->silos[before].is_forgotten;
+}
+
+static bool is_wanted(const struct known *known, const struct placement_question *question,
+                      const struct placement_candidate *silo)
+{
+    if (known->has_homes) {
+        return silo->status != SILO_STATUS_DEAD;
+    }
+    return may_serve(question, *silo);
 }
 
 /* Merges the table's silos with the earlier ones that it lacks. Returns whether it has kept one of those. */
@@ -95,10 +118,18 @@ static bool add_silos(struct known *known, const struct type_table *table, const
     const uint32_t floor = question->state == NULL ? 0 : question->state->state_floor;
     const struct known_silo *old = earlier->silos, *end = old + earlier->count;
     bool has_missing = false;
+
     for (uint32_t i = 0; i < table->count || old < end;) {
-        const int order = old == end ? -1 : i == table->count ? 1 : strcmp(table->hosts[i].silo->silo_id, old->id);
-        if (order <= 0 && (known->has_homes ? table->candidates[i].status != SILO_STATUS_DEAD
-                                            : may_serve(question, table->candidates[i]))) {
+        int order;
+        if (old == end) {
+            order = -1;
+        } else if (i == table->count) {
+            order = 1;
+        } else {
+            order = strcmp(table->hosts[i].silo->silo_id, old->id);
+        }
+
+        if (order <= 0 && is_wanted(known, question, &table->candidates[i])) {
             add_silo(known, table, i, earlier);
         } else if (order > 0 && !old->is_forgotten && (is_loss || old->contact != CONTACT_HEARD) &&
                    (floor == 0 || state_schema_reads(&old->schema, floor))) {
@@ -106,14 +137,20 @@ static bool add_silos(struct known *known, const struct type_table *table, const
             known->silos[known->count++].contact = CONTACT_MISSING;
             has_missing = true;
         }
-        i += order <= 0;
-        old += order >= 0;
+
+        if (order <= 0) {
+            i++;
+        }
+        if (order >= 0) {
+            old++;
+        }
     }
     return has_missing;
 }
 
-/* The tracker cannot tell that a missing silo has lost its address, and one of 0.3.0 does not tell it of an expired silo. A living
- * silo that has lost its address is closed, and its pins must not lead to the other silo. */
+/* The tracker cannot report that another silo has taken the address of a missing silo. A tracker of 0.3.0 does not
+ * report it for an expired silo either. A living silo that has lost its address is closed, and its pins must not lead
+ * to the other silo. */
 static void forget_displaced(struct known_silo *silo, const struct type_table *table)
 {
     const bool is_gone = silo->contact >= CONTACT_EXPIRED,
@@ -126,7 +163,8 @@ static void forget_displaced(struct known_silo *silo, const struct type_table *t
     }
 }
 
-/* A tracker that has lost its data may take a rejected build for the current one. It may also reject the build of a missing silo. */
+/* A tracker that has lost its data may take a rejected build for the current one. It may also reject the build of a
+ * missing silo. */
 static void keep_rejections(struct known *known, const struct known *from)
 {
     for (const struct known_silo *other = from->silos; other < from->silos + from->count; other++) {
@@ -138,7 +176,8 @@ static void keep_rejections(struct known *known, const struct known *from)
     }
 }
 
-/* The tracker takes the slots from a one-way target that has no silo, but their states are still in the target's schema. */
+/* The tracker takes the slots from a one-way target that has no silo, but their states are still in the target's
+ * schema. */
 static void add_slots(struct known *known, const qvt_routes *routes, const struct known *earlier)
 {
     bool has_target = false;
@@ -146,14 +185,20 @@ static void add_slots(struct known *known, const qvt_routes *routes, const struc
         has_target |=
             known->silos[i].is_target && !known->silos[i].is_closed && known->silos[i].contact == CONTACT_HEARD;
     }
+
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
         struct known_slot *slot = &known->slots[number];
         const struct known_slot *old = &earlier->slots[number];
         const qvt_found_silo *first = qvt_routes_silo(routes, number, 0);
         const uint32_t kept = old->owner == KNOWN_NONE ? KNOWN_NONE : index_of(known, earlier->silos[old->owner].id);
-        const bool is_kept = first == NULL && kept != KNOWN_NONE && known->silos[kept].contact == CONTACT_MISSING;
-        slot->owner = is_kept ? kept : first == NULL ? KNOWN_NONE : index_of(known, first->silo_id);
-        slot->move = is_kept ? old->move : qvt_routes_move(routes, number);
+        if (first == NULL && kept != KNOWN_NONE && known->silos[kept].contact == CONTACT_MISSING) {
+            slot->owner = kept;
+            slot->move = old->move;
+        } else {
+            slot->owner = first == NULL ? KNOWN_NONE : index_of(known, first->silo_id);
+            slot->move = qvt_routes_move(routes, number);
+        }
+
         if (known->is_one_way && slot->owner != KNOWN_NONE && known->silos[slot->owner].is_target) {
             slot->schema = known->silos[slot->owner].schema.writes;
         } else if (known->is_one_way && !has_target) {
@@ -169,6 +214,7 @@ struct known *known_read(const qvt_routes *routes, const qvt_find_request *reque
     struct known *known = known_new((size_t)table->count + earlier->count);
     struct placement_asked asked;
     QVT_ASSERT(found_read_question(&asked, table, request, NULL) == QVT_OK);
+
     known->revision = position->revision;
     known->store = text_hash(position->store_id, strlen(position->store_id));
     known->is_stale = routes->answer.is_stale;
@@ -176,11 +222,14 @@ struct known *known_read(const qvt_routes *routes, const qvt_find_request *reque
     known->has_homes = table->slots != NULL || (earlier->has_homes && routes->routes->silo_count == 0);
     known->is_one_way = table->is_one_way;
     known->rollout = table->rollout;
-    if (add_silos(known, table, &asked.question, earlier) || known->is_stale) {
+
+    const bool has_missing = add_silos(known, table, &asked.question, earlier);
+    if (has_missing || known->is_stale) {
         known->is_one_way |= earlier->is_one_way;
         keep_rejections(known, earlier);
         keep_rejections(known, known);
     }
+
     for (uint32_t i = 0; i < known->count; i++) {
         forget_displaced(&known->silos[i], table);
     }

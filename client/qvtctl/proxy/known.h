@@ -1,5 +1,5 @@
-/* What a proxy knows of the silos of its type: what the tracker says, and which silos the tracker has lost. It is one block of
- * memory without pointers, so that it can be saved as it is. All functions are pure. */
+/* What a proxy knows of the silos of its type: what the tracker says, and which silos the tracker has lost. It is one
+ * block of memory without pointers, so that it can be saved as it is. All functions are pure. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_KNOWN_H
 #define QVT_CLIENT_QVTCTL_PROXY_KNOWN_H
 
@@ -13,22 +13,23 @@
 /* How much a build is trusted, best first. */
 enum grade { GRADE_CURRENT, GRADE_PROVEN, GRADE_UNTRIED, GRADE_REJECTED };
 
-/* What the tracker knows of a silo. A silo that it does not hear is called lost. */
+/* What the tracker knows of a silo. A silo is called heard while its heartbeats reach the tracker, and otherwise
+ * lost. */
 enum contact { CONTACT_HEARD, CONTACT_SUSPECT, CONTACT_EXPIRED, CONTACT_MISSING };
 
 /* If you change one of these structs, raise FORMAT in known_file.c. */
 struct known_silo {
     uint64_t incarnation;
-    uint64_t build;        /* a hash of its build and its version */
+    uint64_t build;        /* a hash of the silo's build and version */
     uint64_t pinned_build; /* unlike `build`, it stays the same when the tracker records or loses the service */
     uint32_t port;
     enum grade grade;
     enum contact contact;
     struct state_schema schema; /* a silo that declares none reads all */
     bool is_target, is_unhealthy;
-    bool is_closed; /* it is cordoned or drains, so only its pinned users may reach it */
+    bool is_closed; /* the silo is cordoned or drains, so only its pinned users may reach it */
     bool was_heard; /* this proxy has known the silo before it expired */
-    /* It is lost, and has failed a check or lost its address. This ends if the tracker hears it again. */
+    /* The silo is lost, and has failed a check or lost its address. This ends if the tracker hears it again. */
     bool is_forgotten;
     char id[SILO_ID_MAX + 1];
     char address[ADDRESS_TEXT_MAX + 1];
@@ -67,10 +68,11 @@ static inline bool known_is_for_testers(const struct known *known, const struct 
     return known->rollout.is_for_testers && silo->build == known->rollout.target_key;
 }
 
-/* Has no silos, but room for so many. The caller frees it, here and below. */
+/* The result has no silos, but room for `room` of them. The caller frees it. */
 struct known *known_new(size_t room);
 
-/* Reads the routes that were made for the request. Takes what the tracker has lost from `earlier`. */
+/* Reads the routes that were made for the request. Copies from `earlier` what the tracker has lost. The caller frees
+ * the result. */
 struct known *known_read(const qvt_routes *routes, const qvt_find_request *request, const struct known *earlier);
 
 #endif

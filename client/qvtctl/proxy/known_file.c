@@ -48,6 +48,7 @@ static const char *read_known(struct known_file *file, FILE *stream, size_t size
     if (head.subject != file->subject) {
         return "it is for another cluster, type, version or range";
     }
+
     const size_t least = sizeof head + known_size(0),
                  count = size < least ? 0 : (size - least) / sizeof(struct known_silo);
     struct known *known = known_new(count);
@@ -56,6 +57,7 @@ static const char *read_known(struct known_file *file, FILE *stream, size_t size
         free(known);
         return "it is damaged";
     }
+
     file->saved = hash_known(known, sizeof known->revision);
     *out = known;
     return NULL;
@@ -65,7 +67,10 @@ static const char *read_known(struct known_file *file, FILE *stream, size_t size
 static int make_temporary(const struct known_file *file, char name[PATH_MAX])
 {
     errno = ENAMETOOLONG;
-    return snprintf(name, PATH_MAX, "%s.XXXXXX", file->path) < PATH_MAX ? mkstemp(name) : -1;
+    if (snprintf(name, PATH_MAX, "%s.XXXXXX", file->path) >= PATH_MAX) {
+        return -1;
+    }
+    return mkstemp(name);
 }
 
 enum exit_code known_file_open(struct known_file *file, const char *path, const char *cluster,
@@ -75,14 +80,17 @@ enum exit_code known_file_open(struct known_file *file, const char *path, const 
     const struct slot_key key = slot_key_make(qvt_slice_text(request->actor_type));
     char temporary[PATH_MAX];
     struct stat found;
+
     *file = (struct known_file){.path = path};
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         file->subject = file->subject * 31 + slot_hash(&key, qvt_slice_text(parts[i]));
     }
+
     const bool exists = stat(path, &found) == 0;
     if (path[0] == '\0' || (exists && !S_ISREG(found.st_mode))) {
         return report(EXIT_USAGE, "--state \"%s\" is not a regular file", path);
     }
+
     const int descriptor = make_temporary(file, temporary);
     if (descriptor < 0) {
         return report(EXIT_USAGE, "--state %s cannot be written: %s", path, strerror(errno));
@@ -92,16 +100,23 @@ enum exit_code known_file_open(struct known_file *file, const char *path, const 
     if (!exists) {
         return EXIT_DONE;
     }
+
     FILE *stream = fopen(path, "re");
-    const char *why = stream == NULL ? strerror(errno) : read_known(file, stream, (size_t)found.st_size, out);
-    if (stream != NULL) {
+    const char *why;
+    if (stream == NULL) {
+        why = strerror(errno);
+    } else {
+        why = read_known(file, stream, (size_t)found.st_size, out);
         (void)fclose(stream);
     }
-    return why == NULL ? EXIT_DONE
-                       : report(EXIT_DONE, "warning: --state %s is not used, and will be replaced: %s", path, why);
+    if (why != NULL) {
+        report_notice("warning: --state %s is not used, and will be replaced: %s", path, why);
+    }
+    return EXIT_DONE;
 }
 
-/* There is no fsync, because it would delay the routes. The checksum shows if a crash of the machine has damaged the file. */
+/* There is no fsync, because it would delay the routes. The checksum shows if a crash of the machine has damaged the
+ * file. */
 void known_file_save(struct known_file *file, const struct known *known)
 {
     const uint64_t content = hash_known(known, sizeof known->revision);
@@ -109,21 +124,26 @@ void known_file_save(struct known_file *file, const struct known *known)
     if (content == file->saved) {
         return;
     }
+
     const struct head head = {FORMAT, file->subject, hash_known(known, 0)};
     const int descriptor = make_temporary(file, temporary);
     bool is_saved = descriptor >= 0;
     if (is_saved) {
-        errno = ENOSPC; /* a short write sets none */
+        errno = ENOSPC; /* a short write does not set errno */
         is_saved = write(descriptor, &head, sizeof head) == (ssize_t)sizeof head &&
                    write(descriptor, known, known_size(known->count)) == (ssize_t)known_size(known->count);
         is_saved = close(descriptor) == 0 && is_saved && rename(temporary, file->path) == 0;
     }
+
     if (!is_saved && !file->has_warned) {
-        (void)report(EXIT_DONE, "warning: --state %s cannot be written: %s", file->path, strerror(errno));
+        report_notice("warning: --state %s cannot be written: %s", file->path, strerror(errno));
     }
     if (!is_saved && descriptor >= 0) {
         (void)unlink(temporary);
     }
+
     file->has_warned = !is_saved;
-    file->saved = is_saved ? content : file->saved;
+    if (is_saved) {
+        file->saved = content;
+    }
 }

@@ -12,8 +12,8 @@ struct known_file {
     bool has_warned;
 };
 
-/* Reports an error if the path cannot be written. Sets *out if the file has routes for this request; the caller frees them.
- * Warns if it has something else. The path is borrowed. */
+/* Reports an error if the path cannot be written. Sets *out if the file has routes for this request; the caller frees
+ * them. Warns if it has something else. The path is borrowed. */
 enum exit_code known_file_open(struct known_file *file, const char *path, const char *cluster,
                                const qvt_find_request *request, struct known **out);
 

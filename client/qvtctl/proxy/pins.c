@@ -12,7 +12,7 @@ static uint64_t tag_of(const struct known_silo *silo)
 }
 
 /* The oldest silo comes first, so that a tester keeps a login while further silos join. */
-static void add_testers_servers(struct plan *plan, const struct known *known, const struct choice_server *servers)
+static void add_testers_servers(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers)
 {
     for (uint64_t last = 0; plan->testers.count < PLAN_PLACES;) {
         uint16_t next = PLAN_NO_SERVER;
@@ -24,6 +24,7 @@ static void add_testers_servers(struct plan *plan, const struct known *known, co
                 next = i;
             }
         }
+
         if (next == PLAN_NO_SERVER) {
             return;
         }
@@ -42,11 +43,12 @@ static bool reads_all_slots(const struct known *known, const struct known_silo *
     return true;
 }
 
-static enum pin_rule rule_of(const struct plan *plan, const struct known *known, const struct known_silo *silo)
+static enum pin_rule rule_of(const struct proxy_plan *plan, const struct known *known, const struct known_silo *silo)
 {
     if (silo->grade != GRADE_REJECTED && !known_is_for_testers(known, silo) && reads_all_slots(known, silo)) {
         return PINS_HOLD;
     }
+
     for (const struct plan_server *other = plan->servers; other < plan->servers + plan->server_count; other++) {
         if (other->has_slots && other->build == silo->build) {
             return PINS_FOLLOW_BUILD;
@@ -56,18 +58,24 @@ static enum pin_rule rule_of(const struct plan *plan, const struct known *known,
 }
 
 /* If all checks fail, another silo would be no better, so the pins hold. */
-void pins_plan(struct plan *plan, const struct known *known, const struct choice_server *servers)
+void pins_plan(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers)
 {
     bool has_passing = false;
     if (known->rollout.tester_token[0] != '\0' && !known->has_homes) {
         memcpy(plan->tester_token, known->rollout.tester_token, sizeof plan->tester_token - 1);
         add_testers_servers(plan, known, servers);
     }
+
     for (uint16_t i = 0; i < plan->server_count; i++) {
         has_passing |= plan->servers[i].has_slots && !servers[i].is_failing;
     }
+
     for (uint16_t i = 0; plan->has_pins && i < plan->server_count && servers[i].silo != NULL; i++) {
         plan->servers[i].tag = tag_of(servers[i].silo);
-        plan->servers[i].pins = servers[i].is_failing && has_passing ? PINS_END : rule_of(plan, known, servers[i].silo);
+        if (servers[i].is_failing && has_passing) {
+            plan->servers[i].pins = PINS_END;
+        } else {
+            plan->servers[i].pins = rule_of(plan, known, servers[i].silo);
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-void plan_hold(struct plan *plan, uint32_t slot, bool is_held)
+void plan_hold(struct proxy_plan *plan, uint32_t slot, bool is_held)
 {
     if (plan->slots[slot].is_held != is_held) {
         plan->slots[slot].is_held = is_held;
@@ -10,7 +10,7 @@ void plan_hold(struct plan *plan, uint32_t slot, bool is_held)
     }
 }
 
-void plan_free(struct plan *plan)
+void plan_free(struct proxy_plan *plan)
 {
     if (plan != NULL) {
         for (uint32_t i = 0; i < plan->server_count; i++) {

@@ -17,15 +17,15 @@ enum health { HEALTH_UNKNOWN, HEALTH_PASSING, HEALTH_FAILING };
 
 /* What becomes of a request that is pinned to a server. */
 enum pin_rule {
-    PINS_END,          /* its slot decides */
-    PINS_FOLLOW_BUILD, /* it goes to the server, if it would go to the same build without the pin */
+    PINS_END,          /* the request's slot decides */
+    PINS_FOLLOW_BUILD, /* the request goes to the server, if it would go to the same build without the pin */
     PINS_HOLD
 };
 
 /* The build for which a server's answers vote. Without a rollout, all silos have SIDE_CURRENT. */
 enum side { SIDE_NONE, SIDE_CURRENT, SIDE_TARGET };
 
-struct plan {
+struct proxy_plan {
     qvt_answer answer;    /* names the snapshot that the routes came from */
     bool is_from_tracker; /* false: there is no snapshot to acknowledge */
     uint32_t unserved_slots;
@@ -38,11 +38,11 @@ struct plan {
     struct plan_slot {
         uint16_t servers[PLAN_PLACES]; /* indexes, best first */
         uint16_t count;
-        uint16_t
-            blamed; /* if the slot has left its build, its requests count as failed on this server; or PLAN_NO_SERVER */
+        /* If the slot has left its build, its requests count as failed on this server. May be PLAN_NO_SERVER. */
+        uint16_t blamed;
         uint64_t move;     /* the term that names the slot's move; 0: it does not move */
-        bool is_held;      /* its requests wait in the proxy */
-        bool passes_reads; /* GET and HEAD go to its first server, although it is held */
+        bool is_held;      /* the slot's requests wait in the proxy */
+        bool passes_reads; /* GET and HEAD go to the first server, although the slot is held */
     } slots[QVT_ROUTES_SLOTS];
     struct plan_slot testers; /* the servers for the requests of testers */
     uint16_t server_count;
@@ -50,24 +50,24 @@ struct plan {
         char *name;
         char address[INET6_ADDRSTRLEN + sizeof "[]:65535"];
         uint64_t incarnation; /* 0 for the fallback */
-        bool has_slots;       /* it is the first server of some slot */
+        bool has_slots;       /* some slot lists this server first */
         uint64_t build;       /* as known_silo.build */
         uint64_t tag;         /* 48 bits that stand for the silo in pins; 0 without pins */
         enum side side;
         enum pin_rule pins;
-        bool takes_pins; /* neither that rule nor a drain has ended its pins */
+        bool takes_pins; /* neither `pins` nor a drain has ended the server's pins */
     } servers[PLAN_SERVERS_MAX];
 };
 
 /* Returns the name that the silo's server has in the proxy. The plan frees it. */
 typedef char *plan_namer(const void *data, const qvt_found_silo *silo, const char *ip);
 
-void plan_free(struct plan *plan); /* NULL is fine */
+void plan_free(struct proxy_plan *plan); /* NULL is fine */
 
-void plan_hold(struct plan *plan, uint32_t slot, bool is_held);
+void plan_hold(struct proxy_plan *plan, uint32_t slot, bool is_held);
 
 /* Whether some slot has a server. */
-static inline bool plan_serves(const struct plan *plan)
+static inline bool plan_serves(const struct proxy_plan *plan)
 {
     size_t slot = 0;
     while (slot < QVT_ROUTES_SLOTS && plan->slots[slot].count == 0) {

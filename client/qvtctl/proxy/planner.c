@@ -1,5 +1,5 @@
-/* Each plan begins with a new struct known, if the tracker has told the routes. The planner looks up the silos' addresses, adds the
- * results of their checks, and lets choice.c fill the slots.
+/* Each plan begins with a new struct known, if the tracker has told the routes. The planner looks up the silos'
+ * addresses, adds the results of their checks, and lets choice.c fill the slots.
  *
  * If the tracker is silent at the start, the first plan comes from the saved routes or the fallback. */
 #include "client/qvtctl/proxy/planner.h"
@@ -11,13 +11,13 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/proxy/pins.h"
 
-enum { WAIT_MS = 1000 }; /* for the tracker at the start, and before an address is looked up again */
+enum { WAIT_MS = 1000 }; /* the wait for the tracker at the start, and before an address is looked up again */
 
 struct planning {
     struct planner *planner;
-    struct plan *plan;
+    struct proxy_plan *plan;
     bool is_pending;                                /* an address is being looked up for the first time */
-    struct choice_server servers[PLAN_SERVERS_MAX]; /* as plan->servers */
+    struct choice_server servers[PLAN_SERVERS_MAX]; /* in the order of plan->servers */
 };
 
 static void on_looked_up(void *data)
@@ -42,11 +42,15 @@ enum exit_code planner_start(struct planner *planner, const char *path, const ch
     list_init(&planner->hosts.names);
     (void)uv_timer_init(planner->wake->loop, &planner->timer);
     planner->timer.data = planner;
+
     if (path != NULL) {
         code = known_file_open(&planner->file, path, cluster[0] == '\0' ? "default" : cluster, planner->request,
                                &planner->known);
     }
-    planner->known = planner->known != NULL ? planner->known : known_new(0);
+    if (planner->known == NULL) {
+        planner->known = known_new(0);
+    }
+
     (void)uv_async_send(planner->wake);
     return code;
 }
@@ -64,11 +68,12 @@ static void plan_again(struct planner *planner)
     }
 }
 
-/* Adds a server, unless its IP address is not known. Forgets a lost silo that fails its check. silo is NULL for the fallback. */
+/* Adds a server, unless its IP address is not known. Forgets a lost silo that fails its check. silo is NULL for the
+ * fallback. */
 static void add_server(struct planning *planning, const qvt_found_silo *found, struct known_silo *silo)
 {
     struct planner *planner = planning->planner;
-    struct plan *plan = planning->plan;
+    struct proxy_plan *plan = planning->plan;
     char ip[INET6_ADDRSTRLEN];
     const enum host_state state = hosts_find(&planner->hosts, found, false, ip);
     if (state != HOST_KNOWN) {
@@ -79,6 +84,7 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
         plan_again(planner);
         return;
     }
+
     char *name = planner->name_server(planner->namer_data, found, ip);
     const struct roster_entry *entry = roster_find(planner->roster, name);
     const bool is_failing = entry != NULL && entry->health == HEALTH_FAILING;
@@ -90,6 +96,7 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
         free(name);
         return;
     }
+
     struct plan_server *server = &plan->servers[plan->server_count];
     *server =
         (struct plan_server){.name = name, .incarnation = found->incarnation, .build = silo != NULL ? silo->build : 0};
@@ -97,7 +104,7 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
     planning->servers[plan->server_count++] = (struct choice_server){silo, is_failing};
 }
 
-static void plan_votes(struct plan *plan, const struct known *known, const struct choice_server *servers)
+static void plan_votes(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers)
 {
     plan->rollout = known->rollout.is_for_testers ? 0 : known->rollout.number;
     for (uint16_t i = 0; i < plan->server_count && servers[i].silo != NULL; i++) {
@@ -107,9 +114,12 @@ static void plan_votes(struct plan *plan, const struct known *known, const struc
             plan->servers[i].side = SIDE_CURRENT;
         }
     }
+
     for (size_t slot = 0; plan->rollout != 0 && slot < QVT_ROUTES_SLOTS; slot++) {
         const uint32_t owner = known->slots[slot].owner;
-        plan->target_slots += owner != KNOWN_NONE && known->silos[owner].build == known->rollout.target_key;
+        if (owner != KNOWN_NONE && known->silos[owner].build == known->rollout.target_key) {
+            plan->target_slots++;
+        }
     }
 }
 
@@ -153,30 +163,34 @@ static void add_fallback(struct planning *planning, const char *fallback)
     }
 }
 
-static void count_slots(struct plan *plan, const struct choice_server *servers)
+static void count_slots(struct proxy_plan *plan, const struct choice_server *servers)
 {
     for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         const bool has_silo = slot->count > 0 && servers[slot->servers[0]].silo != NULL;
-        plan->unserved_slots += !has_silo;
+        if (!has_silo) {
+            plan->unserved_slots++;
+        } else if (!plan->servers[slot->servers[0]].has_slots) {
+            plan->serving_count++;
+        }
         if (slot->count > 0) {
-            plan->serving_count += has_silo && !plan->servers[slot->servers[0]].has_slots;
             plan->servers[slot->servers[0]].has_slots = true;
         }
     }
 }
 
-/* Returns false if the tracker has not told the routes. */
+/* Returns false if the tracker has not sent the routes. */
 static bool read_routes(struct planner *planner, qvt_client *client, qvt_answer *answer)
 {
     qvt_routes *routes;
     qvt_error error;
     if (qvt_client_routes(&routes, client, planner->request, &error) != QVT_OK) {
         if (error.status != QVT_UNAVAILABLE) {
-            (void)report(EXIT_DONE, "warning: %s", error.message);
+            report_notice("warning: %s", error.message);
         }
         answer->position.revision = planner->known->revision;
         return false;
     }
+
     struct known *known = known_read(routes, planner->request, planner->known);
     free(planner->known);
     planner->known = known;
@@ -185,48 +199,55 @@ static bool read_routes(struct planner *planner, qvt_client *client, qvt_answer 
     return true;
 }
 
-/* The routes that a running proxy has are better than the fallback, and than those of a tracker without any data. Saved routes
- * replace them, so that checks take effect, unless they would hold the writes of a type with homes. */
-static bool may_begin(struct planner *planner, const struct plan *plan, struct planner_proxy proxy)
+/* The routes that a running proxy has are better than the fallback, and than those of a tracker without any data. Saved
+ * routes replace them, so that checks take effect, unless they would hold the writes of a type with homes. */
+static bool may_begin(struct planner *planner, const struct proxy_plan *plan, struct planner_proxy proxy)
 {
     if (!planner->has_waited && !plan->is_from_tracker) {
         plan_again(planner);
         return false;
     }
+
     const bool has_saved = planner->known->count > 0 && !plan->has_homes;
     const bool keeps_routes =
         proxy.has_routes && !has_saved && (!plan->is_from_tracker || planner->known->revision == 0);
     if (keeps_routes && !planner->has_warned) {
-        (void)report(EXIT_DONE, "warning: no tracker has told the routes, so the proxy keeps the routes that it has");
+        report_notice("warning: no tracker has told the routes, so the proxy keeps the routes that it has");
         planner->has_warned = true;
     }
+
     return !keeps_routes && (plan->is_from_tracker || planner->known->count > 0 || proxy.fallback[0] != '\0');
 }
 
-struct plan *planner_plan(struct planner *planner, qvt_client *client, struct planner_proxy proxy)
+struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, struct planner_proxy proxy)
 {
-    struct plan *plan = calloc(1, sizeof *plan);
+    struct proxy_plan *plan = calloc(1, sizeof *plan);
     if (plan == NULL) {
         command_end_without_memory();
     }
+
     struct planning planning = {.planner = planner, .plan = plan};
     plan->is_from_tracker = read_routes(planner, client, &plan->answer);
     plan->has_homes = planner->known->has_homes;
     plan->has_pins = proxy.has_pins && !plan->has_homes;
+
     add_silos(&planning, proxy.has_checks);
     add_fallback(&planning, proxy.fallback);
     hosts_forget_unused(&planner->hosts);
+
     if (planning.is_pending || !(planner->has_planned || may_begin(planner, plan, proxy))) {
         plan_free(plan);
         return NULL;
     }
+
     if (!planner->has_planned && !plan->is_from_tracker) {
-        (void)report(EXIT_DONE, "warning: no tracker has told the routes, so the proxy starts with %s",
-                     planner->known->count > 0 ? "the saved ones" : "the fallback");
+        report_notice("warning: no tracker has told the routes, so the proxy starts with %s",
+                      planner->known->count > 0 ? "the saved ones" : "the fallback");
     }
     if (planner->file.path != NULL && (plan->is_from_tracker || planner->known->count > 0)) {
         known_file_save(&planner->file, planner->known);
     }
+
     planner->has_planned = true;
     choice_make(plan->slots, planner->known, planning.servers, plan->server_count);
     count_slots(plan, planning.servers);

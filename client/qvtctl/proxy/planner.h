@@ -32,6 +32,6 @@ enum exit_code planner_start(struct planner *planner, const char *path, const ch
 void planner_deinit(struct planner *planner);
 
 /* Makes a plan, and saves the routes. Returns NULL if the proxy should keep what it has until the next plan is due. */
-struct plan *planner_plan(struct planner *planner, qvt_client *client, struct planner_proxy proxy);
+struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, struct planner_proxy proxy);
 
 #endif

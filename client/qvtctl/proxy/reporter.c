@@ -30,7 +30,7 @@ void reporter_init(struct reporter *reporter, const struct invocation *invocatio
     reporter->proxy_id |= 1;
 }
 
-/* ---- telling ---- */
+/* ---- reports ---- */
 
 static Quark__Version__V1__CallSum *describe_calls(struct arena *memory, const struct comparison_calls *calls)
 {
@@ -38,10 +38,13 @@ static Quark__Version__V1__CallSum *describe_calls(struct arena *memory, const s
     quark__version__v1__call_sum__init(sum);
     sum->ok = calls->ok;
     sum->failed = calls->failed;
+
     sum->latency_buckets = command_alloc(memory, sizeof calls->buckets);
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
         sum->latency_buckets[i] = calls->buckets[i];
-        sum->n_latency_buckets = calls->buckets[i] > 0 ? i + 1 : sum->n_latency_buckets;
+        if (calls->buckets[i] > 0) {
+            sum->n_latency_buckets = i + 1;
+        }
     }
     return sum;
 }
@@ -51,15 +54,19 @@ static proxied_calls *describe_silo(struct arena *memory, const struct roster_en
     proxied_calls *calls = command_alloc(memory, sizeof *calls);
     quark__version__v1__proxied_calls__init(calls);
     calls->incarnation = entry->incarnation;
+
     calls->totals = describe_calls(memory, &entry->totals);
     calls->earlier_users = describe_calls(memory, &entry->earlier_users);
     calls->uncompared = describe_calls(memory, &entry->uncompared);
     calls->excused = describe_calls(memory, &entry->excused);
     calls->placed = entry->placed;
+
     calls->takes_pins = entry->takes_pins;
     calls->connected = entry->takes_pins && entry->is_connected;
-    calls->pin_idle =
-        entry->pinned_ms == 0 ? NULL : request_new_duration(memory, (uint64_t)(now_ms - entry->pinned_ms));
+    if (entry->pinned_ms != 0) {
+        calls->pin_idle = request_new_duration(memory, (uint64_t)(now_ms - entry->pinned_ms));
+    }
+
     calls->busy_slots = roster_busy_slots(entry, now_ms);
     calls->routed = entry->is_routed;
     calls->idle = entry->is_idle;
@@ -67,7 +74,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct roster_en
 }
 
 static void add_quiet_moves(report_request *request, struct arena *memory, const struct roster *roster,
-                            const struct plan *plan)
+                            const struct proxy_plan *plan)
 {
     request->quiet_moves = command_alloc(memory, QVT_ROUTES_SLOTS * sizeof(quiet_move *));
     for (uint32_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
@@ -89,14 +96,15 @@ static endpoint_calls *describe_batch(struct arena *memory, const struct voter *
     calls->endpoint = memcpy(command_alloc(memory, strlen(name) + 1), name, strlen(name) + 1);
     calls->target = is_target;
     calls->calls = batch->calls;
+
     calls->votes = command_alloc(memory, (batch->count + 1) * sizeof(Quark__Version__V1__Vote *));
     for (const struct vote *vote = batch->votes; vote < batch->votes + batch->count; vote++) {
-        Quark__Version__V1__Vote *told = calls->votes[calls->n_votes++] = command_alloc(memory, sizeof *told);
-        quark__version__v1__vote__init(told);
-        told->slot = vote->slot;
-        told->kind = (Quark__Version__V1__VoteKind)vote->kind;
-        told->status = vote->status;
-        told->time_ms = vote->time_ms;
+        Quark__Version__V1__Vote *encoded = calls->votes[calls->n_votes++] = command_alloc(memory, sizeof *encoded);
+        quark__version__v1__vote__init(encoded);
+        encoded->slot = vote->slot;
+        encoded->kind = (Quark__Version__V1__VoteKind)vote->kind;
+        encoded->status = vote->status;
+        encoded->time_ms = vote->time_ms;
     }
     return calls;
 }
@@ -117,7 +125,7 @@ static void add_votes(report_request *request, struct arena *memory, struct vote
 }
 
 /* Without a plan, the report says that this proxy leaves. */
-static void send_report(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms)
+static void send_report(struct reporter *reporter, struct roster *roster, const struct proxy_plan *plan, int64_t now_ms)
 {
     struct arena *memory = &reporter->call.memory;
     report_request *request = command_alloc(memory, sizeof *request);
@@ -129,18 +137,21 @@ static void send_report(struct reporter *reporter, struct roster *roster, const 
     request->leaving = plan == NULL;
     request->pins = reporter->has_pins;
     request->rollout = plan != NULL && plan->has_pins ? plan->rollout : 0;
+
     request->silos = command_alloc(memory, (roster->count + 1) * sizeof(proxied_calls *));
     for (size_t i = 0; i < roster->count; i++) {
         if (roster->entries[i]->incarnation != 0) {
             request->silos[request->n_silos++] = describe_silo(memory, roster->entries[i], now_ms);
         }
     }
+
     if (plan != NULL) {
         add_quiet_moves(request, memory, roster, plan);
     }
     if (roster->voter.rollout != 0) {
         add_votes(request, memory, &roster->voter);
     }
+
     async_call_send(&reporter->call, METHOD(REPORT_PROXY), &request->base,
                     &quark__version__v1__report_proxy_response__descriptor);
 }
@@ -153,12 +164,14 @@ static void send_question(struct reporter *reporter, const struct roster *roster
     quark__version__v1__get_proxies_request__init(request);
     request->cluster = reporter->call.settings.cluster;
     request->actor_type = reporter->actor_type;
+
     request->incarnations = command_alloc(memory, (roster->count + 1) * sizeof *request->incarnations);
     for (size_t i = 0; i < roster->count; i++) {
         if (roster->entries[i]->incarnation != 0) {
             request->incarnations[request->n_incarnations++] = roster->entries[i]->incarnation;
         }
     }
+
     async_call_send(&reporter->call, METHOD(GET_PROXIES), &request->base,
                     &quark__version__v1__get_proxies_response__descriptor);
 }
@@ -168,8 +181,9 @@ static uint64_t mix(uint64_t digest, uint64_t value)
     return (digest ^ value) * UINT64_C(0x100000001B3);
 }
 
-/* The digest changes when a report may tell a silo something new, or when its answer may tell the router something new. */
-static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
+/* The digest changes when a report may tell a silo something new, or when its answer may tell the router something
+ * new. */
+static uint64_t digest_of(const struct roster *roster, const struct proxy_plan *plan)
 {
     uint64_t digest = plan->rollout;
     for (size_t i = 0; i < roster->count; i++) {
@@ -183,30 +197,44 @@ static uint64_t digest_of(const struct roster *roster, const struct plan *plan)
     return digest;
 }
 
-bool reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms)
+bool reporter_send_if_due(struct reporter *reporter, struct roster *roster, const struct proxy_plan *plan,
+                          int64_t now_ms)
 {
     const uint64_t digest = digest_of(roster, plan);
     reporter->has_pins = plan->has_pins;
     keepers_ask(&reporter->keepers, roster, plan, now_ms);
+
     const uint64_t revision = plan->answer.position.revision;
     bool may_drain = false; /* a silo has pins but no slots, and the tracker has not said yet whether it drains */
     bool hurries = false;
     for (const struct plan_server *server = plan->servers; server < plan->servers + plan->server_count; server++) {
         const struct roster_entry *entry = roster_find(roster, server->name);
         if (entry != NULL && entry->takes_pins && !server->has_slots) {
-            may_drain |= !entry->is_draining && revision != reporter->heard_revision;
+            may_drain |= !entry->is_draining && revision != reporter->answered_revision;
             hurries |= entry->is_draining && entry->pinned_ms == 0 && now_ms - reporter->revised_ms < HURRY_FOR_MS;
         }
     }
-    const int64_t pause_ms = may_drain || digest != reporter->digest ? 0 : hurries ? HURRY_EVERY_MS : REPORT_EVERY_MS;
+
+    int64_t pause_ms = REPORT_EVERY_MS;
+    if (may_drain || digest != reporter->digest) {
+        pause_ms = 0;
+    } else if (hurries) {
+        pause_ms = HURRY_EVERY_MS;
+    }
     if (reporter->call.is_running || now_ms - reporter->sent_ms < pause_ms) {
         return !may_drain;
     }
-    reporter->revised_ms = revision != reporter->sent_revision ? now_ms : reporter->revised_ms;
+
+    if (revision != reporter->sent_revision) {
+        reporter->revised_ms = now_ms;
+    }
     reporter->sent_revision = revision;
     reporter->digest = digest;
     reporter->sent_ms = now_ms;
-    roster->unanswered_ms = roster->unanswered_ms != 0 ? roster->unanswered_ms : now_ms;
+    if (roster->unanswered_ms == 0) {
+        roster->unanswered_ms = now_ms;
+    }
+
     if (reporter->denied_ms != 0 && now_ms - reporter->denied_ms < DENIED_PAUSE_MS) {
         send_question(reporter, roster);
     } else {
@@ -217,7 +245,7 @@ bool reporter_tell(struct reporter *reporter, struct roster *roster, const struc
 
 void reporter_deinit(struct reporter *reporter, struct roster *roster)
 {
-    (void)async_call_take(&reporter->call, true);
+    (void)async_call_finish(&reporter->call, true);
     if (reporter->number > 0) {
         send_report(reporter, roster, NULL, session_now_ms());
     }
@@ -225,36 +253,39 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster)
     keepers_deinit(&reporter->keepers);
 }
 
-/* ---- hearing ---- */
+/* ---- answers ---- */
 
-/* A tracker that is away gets no warning here, because libqvt logs that. */
-static void note_failure(struct reporter *reporter, const qvt_error *error)
+/* An unreachable tracker causes no warning here, because libqvt logs that. */
+static void record_failure(struct reporter *reporter, const qvt_error *error)
 {
     if (error->status == QVT_PERMISSION_DENIED) {
         reporter->denied_ms = session_now_ms();
     }
-    if (error->status != reporter->warned && !session_is_away(error->status)) {
-        (void)report(EXIT_DONE,
-                     "warning: the tracker refuses the proxy's reports: %s; so it does not count these requests, and "
-                     "drains and moves do not wait for them",
-                     error->message);
+    if (error->status != reporter->warned && !session_is_unreachable(error->status)) {
+        report_notice("warning: the tracker refuses the proxy's reports: %s; so it does not count these requests, and "
+                      "drains and moves do not wait for them",
+                      error->message);
         reporter->warned = error->status;
     }
 }
 
 /* Returns whether this is the first answer. */
-static bool note_known(struct roster *roster)
+static bool record_first_answer(struct roster *roster)
 {
-    const bool is_first = roster->known_ms == 0;
-    roster->known_ms = is_first ? session_now_ms() : roster->known_ms;
-    return is_first;
+    if (roster->known_ms != 0) {
+        return false;
+    }
+    roster->known_ms = session_now_ms();
+    return true;
 }
 
-static bool take_silo(struct roster_entry *entry, const proxied_silo *silo)
+/* Returns whether the entry has changed. */
+static bool update_entry(struct roster_entry *entry, const proxied_silo *silo)
 {
     const bool is_same = entry->is_draining == silo->draining && entry->is_rolled_back == silo->rolled_back &&
                          entry->holds_moves == silo->holds_moves && entry->holds_drain == silo->holds_drain &&
                          entry->keeps_pins == silo->keeps_pins;
+
     entry->keeps_pins = silo->keeps_pins;
     entry->is_draining = silo->draining;
     entry->is_rolled_back = silo->rolled_back;
@@ -263,15 +294,17 @@ static bool take_silo(struct roster_entry *entry, const proxied_silo *silo)
     return !is_same;
 }
 
-static bool take_silos(struct reporter *reporter, struct roster *roster, proxied_silo *const *silos, size_t count)
+static bool update_roster(struct reporter *reporter, struct roster *roster, proxied_silo *const *silos, size_t count)
 {
-    bool is_changed = note_known(roster) || roster->is_cut_off;
+    const bool is_first = record_first_answer(roster);
+    bool is_changed = is_first || roster->is_cut_off;
     roster->unanswered_ms = 0;
+
     for (size_t i = 0; i < count; i++) {
         keepers_add(&reporter->keepers, silos[i]->incarnation, silos[i]->peer_port, silos[i]->peer_certificate);
         for (size_t j = 0; j < roster->count; j++) {
             if (roster->entries[j]->incarnation == silos[i]->incarnation) {
-                is_changed |= take_silo(roster->entries[j], silos[i]);
+                is_changed |= update_entry(roster->entries[j], silos[i]);
             }
         }
     }
@@ -288,28 +321,34 @@ static struct endpoint_list keep_tolerated(struct reporter *reporter, char *cons
     return (struct endpoint_list){reporter->tolerated_names, count};
 }
 
-bool reporter_hear(struct reporter *reporter, struct roster *roster)
+bool reporter_apply_answer(struct reporter *reporter, struct roster *roster)
 {
     struct async_call *call = &reporter->call;
-    if (!async_call_take(call, false)) {
+    if (!async_call_finish(call, false)) {
         return false;
     }
-    reporter->heard_revision = reporter->sent_revision;
+
+    reporter->answered_revision = reporter->sent_revision;
     if (call->answer == NULL) {
-        note_failure(reporter, &call->error);
+        record_failure(reporter, &call->error);
         if (call->error.status == QVT_PERMISSION_DENIED && call->method == METHOD(REPORT_PROXY)) {
             reporter->sent_ms = 0; /* the question follows at once */
             return true;
         }
-        return !session_is_away(call->error.status) && note_known(roster);
+        if (session_is_unreachable(call->error.status)) {
+            return false;
+        }
+        return record_first_answer(roster);
     }
+
     if (call->method == METHOD(GET_PROXIES)) {
         const Quark__Version__V1__GetProxiesResponse *answer = (const void *)call->answer;
-        return take_silos(reporter, roster, answer->silos, answer->n_silos);
+        return update_roster(reporter, roster, answer->silos, answer->n_silos);
     }
+
     const Quark__Version__V1__ReportProxyResponse *answer = (const void *)call->answer;
     reporter->denied_ms = 0;
     reporter->warned = QVT_OK;
     roster->voter.tolerated = keep_tolerated(reporter, answer->tolerated_endpoints, answer->n_tolerated_endpoints);
-    return take_silos(reporter, roster, answer->silos, answer->n_silos);
+    return update_roster(reporter, roster, answer->silos, answer->n_silos);
 }

@@ -14,11 +14,11 @@ struct reporter {
     uint64_t number;        /* the sequence number of the last report */
     uint64_t digest;        /* a hash of the facts in that report that silos wait for; if it changes, a report is due */
     int64_t sent_ms;        /* when the last call to the tracker began; 0: never */
-    int64_t denied_ms;      /* when the tracker last refused a report for lack of permission; 0: it takes them */
+    int64_t denied_ms;      /* when the tracker last refused a report for lack of permission; 0: it accepts reports */
     uint64_t sent_revision; /* the plan's revision when the last call began */
-    uint64_t heard_revision; /* the same for the last call that has ended */
-    int64_t revised_ms;      /* when sent_revision last changed */
-    qvt_status warned;       /* the failure that the log has last told of */
+    uint64_t answered_revision; /* the same for the last call that has ended */
+    int64_t revised_ms;         /* when sent_revision last changed */
+    qvt_status warned;          /* the failure that was last logged */
     struct endpoint_name tolerated[ENDPOINT_PLACES];
     char *tolerated_names[ENDPOINT_PLACES]; /* the roster's voter borrows these */
 };
@@ -29,12 +29,13 @@ void reporter_init(struct reporter *reporter, const struct invocation *invocatio
 /* Sends a last report, so that no silo waits for this proxy any more. Takes 4 s at most. */
 void reporter_deinit(struct reporter *reporter, struct roster *roster);
 
-/* Takes the answer to the last report, if it has come. True: it has changed the roster. */
-bool reporter_hear(struct reporter *reporter, struct roster *roster);
+/* Applies the answer to the last report, if it has come. True: the answer has changed the roster. */
+bool reporter_apply_answer(struct reporter *reporter, struct roster *roster);
 
 /* Call this when the proxy has the plan. It begins a report if a second has passed, or if something has changed
  * that a silo may wait for. It also asks the wrappers. False: the proxy must not acknowledge the plan yet, because the
  * answer may end the pins of a silo that has begun to drain. */
-bool reporter_tell(struct reporter *reporter, struct roster *roster, const struct plan *plan, int64_t now_ms);
+bool reporter_send_if_due(struct reporter *reporter, struct roster *roster, const struct proxy_plan *plan,
+                          int64_t now_ms);
 
 #endif

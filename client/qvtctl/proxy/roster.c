@@ -31,9 +31,11 @@ static int compare_with_entry(const void *server, const void *entry)
 
 struct roster_entry *roster_find(const struct roster *roster, const char *server)
 {
-    struct roster_entry **found = roster->count == 0 ? NULL
-                                                     : bsearch(server, roster->entries, roster->count,
-                                                               sizeof(struct roster_entry *), compare_with_entry);
+    if (roster->count == 0) {
+        return NULL;
+    }
+    struct roster_entry **found =
+        bsearch(server, roster->entries, roster->count, sizeof(struct roster_entry *), compare_with_entry);
     return found != NULL ? *found : NULL;
 }
 
@@ -45,6 +47,7 @@ static struct roster_entry *add_entry(struct roster *roster, const char *server)
         command_end_without_memory();
     }
     memcpy(entry->server, server, strlen(server) + 1);
+
     size_t at = roster->count++;
     for (; at > 0 && strcmp(entries[at - 1]->server, server) > 0; at--) {
         entries[at] = entries[at - 1];
@@ -54,19 +57,26 @@ static struct roster_entry *add_entry(struct roster *roster, const char *server)
     return entry;
 }
 
-/* The tracker compares the totals of an incarnation with the last ones. So they go along if the silo gets a new server. The
- * members before the totals describe the server, and stay with it. */
+/* The tracker compares the totals of an incarnation with the last ones. So they go along if the silo gets a new server.
+ * The members before the totals describe the server, and stay with it. */
 static struct roster_entry *enter_server(struct roster *roster, const struct plan_server *server)
 {
     struct roster_entry *entry = roster_find(roster, server->name);
-    entry = entry != NULL ? entry : add_entry(roster, server->name);
-    entry->pinned_ms = entry->tag == server->tag ? entry->pinned_ms : 0;
+    if (entry == NULL) {
+        entry = add_entry(roster, server->name);
+    }
+
+    if (entry->tag != server->tag) {
+        entry->pinned_ms = 0;
+    }
     entry->tag = server->tag;
     entry->build = server->build;
     entry->side = server->side;
+
     if (entry->incarnation == server->incarnation) {
         return entry;
     }
+
     const size_t from = offsetof(struct roster_entry, totals), size = offsetof(struct roster_entry, server) - from;
     memset((char *)entry + from, 0, size);
     for (size_t i = 0; i < roster->count && server->incarnation != 0; i++) {
@@ -84,7 +94,9 @@ static void forget_needless(struct roster *roster, int64_t now_ms)
     size_t kept = 0;
     for (size_t i = 0; i < roster->count; i++) {
         struct roster_entry *entry = roster->entries[i];
-        entry->needed_ms = entry->is_idle ? entry->needed_ms : now_ms;
+        if (!entry->is_idle) {
+            entry->needed_ms = now_ms;
+        }
         if (now_ms - entry->needed_ms < KEPT_MS) {
             roster->entries[kept++] = entry;
         } else {
@@ -94,30 +106,33 @@ static void forget_needless(struct roster *roster, int64_t now_ms)
     roster->count = kept;
 }
 
-static bool must_hold(const struct roster *roster, const struct roster_entry *holder, const struct plan *plan,
+static bool must_hold(const struct roster *roster, const struct roster_entry *holder, const struct proxy_plan *plan,
                       uint32_t slot, int64_t now_ms)
 {
-    const struct roster_word *word = &holder->word;
+    const struct roster_keep_answer *word = &holder->word;
     if (roster->is_new && (roster->known_ms == 0 || holder->holds_moves || holder->holds_drain)) {
         return true;
     }
+
     if (word->until_ms != 0 && !word->kept[slot]) {
         return true;
     }
     if (roster->is_cut_off && word->is_promise && now_ms < word->until_ms) {
         return false;
     }
+
     const bool is_moving_out =
         holder->is_draining && holder->moving_ms != 0 && now_ms - holder->moving_ms < HOME_DRAIN_GAP_MS;
     return (holder->holds_moves && plan->slots[slot].move != 0) || (holder->holds_drain && is_moving_out);
 }
 
 /* `entries` has the entry of each of the plan's servers. */
-static void follow_pins(struct roster_entry *const *entries, struct plan *plan)
+static void update_pins(struct roster_entry *const *entries, struct proxy_plan *plan)
 {
     for (size_t place = 0; place < plan->testers.count; place++) {
         entries[plan->testers.servers[place]]->is_routed = true;
     }
+
     for (size_t i = 0; i < plan->server_count; i++) {
         struct roster_entry *entry = entries[i];
         const bool was_unused = entry->is_unused;
@@ -130,7 +145,7 @@ static void follow_pins(struct roster_entry *const *entries, struct plan *plan)
     }
 }
 
-void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms)
+void roster_apply_plan(struct roster *roster, struct proxy_plan *plan, bool may_hold, int64_t now_ms)
 {
     struct roster_entry *entries[PLAN_SERVERS_MAX];
     if (roster->is_new && !plan->is_from_tracker) {
@@ -138,39 +153,48 @@ void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int6
     }
     roster->is_new = plan->has_homes && (roster->known_ms == 0 || now_ms - roster->known_ms < NEW_MS);
     roster->is_cut_off = roster->unanswered_ms != 0 && now_ms - roster->unanswered_ms >= CUT_OFF_MS;
+
     for (size_t i = 0; i < plan->server_count; i++) {
         entries[i] = enter_server(roster, &plan->servers[i]);
         entries[i]->needed_ms = now_ms;
     }
     forget_needless(roster, now_ms);
+
     for (size_t i = 0; i < roster->count; i++) {
         struct roster_entry *entry = roster->entries[i];
         const bool is_fresh = now_ms < entry->word.until_ms;
         entry->is_routed = entry->takes_pins = false;
         entry->cuts_requests &= is_fresh;
-        entry->word.until_ms = is_fresh || roster->is_cut_off ? entry->word.until_ms : 0;
+        if (!is_fresh && !roster->is_cut_off) {
+            entry->word.until_ms = 0;
+        }
     }
+
     for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         if (slot->move != 0 && slot->count > 0) {
             entries[slot->servers[0]]->moving_ms = now_ms;
         }
     }
+
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
         struct plan_slot *slot = &plan->slots[number];
         const struct roster_entry *holder = may_hold && slot->count > 0 ? entries[slot->servers[0]] : NULL;
         plan_hold(plan, number, holder != NULL && must_hold(roster, holder, plan, number, now_ms));
         roster->is_quiet[number] &= slot->is_held || slot->count == 0;
         roster->may_write[number] = !slot->is_held || (roster->may_write[number] && !roster->is_quiet[number]);
+
         /* While a wrapper waits for the last write, reads would hide its end. */
         const bool is_awaited = holder != NULL && roster->may_write[number] && now_ms < holder->word.until_ms;
         const bool passes_reads = slot->is_held && roster->is_cut_off && !is_awaited;
         plan->is_translated &= slot->passes_reads == passes_reads;
         slot->passes_reads = passes_reads;
+
         for (size_t place = 0; place < slot->count && !slot->is_held; place++) {
             entries[slot->servers[place]]->is_routed = true;
         }
     }
-    follow_pins(entries, plan);
+
+    update_pins(entries, plan);
     roster->now_s = roster_seconds(now_ms);
     voter_follow(&roster->voter, plan->rollout, plan->target_slots * ROLLOUT_BASIS_POINTS_ALL / QVT_ROUTES_SLOTS,
                  roster->now_s);
@@ -188,17 +212,22 @@ static uint32_t count_recent_slots(const uint32_t times_s[QVT_ROUTES_SLOTS], int
 {
     uint32_t count = 0;
     for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
-        count += times_s[slot] != 0 && roster_seconds(now_ms) - times_s[slot] < BUSY_S;
+        if (times_s[slot] != 0 && roster_seconds(now_ms) - times_s[slot] < BUSY_S) {
+            count++;
+        }
     }
     return count;
 }
 
 uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms)
 {
-    return entry->totals.ok + entry->totals.failed > 0 ? count_recent_slots(entry->called_s, now_ms) : 0;
+    if (entry->totals.ok + entry->totals.failed == 0) {
+        return 0;
+    }
+    return count_recent_slots(entry->called_s, now_ms);
 }
 
-bool roster_target_drops_streams(const struct roster *roster, const struct plan *plan, int64_t now_ms)
+bool roster_target_drops_streams(const struct roster *roster, const struct proxy_plan *plan, int64_t now_ms)
 {
     const uint32_t target = count_recent_slots(roster->dropped_s[true], now_ms);
     const uint32_t current = count_recent_slots(roster->dropped_s[false], now_ms);

@@ -9,31 +9,31 @@ struct roster_entry {
     uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
     enum side side;
     enum health health;
-    bool has_probe, fails_probe; /* the proxy probes it by HTTP, because requests have hung */
-    int64_t answered_ms;         /* when it last answered a request, or had no open one */
-    int64_t hung_ms;             /* when a request last hung at it, or 0 */
+    bool has_probe, fails_probe; /* the proxy probes the server by HTTP, because requests have hung */
+    int64_t answered_ms;         /* when the server last answered a request, or had no open one */
+    int64_t hung_ms;             /* when a request last hung at the server, or 0 */
     uint64_t build, tag;         /* as in plan_server */
-    int64_t pinned_ms;           /* when it last had a pinned user, or 0 */
+    int64_t pinned_ms;           /* when the server last had a pinned user, or 0 */
     struct comparison_calls totals, earlier_users, uncompared, excused; /* as in the message ProxiedCalls */
     uint64_t placed;                                                    /* the calls of `totals` that had no pin */
     uint32_t called_s[QVT_ROUTES_SLOTS];                                /* when each slot last had a call; 0: never */
     bool is_draining, is_rolled_back;                                   /* what the tracker says of the silo */
-    bool keeps_pins;      /* the tracker says that its drain waits for pinned users */
-    bool takes_pins;      /* as in plan_server */
-    bool is_connected;    /* it has an open request or stream; known only with pins */
-    bool is_unused;       /* no slot and no pin leads to it, so it stays idle; set only with pins */
-    bool holds_moves;     /* the proxy holds the requests of each slot that moves away from the silo */
-    bool holds_drain;     /* the proxy holds all its requests while it drains and its slots move */
-    bool cuts_requests;   /* its stop is short of time, so the proxy cuts its long requests */
-    bool is_routed;       /* the plan sends requests to it */
-    bool is_idle;         /* it was seen without open requests since the plan last changed */
-    bool is_cleared;      /* it was rolled back, and then seen idle with this map */
-    int64_t open;         /* its open requests; valid only while they are being counted */
-    int64_t moving_ms;    /* when a slot was last seen moving away from it; 0: never */
-    int64_t needed_ms;    /* when it was last in the plan, or not idle */
-    struct roster_word {  /* the last answer of its wrapper to KeepSlots */
-        int64_t until_ms; /* when the answer becomes too old, or 0 without an answer */
-        bool is_promise;  /* the proxy has asked as one that is cut off */
+    bool keeps_pins;            /* the tracker says that the silo's drain waits for pinned users */
+    bool takes_pins;            /* as in plan_server */
+    bool is_connected;          /* the silo has an open request or stream; known only with pins */
+    bool is_unused;             /* no slot and no pin leads to the silo, so it stays idle; set only with pins */
+    bool holds_moves;           /* the proxy holds the requests of each slot that moves away from the silo */
+    bool holds_drain;           /* the proxy holds all requests of the silo while it drains and its slots move */
+    bool cuts_requests;         /* the silo's stop is short of time, so the proxy cuts its long requests */
+    bool is_routed;             /* the plan sends requests to the silo */
+    bool is_idle;               /* the silo was seen without open requests since the plan last changed */
+    bool is_cleared;            /* the silo was rolled back, and then seen idle with this map */
+    int64_t open;               /* the silo's open requests; valid only while they are being counted */
+    int64_t moving_ms;          /* when a slot was last seen moving away from the silo; 0: never */
+    int64_t needed_ms;          /* when the silo was last in the plan, or not idle */
+    struct roster_keep_answer { /* the last answer of the silo's wrapper to KeepSlots */
+        int64_t until_ms;       /* when the answer becomes too old, or 0 without an answer */
+        bool is_promise;        /* the proxy was cut off from the trackers when it asked */
         uint8_t kept[QVT_ROUTES_SLOTS];
     } word;
     char server[]; /* the server's name */
@@ -51,7 +51,7 @@ struct roster {
     bool has_issued_ids; /* without pins: a silo has answered with a new id */
     bool is_cut_off;     /* no tracker has answered for some seconds */
     struct voter voter;
-    uint32_t now_s;                          /* the time of the last roster_follow */
+    uint32_t now_s;                          /* the time of the last roster_apply_plan */
     uint32_t dropped_s[2][QVT_ROUTES_SLOTS]; /* by is_target: when each slot last had a dropped stream; 0: never */
 };
 
@@ -60,10 +60,10 @@ void roster_deinit(struct roster *roster);
 /* NULL: the server was in no recent plan. */
 struct roster_entry *roster_find(const struct roster *roster, const char *server);
 
-/* Adds the plan's servers, and forgets those that have not been needed for a while. Then it holds the plan's slots whose
- * state may be moving, if may_hold, and ends the pins that no drain waits for.
- * Call it each time before the proxy gets the plan. */
-void roster_follow(struct roster *roster, struct plan *plan, bool may_hold, int64_t now_ms);
+/* Adds the plan's servers, and forgets those that have not been needed for a while. Then it holds the plan's slots
+ * whose state may be moving, if may_hold, and ends the pins that no drain waits for. Call it each time before the proxy
+ * gets the plan. */
+void roster_apply_plan(struct roster *roster, struct proxy_plan *plan, bool may_hold, int64_t now_ms);
 
 /* Forgets which servers are idle, and which slots are quiet. */
 void roster_forget_usage(struct roster *roster);
@@ -72,7 +72,7 @@ void roster_forget_usage(struct roster *roster);
 uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms);
 
 /* Whether the target has dropped the streams of far more of its slots than the current build, in the last minute. */
-bool roster_target_drops_streams(const struct roster *roster, const struct plan *plan, int64_t now_ms);
+bool roster_target_drops_streams(const struct roster *roster, const struct proxy_plan *plan, int64_t now_ms);
 
 static inline uint32_t roster_seconds(int64_t now_ms)
 {

@@ -2,11 +2,11 @@
  *
  * libqvt watches the actor type, and wakes this thread after each new snapshot. The router then plans the backend from
  * the routes, brings the plan into HAProxy, and only then acknowledges the snapshot. It also compares HAProxy with the
- * plan five times a second, because HAProxy forgets servers and maps when it restarts or reloads. After each comparison, it
- * may report to the tracker. So the tracker forgets a router whose HAProxy is away.
+ * plan five times a second, because HAProxy forgets servers and maps when it restarts or reloads. After each
+ * comparison, it may report to the tracker. So the tracker forgets a router whose HAProxy is unreachable.
  *
- * A refused token and a wrong socket end the command at its start. Later it only reports failures, and tries again. While
- * the tracker is away, and after the command has ended, HAProxy keeps the last routes. */
+ * A refused token and a wrong socket end the command at its start. Later it only reports failures, and tries again.
+ * While the tracker is unreachable, and after the command has ended, HAProxy keeps the last routes. */
 #include "client/qvtctl/proxy/router.h"
 
 #include <inttypes.h>
@@ -30,7 +30,7 @@ enum {
     RECONNECT_MAX_MS = 2000,
     ROUTES_PATIENCE_MS = 1500, /* if the routes take longer, the port of somebody else's HAProxy closes */
     SILOS_PATIENCE_MS = 10000, /* within this time, silos come back to a tracker that has lost its data */
-    START_PAUSE_MS = 1000,     /* between two starts of the child */
+    START_PAUSE_MS = 1000,     /* the pause between two starts of the child */
     LAST_REQUEST_MS = 2000     /* in a stop, idle connections have so long for one more request */
 };
 
@@ -39,7 +39,7 @@ struct router {
     struct driver driver;
     qvt_client *client;
     struct planner planner;
-    struct plan *plan; /* NULL: the routes are not known yet */
+    struct proxy_plan *plan; /* NULL: the routes are not known yet */
     bool is_plan_due;
     bool is_log_due; /* the map has changed; while slots move, the log waits for the end */
     struct roster roster;
@@ -57,8 +57,8 @@ struct router {
     uv_signal_t signals[3];
 };
 
-/* libqvt would try a refused token for ever. This asks for the proxies, because a find would make drains wait for the cache
- * time. A tracker that is away is no error. */
+/* libqvt would try a refused token for ever. This asks for the proxies, because a find would make drains wait for the
+ * cache time. An unreachable tracker is no error. */
 static enum exit_code check_tracker(struct session *session, const struct invocation *invocation)
 {
     static const struct rpc rpc = {RPC(GET_PROXIES, get_proxies), NULL, NULL};
@@ -67,10 +67,12 @@ static enum exit_code check_tracker(struct session *session, const struct invoca
     if (ask_tracker(session, &rpc, &request->base) != NULL || session->error.status == QVT_UNIMPLEMENTED) {
         return EXIT_DONE;
     }
-    return session_is_away(session->error.status)
-               ? report(EXIT_DONE, "warning: %s; HAProxy keeps its routes until a tracker answers",
-                        session->error.message)
-               : ask_report(session);
+
+    if (!session_is_unreachable(session->error.status)) {
+        return ask_report(session);
+    }
+    report_notice("warning: %s; HAProxy keeps its routes until a tracker answers", session->error.message);
+    return EXIT_DONE;
 }
 
 /* A silent tracker must not delay a proxy that can start without it. */
@@ -82,18 +84,19 @@ static enum exit_code check_tracker_in_time(const struct router *router, struct 
         timeout.seconds = 1;
         timeout.nanos = 0;
     }
+
     settings.timeout = &timeout;
     settings.has_timeout = true;
     invocation.settings = &settings;
     return session_run(&invocation, check_tracker);
 }
 
-/* ---- following the routes ---- */
+/* ---- applying the routes ---- */
 
 static void report_once(struct router *router, const qvt_error *error)
 {
     if (router->failure.status == QVT_OK || strcmp(router->failure.message, error->message) != 0) {
-        (void)report(EXIT_DONE, "warning: %s; trying again", error->message);
+        report_notice("warning: %s; trying again", error->message);
     }
     router->failure = *error;
 }
@@ -101,13 +104,13 @@ static void report_once(struct router *router, const qvt_error *error)
 static void warn_of_pins(struct router *router, const char *text)
 {
     if (!router->has_warned_of_pins) {
-        (void)report(EXIT_DONE, "warning: %s", text);
+        report_notice("warning: %s", text);
     }
     router->has_warned_of_pins = true;
 }
 
 /* If the type gets homes while the proxy serves it, the proxy goes on. Returns false if the command ends. */
-static bool check_pins(struct router *router, const struct plan *plan)
+static bool check_pins(struct router *router, const struct proxy_plan *plan)
 {
     if (plan->has_homes && router->driver.has_pins && !router->has_served) {
         router->code = report(EXIT_REFUSED,
@@ -116,6 +119,7 @@ static bool check_pins(struct router *router, const struct plan *plan)
         uv_stop(&router->loop);
         return false;
     }
+
     if (plan->has_homes && router->driver.has_pins) {
         warn_of_pins(router, "the type has homes now, so --pin has no effect");
     } else if (router->options->config.has_pins && !router->driver.has_pins) {
@@ -124,6 +128,7 @@ static bool check_pins(struct router *router, const struct plan *plan)
         warn_of_pins(router, "a silo sets the header or cookie that has the id, so the user's next request may go to "
                              "another silo; if the program keeps logins in memory, add --pin");
     }
+
     router->has_served |= plan->serving_count > 0;
     return true;
 }
@@ -137,8 +142,9 @@ static void make_plan(struct router *router)
                                             driver->newest == NULL || driver->newest->printed_by == PRINTED_BY_0_4,
                                         .has_routes = driver->has_routes,
                                         .has_pins = driver->has_pins};
-    struct plan *plan = planner_plan(&router->planner, router->client, proxy);
+    struct proxy_plan *plan = planner_plan(&router->planner, router->client, proxy);
     router->is_plan_due = false;
+
     if (plan != NULL) {
         plan_free(router->plan);
         router->plan = plan;
@@ -154,7 +160,7 @@ static void on_count_timer(uv_timer_t *timer)
     }
 }
 
-static bool has_moves(const struct plan *plan)
+static bool has_moves(const struct proxy_plan *plan)
 {
     size_t slot = 0;
     while (slot < QVT_ROUTES_SLOTS && plan->slots[slot].move == 0) {
@@ -165,18 +171,18 @@ static bool has_moves(const struct plan *plan)
 
 static void log_routes(struct router *router, const struct driver_news *news)
 {
-    const struct plan *plan = router->plan;
+    const struct proxy_plan *plan = router->plan;
     router->is_log_due |= news->is_changed;
     if ((router->is_log_due && !has_moves(plan)) || news->was_empty || router->failure.status != QVT_OK) {
-        (void)report(EXIT_DONE, "HAProxy has the routes of %s: revision %" PRIu64 ", silos %u, slots without a silo %u",
-                     router->driver.config->actor_type, plan->answer.position.revision, plan->serving_count,
-                     plan->unserved_slots);
+        report_notice("HAProxy has the routes of %s: revision %" PRIu64 ", silos %u, slots without a silo %u",
+                      router->driver.config->actor_type, plan->answer.position.revision, plan->serving_count,
+                      plan->unserved_slots);
         router->is_log_due = false;
     }
     qvt_error_clear(&router->failure);
 }
 
-/* It is no failure that HAProxy is away while it starts or stops. */
+/* While HAProxy starts or stops, an unreachable socket is not reported. */
 static bool steer_haproxy(struct router *router, struct driver_news *news)
 {
     const struct child *child = router->options->child;
@@ -188,6 +194,7 @@ static bool steer_haproxy(struct router *router, struct driver_news *news)
     if (status == QVT_OK) {
         return true;
     }
+
     roster_forget_usage(&router->roster);
     const bool is_starting = child != NULL && session_now_ms() - child->started_ms < router->driver.timeout_ms;
     if (status != QVT_UNAVAILABLE || !(is_starting || router->driver.is_ending)) {
@@ -200,33 +207,45 @@ static bool steer_haproxy(struct router *router, struct driver_news *news)
 static bool may_steer(const struct router *router)
 {
     const struct child *child = router->options->child;
-    return child != NULL ? child->started_ms != 0
-                         : router->plan != NULL || session_now_ms() - router->began_ms >= ROUTES_PATIENCE_MS;
+    if (child != NULL) {
+        return child->started_ms != 0;
+    }
+    return router->plan != NULL || session_now_ms() - router->began_ms >= ROUTES_PATIENCE_MS;
 }
 
-static void follow_routes(struct router *router)
+static void apply_routes(struct router *router)
 {
     struct driver_news news;
     on_count_timer(&router->count_timer);
     if (router->is_plan_due) {
         make_plan(router);
     }
-    struct plan *plan = router->plan;
+
+    struct proxy_plan *plan = router->plan;
     if (router->code != EXIT_DONE || (plan != NULL && !check_pins(router, plan))) {
         return;
     }
+
     if (plan != NULL) {
-        roster_follow(&router->roster, plan, router->driver.is_current, session_now_ms());
+        roster_apply_plan(&router->roster, plan, router->driver.is_current, session_now_ms());
     }
-    if (!may_steer(router) || !steer_haproxy(router, &news) || plan == NULL) {
+    if (!may_steer(router)) {
         return;
     }
-    const bool is_final =
-        !router->driver.is_current || reporter_tell(&router->reporter, &router->roster, plan, session_now_ms());
+    const bool is_applied = steer_haproxy(router, &news);
+    if (!is_applied || plan == NULL) {
+        return;
+    }
+
+    bool is_final = true;
+    if (router->driver.is_current) {
+        is_final = reporter_send_if_due(&router->reporter, &router->roster, plan, session_now_ms());
+    }
     /* If memory is out, the next acknowledgement covers this one. */
     if (plan->is_from_tracker && is_final) {
         (void)!qvt_client_acknowledge(router->client, &plan->answer);
     }
+
     log_routes(router, &news);
 }
 
@@ -238,18 +257,22 @@ static bool may_open_port(struct router *router)
     if (router->plan == NULL || router->code != EXIT_DONE) {
         return false;
     }
-    router->planned_ms = router->planned_ms != 0 ? router->planned_ms : session_now_ms();
+    if (router->planned_ms == 0) {
+        router->planned_ms = session_now_ms();
+    }
     return plan_serves(router->plan) || session_now_ms() - router->planned_ms >= SILOS_PATIENCE_MS;
 }
 
 static void reload_child(struct router *router, struct child *child)
 {
     router->is_reload_due = false;
-    const bool is_prepared = child_prepare(child);
-    (void)report(EXIT_DONE, is_prepared ? "HAProxy reloads" : "warning: HAProxy keeps its last configuration");
-    if (is_prepared) {
-        child_start(child, true);
+    if (!child_prepare(child)) {
+        report_notice("warning: HAProxy keeps its last configuration");
+        return;
     }
+
+    report_notice("HAProxy reloads");
+    child_start(child, true);
 }
 
 /* If the first process ends before it has routes, the next one would fail too. */
@@ -257,6 +280,7 @@ static void supervise_child(struct router *router, struct child *child)
 {
     const bool serves = driver_serves(&router->driver), has_ended = child->last_pid == 0 && !serves;
     const bool has_paused = session_now_ms() - child->started_ms >= START_PAUSE_MS;
+
     if (child->started_ms == 0) {
         if (may_open_port(router)) {
             child_start(child, false);
@@ -278,8 +302,14 @@ static bool has_stopped(const struct router *router)
     const struct child *child = router->options->child;
     const struct driver *driver = &router->driver;
     const bool is_idle = router->failure.status == QVT_OK && session_now_ms() - driver->busy_ms >= LAST_REQUEST_MS;
-    return (child != NULL ? child->count == 0 : driver->newest == NULL || driver_serves(driver)) || is_idle ||
-           session_now_ms() >= router->stop_due_ms;
+    if (is_idle || session_now_ms() >= router->stop_due_ms) {
+        return true;
+    }
+
+    if (child != NULL) {
+        return child->count == 0;
+    }
+    return driver->newest == NULL || driver_serves(driver);
 }
 
 /* Requests wait in a new process until it has the routes, so the router looks for it more often. */
@@ -290,7 +320,8 @@ static void on_timer(uv_timer_t *timer)
     if (child != NULL) {
         child_reap(child);
     }
-    follow_routes(router);
+    apply_routes(router);
+
     if (router->driver.is_ending && has_stopped(router)) {
         uv_stop(&router->loop);
     } else if (!router->driver.is_ending && child != NULL) {
@@ -308,7 +339,7 @@ static void on_woken(uv_async_t *snapshot)
 {
     struct router *router = snapshot->data;
     router->is_plan_due = true;
-    follow_routes(router);
+    apply_routes(router);
 }
 
 /* This runs on libqvt's thread. */
@@ -320,8 +351,8 @@ static void on_snapshot(void *data)
 static void on_answer(uv_async_t *answer)
 {
     struct router *router = answer->data;
-    if (reporter_hear(&router->reporter, &router->roster)) {
-        follow_routes(router);
+    if (reporter_apply_answer(&router->reporter, &router->roster)) {
+        apply_routes(router);
     }
 }
 
@@ -357,14 +388,17 @@ static void open_loop(struct router *router)
     (void)uv_timer_init(&router->loop, &router->count_timer);
     QVT_ASSERT(uv_async_init(&router->loop, &router->answer, on_answer) == 0);
     router->snapshot.data = router->answer.data = router->timer.data = router->count_timer.data = router;
+
     router->reporter.call.on_done = on_call_done;
     router->reporter.call.data = router;
     (void)uv_timer_start(&router->timer, on_timer, COMPARE_EVERY_MS, COMPARE_EVERY_MS);
+
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         (void)uv_signal_init(&router->loop, &router->signals[i]);
         router->signals[i].data = router;
         (void)uv_signal_start(&router->signals[i], on_signal, numbers[i]);
     }
+
     router->planner = (struct planner){.request = &router->options->request,
                                        .roster = &router->roster,
                                        .name_server = backend_name_server,
@@ -388,7 +422,7 @@ static void close_loop(struct router *router)
     (void)uv_loop_close(&router->loop);
 }
 
-static enum exit_code follow_until_signal(struct router *router, qvt_client_options *options)
+static enum exit_code run_until_signal(struct router *router, qvt_client_options *options)
 {
     qvt_error error;
     options->cached_types = &router->options->request.actor_type;
@@ -396,9 +430,11 @@ static enum exit_code follow_until_signal(struct router *router, qvt_client_opti
     options->reconnect_max_ms = RECONNECT_MAX_MS;
     options->on_snapshot = on_snapshot;
     options->data = router;
+
     if (qvt_client_new(&router->client, options, &error) != QVT_OK) {
         return report_error(&error);
     }
+
     router->began_ms = session_now_ms();
     (void)uv_run(&router->loop, UV_RUN_DEFAULT);
     qvt_client_free(router->client);
@@ -413,16 +449,20 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     router->options = options;
     router->driver.config = &options->config;
     router->driver.timeout_ms = command_milliseconds(invocation->settings->timeout, 0);
-    enum exit_code code = library_options(&client_options, invocation);
-    code = code == EXIT_DONE ? driver_start(&router->driver) : code;
-    if (code != EXIT_DONE) {
-        return code;
-    }
+
+    EXIT_TRY(library_options(&client_options, invocation));
+    EXIT_TRY(driver_start(&router->driver));
+
     reporter_init(&router->reporter, invocation, options->actor_type);
     open_loop(router);
-    code = planner_start(&router->planner, options->state, invocation->settings->cluster);
-    code = code == EXIT_DONE ? check_tracker_in_time(router, *invocation) : code;
-    code = code == EXIT_DONE ? follow_until_signal(router, &client_options) : code;
+    enum exit_code code = planner_start(&router->planner, options->state, invocation->settings->cluster);
+    if (code == EXIT_DONE) {
+        code = check_tracker_in_time(router, *invocation);
+    }
+    if (code == EXIT_DONE) {
+        code = run_until_signal(router, &client_options);
+    }
+
     (void)driver_count(&router->driver, router->plan, &router->roster);
     plan_free(router->plan);
     driver_deinit(&router->driver);

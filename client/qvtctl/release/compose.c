@@ -1,7 +1,7 @@
 /* qvtctl release compose: runs the containers of two builds in one Compose service.
  *
- * The build is a hash of the image and the service's settings. Compose passes it to new containers as QVT_BUILD, and that
- * variable tells the builds apart later. */
+ * The build is a hash of the image and the service's settings. Compose passes it to new containers as QVT_BUILD, and
+ * that variable tells the builds apart later. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +23,7 @@ struct container {
     const char *name;
     const char *build; /* "": it has no QVT_BUILD */
     bool runs;
-    bool goes; /* for remove_marked */
+    bool is_marked; /* for remove_marked */
 };
 
 struct containers {
@@ -36,11 +36,11 @@ struct compose {
     char *file;
     char *project;
     char *env_file;
-    const char *name; /* of the service in the file */
-    size_t scale;     /* 0: the file has none */
+    const char *name; /* the service's name in the Compose file */
+    size_t scale;     /* 0: the Compose file sets no scale */
     struct tool compose;
     struct tool docker;
-    struct containers before; /* those that the release has found */
+    struct containers before; /* the containers that existed before the release started any */
     char build[13];
 };
 
@@ -86,14 +86,19 @@ static enum exit_code find_image(struct compose *self, const struct document_nod
     if (image[0] == '\0' && project[0] == '\0') {
         return report(EXIT_USAGE, "service %s needs `image:` beside `build:` with this version of Compose", self->name);
     }
-    (void)snprintf(unnamed, sizeof unnamed, "%s-%s", project, self->name);
-    const char *const *inspect =
-        WORDS("image", "inspect", "--format", "{{json .Id}}", image[0] != '\0' ? image : unnamed);
+
+    if (image[0] == '\0') {
+        (void)snprintf(unnamed, sizeof unnamed, "%s-%s", project, self->name);
+        image = unnamed;
+    }
+
+    const char *const *inspect = WORDS("image", "inspect", "--format", "{{json .Id}}", image);
     const char *policy = document_text(service, "pull_policy");
     if (strcmp(policy, "always") == 0 || strcmp(policy, "build") == 0 || !tool_succeeds(&self->docker, inspect)) {
         const bool builds = document_find(service, "build") != NULL && strcmp(policy, "always") != 0;
         EXIT_TRY(tool_run(&self->compose, WORDS(builds ? "build" : "pull", self->name)));
     }
+
     return tool_read(&self->docker, inspect, id);
 }
 
@@ -109,6 +114,7 @@ static enum exit_code name_build(struct compose *self, const struct document_nod
 {
     const struct document_node *image = NULL;
     EXIT_TRY(find_image(self, file, service, &image));
+
     uint64_t hash = hash_text(document_text(image, ""), hash_settings(service, 0, true));
     for (const struct document_node *config = document_first(service, "configs"); config != NULL;
          config = config->next) {
@@ -116,6 +122,7 @@ static enum exit_code name_build(struct compose *self, const struct document_nod
             document_text(document_find(document_find(file, "configs"), document_text(config, "source")), "content"),
             hash);
     }
+
     (void)snprintf(self->build, sizeof self->build, "%012" PRIx64, hash >> 16);
     self->release.build = self->build;
     set_build(self->build);
@@ -137,41 +144,54 @@ static bool has_fixed_port(const struct document_node *service)
     return false;
 }
 
-/* NULL: two builds of the service can run side by side. */
+/* Says why two builds of the service cannot run side by side. NULL: they can. */
 static const char *find_fault(const struct document_node *service)
 {
-    return strcmp(document_text(service, "environment QVT_BUILD"), NO_BUILD_YET) != 0
-               ? "needs `QVT_BUILD:` without a value in its environment"
-           : document_find(service, "container_name") != NULL
-               ? "has a container_name, which two containers cannot share"
-           : has_fixed_port(service) ? "publishes a port, which two containers cannot share; let the proxy publish it"
-           : strcmp(document_text(service, "network_mode"), "host") == 0
-               ? "uses the host's network, where two containers cannot share a port"
-               : NULL;
+    if (strcmp(document_text(service, "environment QVT_BUILD"), NO_BUILD_YET) != 0) {
+        return "needs `QVT_BUILD:` without a value in its environment";
+    }
+    if (document_find(service, "container_name") != NULL) {
+        return "has a container_name, which two containers cannot share";
+    }
+    if (has_fixed_port(service)) {
+        return "publishes a port, which two containers cannot share; let the proxy publish it";
+    }
+    if (strcmp(document_text(service, "network_mode"), "host") == 0) {
+        return "uses the host's network, where two containers cannot share a port";
+    }
+    return NULL;
 }
 
 static enum exit_code prepare(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     const struct document_node *file;
+
     self->name = release->invocation->argument;
     self->docker = release_tool(release, "docker");
     self->compose = release_tool(release, "docker compose");
     tool_add(&self->docker, WORDS("docker"));
-    tool_add(&self->compose, tool_succeeds(&self->docker, WORDS("compose", "version")) ? WORDS("docker", "compose")
-                                                                                       : WORDS("docker-compose"));
+    if (tool_succeeds(&self->docker, WORDS("compose", "version"))) {
+        tool_add(&self->compose, WORDS("docker", "compose"));
+    } else {
+        tool_add(&self->compose, WORDS("docker-compose"));
+    }
     tool_add_flag(&self->compose, "--file", self->file);
     tool_add_flag(&self->compose, "--project-name", self->project);
     tool_add_flag(&self->compose, "--env-file", self->env_file);
+
+    /* The settings go into the build's hash, so QVT_BUILD has a fixed value while Compose prints them. */
     set_build(NO_BUILD_YET);
     EXIT_TRY(tool_read(&self->compose, WORDS("--profile", "*", "config"), &file));
     const struct document_node *service = document_find(document_find(file, "services"), self->name);
     if (service == NULL || self->name[0] == '\0') {
         return report(EXIT_NOT_FOUND, "the Compose file has no service '%s'", self->name);
     }
+
     if (find_fault(service) != NULL) {
         return report(EXIT_USAGE, "service %s %s", self->name, find_fault(service));
     }
+
     release_name_service(release, document_text(service, "environment QVT_SERVICE"), release->invocation->argument);
     self->scale = max_size(strtoul(document_text(service, "scale"), NULL, 10),
                            strtoul(document_text(service, "deploy replicas"), NULL, 10));
@@ -190,13 +210,18 @@ static enum exit_code list_containers(struct compose *self, struct containers *o
     struct tool inspect = release_tool(&self->release, "docker");
     const struct document_node *ids, *list = NULL;
     char *rest;
+
     *out = (struct containers){.count = 0};
     EXIT_TRY(tool_read(&self->compose, WORDS("ps", "--all", "--quiet", self->name), &ids));
+
     tool_add(&inspect, WORDS("docker", "inspect"));
     for (char *id = strtok_r(document_text(ids, ""), " ", &rest); id != NULL; id = strtok_r(NULL, " ", &rest)) {
         tool_add(&inspect, WORDS(id));
     }
-    EXIT_TRY(ids != NULL ? tool_read(&inspect, WORDS("--format", format), &list) : EXIT_DONE);
+    if (ids != NULL) {
+        EXIT_TRY(tool_read(&inspect, WORDS("--format", format), &list));
+    }
+
     for (const struct document_node *each = document_first(list, ""); each != NULL; each = each->next) {
         if (strcmp(document_text(each, "once"), "True") != 0) {
             *(struct container *)request_append(inspect.memory, (void **)&out->items, &out->count, sizeof *out->items) =
@@ -216,7 +241,9 @@ static size_t count_build(const struct containers *all, const char *build, bool 
 {
     size_t count = 0;
     for (size_t i = 0; i < all->count; i++) {
-        count += has_build(&all->items[i], build) && (all->items[i].runs || !must_run);
+        if (has_build(&all->items[i], build) && (all->items[i].runs || !must_run)) {
+            count++;
+        }
     }
     return count;
 }
@@ -226,10 +253,12 @@ static enum exit_code start_stopped(struct release *release)
     struct compose *self = (struct compose *)release;
     struct containers all;
     EXIT_TRY(list_containers(self, &all));
+
     for (size_t i = 0; i < all.count; i++) {
-        const struct document_node *echo;
-        const bool starts = has_build(&all.items[i], self->build) && !all.items[i].runs;
-        EXIT_TRY(starts ? tool_read(&self->docker, WORDS("start", all.items[i].id), &echo) : EXIT_DONE);
+        if (has_build(&all.items[i], self->build) && !all.items[i].runs) {
+            const struct document_node *echo;
+            EXIT_TRY(tool_read(&self->docker, WORDS("start", all.items[i].id), &echo));
+        }
     }
     return EXIT_DONE;
 }
@@ -250,6 +279,7 @@ static enum exit_code start(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     EXIT_TRY(list_containers(self, &self->before));
+
     const service_message *service = release->seen.is_current ? NULL : release->seen.service;
     const size_t wanted = max_size(find_scale(self), service != NULL ? service->size : 0);
     const size_t own = count_build(&self->before, self->build, false);
@@ -259,6 +289,7 @@ static enum exit_code start(struct release *release)
         EXIT_TRY(tool_run(&self->compose, WORDS("up", "--no-start", "--no-deps", "--no-recreate", "--no-build",
                                                 "--scale", scale, self->name)));
     }
+
     return start_stopped(release);
 }
 
@@ -281,24 +312,35 @@ static enum exit_code remove_marked(const struct release *release, const struct 
     const struct document_node *echo;
     char grace[16];
     bool has_any = false;
-    (void)snprintf(grace, sizeof grace, "%u", grace_s);
-    stop.timeout_ms = grace_s != 0 ? stop.timeout_ms + grace_s * INT64_C(1000) : INT64_MAX;
+
     tool_add(&stop, WORDS("docker", "stop"));
-    tool_add_flag(&stop, "-t", grace_s != 0 ? grace : NULL);
     tool_add(&rm, WORDS("docker", "rm"));
+    if (grace_s != 0) {
+        (void)snprintf(grace, sizeof grace, "%u", grace_s);
+        tool_add_flag(&stop, "-t", grace);
+        stop.timeout_ms += grace_s * INT64_C(1000);
+    } else {
+        stop.timeout_ms = INT64_MAX;
+    }
+
     for (size_t i = 0; i < all->count; i++) {
-        if (all->items[i].goes) {
-            release_say(release, "removing %s", all->items[i].name);
+        if (all->items[i].is_marked) {
+            release_print(release, "removing %s", all->items[i].name);
             tool_add(&stop, WORDS(all->items[i].id));
             tool_add(&rm, WORDS(all->items[i].id));
             has_any = true;
         }
     }
-    EXIT_TRY(has_any ? tool_read(&stop, WORDS(NULL), &echo) : EXIT_DONE);
-    return has_any ? tool_read(&rm, WORDS(NULL), &echo) : EXIT_DONE;
+
+    if (!has_any) {
+        return EXIT_DONE;
+    }
+    EXIT_TRY(tool_read(&stop, WORDS(NULL), &echo));
+    return tool_read(&rm, WORDS(NULL), &echo);
 }
 
-/* The time for a program whose drain is over. The stop_grace_period is much longer, and a program that hangs would use it all. */
+/* How long a program may take to end after its drain. The stop_grace_period is much longer, and a program that hangs
+ * would use it all. */
 static unsigned grace_after_drain_s(const struct release *release)
 {
     return 1 + (command_milliseconds(release->drain_time, GRACE_MS) - 1) / 1000;
@@ -309,17 +351,23 @@ static enum exit_code stop(struct release *release, const char *build)
     struct containers all;
     EXIT_TRY(list_containers((struct compose *)release, &all));
     for (size_t i = 0; i < all.count; i++) {
-        all.items[i].goes = has_build(&all.items[i], build);
+        all.items[i].is_marked = has_build(&all.items[i], build);
     }
     return remove_marked(release, &all, grace_after_drain_s(release));
 }
 
-/* Whether the container is of an earlier build that has no silo. Without QVT_BUILD, its silo has drained with the losers. */
+/* Whether the container belongs to an earlier build that has no silo. */
 static bool is_left_over(const struct compose *self, const struct container *container)
 {
-    return count_build(&self->before, container->build, false) > 0 &&
-           (container->build[0] == '\0' ? !self->release.keep
-                                        : release_find(&self->release, container->build).silo_count == 0);
+    if (count_build(&self->before, container->build, false) == 0) {
+        return false;
+    }
+
+    /* If the container has no QVT_BUILD, its silo has drained with the losers. */
+    if (container->build[0] == '\0') {
+        return !self->release.keep;
+    }
+    return release_find(&self->release, container->build).silo_count == 0;
 }
 
 static enum exit_code finish(struct release *release, bool has_won)
@@ -327,15 +375,25 @@ static enum exit_code finish(struct release *release, bool has_won)
     struct compose *self = (struct compose *)release;
     struct containers all = {.count = 0};
     size_t own = 0;
-    EXIT_TRY(has_won ? list_containers(self, &all) : EXIT_DONE);
+
+    if (has_won) {
+        EXIT_TRY(list_containers(self, &all));
+    }
+
     for (size_t i = 0; i < all.count; i++) {
-        all.items[i].goes = !has_build(&all.items[i], self->build) && is_left_over(self, &all.items[i]);
+        all.items[i].is_marked = !has_build(&all.items[i], self->build) && is_left_over(self, &all.items[i]);
     }
     EXIT_TRY(remove_marked(release, &all, grace_after_drain_s(release)));
+
+    /* The rollout may have needed more containers than the scale asks for. */
     for (size_t i = 0; i < all.count; i++) {
-        all.items[i].goes = has_build(&all.items[i], self->build) && ++own > find_scale(self);
+        const bool is_own = has_build(&all.items[i], self->build);
+        if (is_own) {
+            own++;
+        }
+        all.items[i].is_marked = is_own && own > find_scale(self);
     }
-    return remove_marked(release, &all, 0); /* these drain when they get the signal */
+    return remove_marked(release, &all, 0); /* these containers drain when they get the signal */
 }
 
 /* ---- the command ---- */

@@ -14,7 +14,7 @@ enum { SHARE_PATIENCE_MS = 20000 };
 struct loser {
     const char *name;
     bool drains;
-    bool has_told_of_users;
+    bool has_printed_wait;
     bool is_done;
 };
 
@@ -45,28 +45,34 @@ static bool is_draining(const silo_message *silo)
     return silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
 }
 
-/* NULL: the silo has none, or the tracker has not answered. */
+/* NULL: the silo has no drain, or the tracker has not answered. */
 static const Quark__Version__V1__Drain *get_drain(struct session *session, const silo_message *silo)
 {
     Quark__Version__V1__GetDrainRequest *request = ask_new_request(session, &command_drain_status.rpc);
     request->silo_id = silo->silo_id;
     request->linearizable = true;
+
     const Quark__Version__V1__GetDrainResponse *answer =
         ask_tracker(session, &command_drain_status.rpc, &request->base);
-    return answer != NULL && answer->drain != NULL && answer->drain->incarnation == silo->incarnation ? answer->drain
-                                                                                                      : NULL;
+    if (answer == NULL || answer->drain == NULL || answer->drain->incarnation != silo->incarnation) {
+        return NULL;
+    }
+    return answer->drain;
 }
 
 enum exit_code losers_cancel_drains(struct release *release, const struct build_state *build)
 {
     struct session *session = release->waiting.session;
     for (size_t i = 0; build->eligible == 0 && i < build->silo_count; i++) {
-        const Quark__Version__V1__Drain *drain =
-            is_draining(build->silos[i]) ? get_drain(session, build->silos[i]) : NULL;
+        if (!is_draining(build->silos[i])) {
+            continue;
+        }
+
+        const Quark__Version__V1__Drain *drain = get_drain(session, build->silos[i]);
         if (drain != NULL && !drain->by_silo) {
             Quark__Version__V1__CancelDrainRequest *request = ask_new_request(session, &command_drain_cancel.rpc);
             request->silo_id = drain->silo_id;
-            release_say(release, "cancelling the drain of %s, because its build is needed again", drain->silo_id);
+            release_print(release, "cancelling the drain of %s, because its build is needed again", drain->silo_id);
             EXIT_TRY(release_write(release, &command_drain_cancel.rpc, &request->base));
         }
     }
@@ -89,18 +95,27 @@ static enum exit_code drain_silo(struct release *release, struct loser *loser, c
     const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, silo);
     const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
     *is_empty &= is_draining(silo) && phase == PHASE(EMPTY);
-    if (is_draining(silo) ? phase == PHASE(TIMED_OUT) : phase == PHASE(CANCELLED) && loser->drains) {
-        return report(
-            EXIT_REFUSED, "build %s keeps running, because the drain of %s %s", loser->name, silo->silo_id,
-            is_draining(silo)
-                ? "has not ended within --drain-time; stop the silo yourself, or cancel its drain and try again"
-                : "was cancelled");
+
+    if (is_draining(silo) && phase == PHASE(TIMED_OUT)) {
+        return report(EXIT_REFUSED,
+                      "build %s keeps running, because the drain of %s has not ended within --drain-time; "
+                      "stop the silo yourself, or cancel its drain and try again",
+                      loser->name, silo->silo_id);
     }
-    if (drain != NULL && drain->waits_for[0] != '\0' && !loser->has_told_of_users) {
-        release_say(release, "build %s waits for %s", loser->name, drain->waits_for);
-        loser->has_told_of_users = true;
+    if (!is_draining(silo) && phase == PHASE(CANCELLED) && loser->drains) {
+        return report(EXIT_REFUSED, "build %s keeps running, because the drain of %s was cancelled", loser->name,
+                      silo->silo_id);
     }
-    return is_draining(silo) ? EXIT_DONE : begin_drain(release, silo);
+
+    if (drain != NULL && drain->waits_for[0] != '\0' && !loser->has_printed_wait) {
+        release_print(release, "build %s waits for %s", loser->name, drain->waits_for);
+        loser->has_printed_wait = true;
+    }
+
+    if (is_draining(silo)) {
+        return EXIT_DONE;
+    }
+    return begin_drain(release, silo);
 }
 
 /* A silo that joins has no callers. One that keeps crashing would never end a drain. */
@@ -114,15 +129,20 @@ static enum exit_code drain_and_stop(struct release *release, struct loser *lose
 {
     bool is_empty = true;
     for (size_t i = 0; i < build->silo_count; i++) {
-        EXIT_TRY(needs_drain(build->silos[i], build) ? drain_silo(release, loser, build->silos[i], &is_empty)
-                                                     : EXIT_DONE);
+        if (needs_drain(build->silos[i], build)) {
+            EXIT_TRY(drain_silo(release, loser, build->silos[i], &is_empty));
+        }
     }
+
     if (is_empty || !loser->drains) {
-        release_say(release, "%s build %s", is_empty ? "stopping" : "draining", loser->name);
+        release_print(release, "%s build %s", is_empty ? "stopping" : "draining", loser->name);
     }
     loser->drains = true;
     loser->is_done = is_empty;
-    EXIT_TRY(is_empty ? release->platform->stop(release, loser->name) : EXIT_DONE);
+
+    if (is_empty) {
+        EXIT_TRY(release->platform->stop(release, loser->name));
+    }
     release->patient_since_ms = session_now_ms();
     return EXIT_DONE;
 }
@@ -136,29 +156,53 @@ static bool is_standby(const struct release *release, const struct build_state *
            service->n_builds > 1 && build->record == service->builds[1];
 }
 
-/* NULL: nothing needs the build. */
-static const char *find_need(const struct release *release, const struct build_state *build)
+/* NULL: the tracker knows no current build. */
+static const build_message *find_current(const struct release *release)
 {
-    const build_message *current = release->seen.service != NULL ? service_current(release->seen.service) : NULL;
-    return current == NULL       ? "the tracker does not know which build is current"
-           : build->is_current   ? "it is current"
-           : build->is_target    ? "its rollout is open"
-           : current->silos == 0 ? "the current build has no silo"
-           : build->slots > 0    ? "it has a share that the current build cannot carry"
-                                 : NULL;
+    if (release->seen.service == NULL) {
+        return NULL;
+    }
+    return service_current(release->seen.service);
 }
 
-static enum exit_code take_step(struct release *release, struct loser *loser, bool has_won)
+/* Says why the build must keep running. NULL: nothing needs the build. */
+static const char *find_need(const struct release *release, const struct build_state *build)
+{
+    const build_message *current = find_current(release);
+    if (current == NULL) {
+        return "the tracker does not know which build is current";
+    }
+
+    if (build->is_current) {
+        return "it is current";
+    }
+    if (build->is_target) {
+        return "its rollout is open";
+    }
+    if (current->silos == 0) {
+        return "the current build has no silo";
+    }
+    if (build->slots > 0) {
+        return "it has a share that the current build cannot carry";
+    }
+    return NULL;
+}
+
+static enum exit_code advance_loser(struct release *release, struct loser *loser, bool has_won)
 {
     const struct build_state build = release_find(release, loser->name);
     const char *need = find_need(release, &build);
     if (need == NULL && !is_standby(release, &build)) {
         return drain_and_stop(release, loser, &build);
     }
+
     loser->drains = false;
-    EXIT_TRY(has_won ? losers_cancel_drains(release, &build) : EXIT_DONE);
+    if (has_won) {
+        EXIT_TRY(losers_cancel_drains(release, &build));
+    }
+
     if (need == NULL) {
-        release_say(release, "build %s stays as a standby", loser->name);
+        release_print(release, "build %s stays as a standby", loser->name);
         loser->is_done = true;
     } else if (session_now_ms() - release->patient_since_ms >= SHARE_PATIENCE_MS) {
         return report(EXIT_REFUSED, "build %s keeps running, because %s", loser->name, need);
@@ -169,10 +213,11 @@ static enum exit_code take_step(struct release *release, struct loser *loser, bo
 /* An operator's rollback, or a later release, may make another build current while the losers drain. */
 static enum exit_code check_winner(struct release *release)
 {
-    const build_message *current = release->seen.service != NULL ? service_current(release->seen.service) : NULL;
+    const build_message *current = find_current(release);
     if (current == NULL || release_find(release, release->build).is_current) {
         return EXIT_DONE;
     }
+
     const struct build_state build = release_find(release, build_name(current));
     (void)losers_cancel_drains(release, &build);
     return report(release->seen.is_rejected ? EXIT_ROLLED_BACK : EXIT_REPLACED,
@@ -183,18 +228,23 @@ enum exit_code losers_stop(struct release *release, struct losers *losers)
 {
     const bool has_won = release->seen.is_current;
     release->patient_since_ms = session_now_ms();
+
     for (size_t i = 0, left = losers->count; left > 0; i = (i + 1) % losers->count) {
         struct loser *loser = &losers->items[i];
         if (loser->is_done) {
             continue;
         }
+
         EXIT_TRY(release_look(release));
-        EXIT_TRY(has_won ? check_winner(release) : EXIT_DONE);
+        if (has_won) {
+            EXIT_TRY(check_winner(release));
+        }
         if (waiting_is_over(&release->waiting)) {
             return report(EXIT_TIME_OVER, "the time is over, and build %s still runs; run this command again",
                           loser->name);
         }
-        EXIT_TRY(take_step(release, loser, has_won));
+
+        EXIT_TRY(advance_loser(release, loser, has_won));
         if (loser->is_done) {
             left--;
         } else {

@@ -14,11 +14,11 @@ void losers_add(struct losers *losers, const struct release *release, const char
 /* The other builds that had silos at the last look. */
 struct losers losers_find_running(const struct release *release);
 
-/* Stops each build when it has no share and has drained. EXIT_ROLLED_BACK or EXIT_REPLACED: the release's own build was current,
- * and is not any more. Each failure was reported. */
+/* Stops each build when it has no share and has drained. Returns EXIT_ROLLED_BACK or EXIT_REPLACED if the release's own
+ * build stops being current meanwhile. Reports each failure. */
 enum exit_code losers_stop(struct release *release, struct losers *losers);
 
-/* Lets a build serve again if all its silos drain. The drain of only some silos is an operator's, so it stays. */
+/* Lets a build serve again if all its silos drain. If only some drain, an operator wants that, so the drains stay. */
 enum exit_code losers_cancel_drains(struct release *release, const struct build_state *build);
 
 #endif

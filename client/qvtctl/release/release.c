@@ -1,4 +1,4 @@
-/* Starts a build, follows its rollout, and hands the result to losers.c. */
+/* Starts a build, follows its rollout, and hands the result to losers.c. Begin reading at run(). */
 #include "client/qvtctl/release/release.h"
 
 #include <stdlib.h>
@@ -35,15 +35,17 @@ struct tool release_tool(const struct release *release, const char *name)
     return (struct tool){.memory = release->memory, .name = name, .timeout_ms = start_timeout_ms(release)};
 }
 
-void release_say(const struct release *release, const char *format, ...)
+void release_print(const struct release *release, const char *format, ...)
 {
     va_list arguments;
     if (release->invocation->settings->json) {
         return;
     }
+
     va_start(arguments, format);
     char *text = output_make_text(format, arguments);
     va_end(arguments);
+
     output_format("%s\n", text);
     free(text);
     (void)fflush(stdout);
@@ -59,10 +61,12 @@ static qvt_status list_silos(struct release *release)
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
     request->linearizable = true;
+
     const Quark__Version__V1__ListSilosResponse *list = ask_tracker(session, &command_silo_list.rpc, &request->base);
     if (list == NULL) {
         return session->error.status;
     }
+
     release->silos = list->silos;
     for (size_t i = 0; i < list->n_silos; i++) {
         if (strcmp(list->silos[i]->service, release->service) == 0) {
@@ -78,7 +82,11 @@ static qvt_status look_once(struct release *release)
     const bool is_first = !release->waiting.has_looked;
     release->silo_count = 0;
     QVT_TRY(waiting_look(&release->waiting, &release->seen));
-    return is_first || !release_find(release, release->build).is_target ? list_silos(release) : QVT_OK;
+
+    if (!is_first && release_find(release, release->build).is_target) {
+        return QVT_OK;
+    }
+    return list_silos(release);
 }
 
 enum exit_code release_look(struct release *release)
@@ -96,8 +104,11 @@ enum exit_code release_write(struct release *release, const struct rpc *rpc, Pro
     static char why[] = "qvtctl release";
     struct session *session = release->waiting.session;
     *(char **)request_field(&session->memory, request, "why").member = why;
-    const bool is_done = ask_tracker(session, rpc, request) != NULL || silo_is_gone(&session->error);
-    return is_done ? EXIT_DONE : waiting_handle_failure(&release->waiting);
+
+    if (ask_tracker(session, rpc, request) != NULL || silo_is_gone(&session->error)) {
+        return EXIT_DONE;
+    }
+    return waiting_handle_failure(&release->waiting);
 }
 
 /* The tracker answers with the types in the order of their names. */
@@ -126,10 +137,13 @@ struct build_state release_find(const struct release *release, const char *name)
 {
     const service_message *service = release->seen.service;
     struct build_state state = {.record = NULL};
+
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         const build_message *build = service->builds[i];
         if (build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version), qvt_slice_text(name))) {
-            state.record = state.record != NULL ? state.record : build;
+            if (state.record == NULL) {
+                state.record = build;
+            }
             state.is_current |= build == service_current(service);
             state.is_target |= service_has_target(service, build);
             state.slots += build->slots;
@@ -149,11 +163,14 @@ static enum exit_code skip_steps(struct release *release)
     request->service = release->service;
     request->build = release->build;
     request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
-    release_say(release, "build %s is proven, so it takes no steps", release->build);
+
+    release_print(release, "build %s is proven, so it takes no steps", release->build);
     const enum exit_code code = release_write(release, &command_rollout_skip.rpc, &request->base);
-    release->has_skipped = !release->waiting.is_away;
+    release->has_skipped = !release->waiting.is_unreachable;
+
     if (code == EXIT_REFUSED && release->platform->stop == NULL) {
-        return report(EXIT_DONE, "warning: the build will become current only when the later one is gone");
+        report_notice("warning: the build will become current only when the later one is gone");
+        return EXIT_DONE;
     }
     return code;
 }
@@ -182,17 +199,29 @@ static enum exit_code ask_for_rollout(struct release *release, const struct buil
     if (own->record == NULL || own->silo_count == 0 || service->settling) {
         return EXIT_DONE;
     }
+
     const bool stops = release->platform->stop != NULL;
-    EXIT_TRY(stops ? losers_cancel_drains(release, own) : EXIT_DONE);
+    if (stops) {
+        EXIT_TRY(losers_cancel_drains(release, own));
+    }
     if (own->is_current || own->is_target || own->eligible == 0) {
         return EXIT_DONE;
     }
+
     if (own->record->standing == STANDING(PROVEN)) {
-        return release->has_skipped ? EXIT_DONE : skip_steps(release);
+        if (release->has_skipped) {
+            return EXIT_DONE;
+        }
+        return skip_steps(release);
     }
-    return !stops || own->record->left_at == NULL ? EXIT_DONE
-           : service->rollout == 0                ? start_rollout(release)
-                                                  : report_later_rollout(release);
+
+    if (!stops || own->record->left_at == NULL) {
+        return EXIT_DONE;
+    }
+    if (service->rollout != 0) {
+        return report_later_rollout(release);
+    }
+    return start_rollout(release);
 }
 
 /* ---- following the rollout ---- */
@@ -204,17 +233,24 @@ static enum exit_code judge(const struct sighting *seen, const struct build_stat
     if (result == EXIT_ROLLED_BACK && !seen->is_rejected && seen->answer->rollout->state != STATE(ROLLED_BACK)) {
         return EXIT_REPLACED;
     }
-    return result == EXIT_USAGE || (result == EXIT_DONE && own->eligible == 0) ? EXIT_TIME_OVER : result;
+    if (result == EXIT_USAGE || (result == EXIT_DONE && own->eligible == 0)) {
+        return EXIT_TIME_OVER;
+    }
+    return result;
 }
 
-/* NULL: the build has the silos that it needs. */
+/* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
 static const char *find_lack(const struct sighting *seen, const struct build_state *own)
 {
     const Quark__Version__V1__RolloutProgress *progress = seen->answer != NULL ? seen->answer->progress : NULL;
     if (progress != NULL && progress->wait == QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_SILOS) {
         return progress->waits_for;
     }
-    return own->eligible > 0 ? NULL : own->record != NULL ? "a silo that passes its check" : "a silo that registers";
+
+    if (own->eligible > 0) {
+        return NULL;
+    }
+    return own->record != NULL ? "a silo that passes its check" : "a silo that registers";
 }
 
 static enum exit_code give_up(struct release *release, const char *lack)
@@ -232,43 +268,54 @@ static enum exit_code ask_platform(struct release *release, const struct build_s
     if (platform->is_replaced != NULL && platform->is_replaced(release)) {
         return report(EXIT_REPLACED, "a later release has replaced build %s", release->build);
     }
-    return platform->start_stopped != NULL && own->is_current ? platform->start_stopped(release) : EXIT_DONE;
+    if (platform->start_stopped != NULL && own->is_current) {
+        return platform->start_stopped(release);
+    }
+    return EXIT_DONE;
 }
 
 /* Silos need a moment to start, so missing silos are reported only after QUIET_MS. */
 static void show_progress(struct release *release, const struct build_state *own, const char *lack)
 {
     const bool lasts = lack != NULL && session_now_ms() - release->patient_since_ms >= QUIET_MS;
-    if (lasts && !release->has_told_of_lack) {
-        release_say(release, "the tracker waits for %s", lack);
+    if (lasts && !release->has_printed_lack) {
+        release_print(release, "the tracker waits for %s", lack);
     }
-    release->has_told_of_lack = lasts;
+    release->has_printed_lack = lasts;
+
     if (lack == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
         waiting_show_progress(&release->waiting, &release->seen);
     }
 }
 
-static enum exit_code follow(struct release *release)
+static enum exit_code follow_rollout(struct release *release)
 {
     release->patient_since_ms = session_now_ms();
-    for (unsigned looks = 1;; looks++, waiting_pause()) {
+    for (unsigned looks = 1;; looks++) {
         EXIT_TRY(release_look(release));
         const struct build_state own = release_find(release, release->build);
         const enum exit_code result = judge(&release->seen, &own);
         const char *lack = find_lack(&release->seen, &own);
         const bool is_over = waiting_is_over(&release->waiting);
+
         if (result != EXIT_TIME_OVER || (is_over && lack == NULL)) {
             (void)waiting_show_result(&release->waiting, &release->seen);
             return result;
         }
-        EXIT_TRY(looks % ASK_PLATFORM_EVERY == 0 ? ask_platform(release, &own) : EXIT_DONE);
+
+        if (looks % ASK_PLATFORM_EVERY == 0) {
+            EXIT_TRY(ask_platform(release, &own));
+        }
+
         if (lack == NULL) {
             release->patient_since_ms = session_now_ms();
         } else if (is_over || session_now_ms() - release->patient_since_ms >= start_timeout_ms(release)) {
             return give_up(release, lack);
         }
+
         show_progress(release, &own, lack);
         EXIT_TRY(ask_for_rollout(release, &own));
+        waiting_pause();
     }
 }
 
@@ -277,12 +324,17 @@ static enum exit_code follow(struct release *release)
 static enum exit_code finish(struct release *release, struct losers *losers, bool has_won)
 {
     const struct platform *platform = release->platform;
-    EXIT_TRY(platform->stop != NULL ? losers_stop(release, losers) : EXIT_DONE);
-    return platform->finish != NULL ? platform->finish(release, has_won) : EXIT_DONE;
+    if (platform->stop != NULL) {
+        EXIT_TRY(losers_stop(release, losers));
+    }
+    if (platform->finish != NULL) {
+        return platform->finish(release, has_won);
+    }
+    return EXIT_DONE;
 }
 
 /* Returns EXIT_ROLLED_BACK even if the build cannot be stopped. */
-static enum exit_code take_back(struct release *release)
+static enum exit_code remove_own_build(struct release *release)
 {
     struct losers own = {.count = 0};
     losers_add(&own, release, release->build);
@@ -297,9 +349,11 @@ static enum exit_code start(struct release *release)
         return EXIT_DONE;
     }
     EXIT_TRY(release->platform->start(release));
-    const bool has_later =
-        release->seen.is_current && release->seen.service != NULL && release->seen.service->rollout != 0;
-    return has_later ? report_later_rollout(release) : EXIT_DONE;
+
+    if (release->seen.is_current && release->seen.service != NULL && release->seen.service->rollout != 0) {
+        return report_later_rollout(release);
+    }
+    return EXIT_DONE;
 }
 
 static enum exit_code run(struct session *session, const struct invocation *invocation)
@@ -310,19 +364,26 @@ static enum exit_code run(struct session *session, const struct invocation *invo
     request->actor_type = release->service;
     request->version = release->build;
     waiting_init(&release->waiting, session, request, release->time);
+
     EXIT_TRY(release_look(release));
     /* A build that starts after this moment belongs to a later release. */
     struct losers others = losers_find_running(release);
-    release_say(release, "releasing build %s of %s%s", release->build, release->service,
-                release->seen.is_current ? ", which is current already" : "");
+    release_print(release, "releasing build %s of %s%s", release->build, release->service,
+                  release->seen.is_current ? ", which is current already" : "");
+
     EXIT_TRY(start(release));
-    enum exit_code result = follow(release);
+    enum exit_code result = follow_rollout(release);
     if (result == EXIT_DONE) {
         result = finish(release, &others, true);
     } else if (result == EXIT_FROZEN) {
         release->platform->show_log(release);
     }
-    return result == EXIT_ROLLED_BACK ? take_back(release) : result;
+
+    /* A rollback can also come during finish(), while the losers drain. */
+    if (result == EXIT_ROLLED_BACK) {
+        return remove_own_build(release);
+    }
+    return result;
 }
 
 enum exit_code release_run(const struct invocation *invocation, const struct platform *platform)
@@ -332,6 +393,7 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
     release->platform = platform;
     release->invocation = invocation;
     release->memory = invocation->memory;
+
     EXIT_TRY(platform->prepare(release));
     if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
         validate_build_id(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
@@ -339,9 +401,10 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
         return EXIT_USAGE;
     }
 
-    /* main.c has warned of the argument. */
+    /* main.c has already warned if the argument is an odd name. */
     if (release->service != invocation->argument) {
         report_odd_service(release->service);
     }
+
     return session_run(invocation, run);
 }

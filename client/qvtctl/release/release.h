@@ -1,6 +1,7 @@
 /* One run of `qvtctl release`. docs/reference/release.md has the rules.
  *
- * A release keeps no state of its own. It reads what is left to do from the tracker and the platform, so it can run again. */
+ * A release keeps no state of its own. It reads what is left to do from the tracker and the platform, so it can run
+ * again. A "look" is one reading of the rollout, the service and its silos from the tracker. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 #define QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 
@@ -11,13 +12,15 @@ typedef Quark__Version__V1__SiloInfo silo_message;
 
 struct release;
 
-/* What starts and stops the silos. Each function reports its own failure. Only `prepare` and `show_log` are required. */
+/* A platform starts and stops the silos. Each function reports its own failure. Only `prepare` and `show_log` are
+ * required. */
 struct platform {
     /* Checks the input, and sets the release's service and build. */
     enum exit_code (*prepare)(struct release *release);
     /* Starts those silos of the build that do not run yet. */
     enum exit_code (*start)(struct release *release);
-    /* Runs every few seconds while the build is current and does not serve. Its silos may have been ending during `start`. */
+    /* Runs every few seconds while the build is current and does not serve. Its silos may have been ending during
+     * `start`. */
     enum exit_code (*start_stopped)(struct release *release);
     /* Whether somebody has deployed another build since `prepare`. The release asks every few seconds. */
     bool (*is_replaced)(struct release *release);
@@ -41,12 +44,12 @@ struct release {
     protobuf_c_boolean keep;
 
     struct waiting waiting;
-    bool has_told_of_lack;
+    bool has_printed_lack;
     bool has_skipped;         /* the tracker has answered the request to skip the steps */
     int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
     /* These three are valid until the next release_look. */
     struct sighting seen;
-    silo_message **silos; /* those of the service that live */
+    silo_message **silos; /* the service's live silos */
     size_t silo_count;
 };
 
@@ -72,29 +75,30 @@ struct release {
 
 enum exit_code release_run(const struct invocation *invocation, const struct platform *platform);
 
-/* Takes the first of these that is set: --service, the container's variable, and the platform's name. */
+/* Sets the service to the first of these that is set: --service, the container's variable, and the platform's name. */
 void release_name_service(struct release *release, char *variable, char *name);
 
-/* A tool without words. */
+/* Returns a tool whose command line is still empty. */
 struct tool release_tool(const struct release *release, const char *name);
 
 /* Prints a line of progress. */
-void release_say(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
+void release_print(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
 
 /* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
 enum exit_code release_look(struct release *release);
 
-/* Sends a request that changes something. EXIT_DONE also if the tracker is away, because the next look shows what is missing. */
+/* Sends a request that changes something. Returns EXIT_DONE even if the tracker is unreachable, because the next look
+ * shows what is missing. */
 enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
 
-/* What the last look has shown of the builds that a name means. */
+/* What the last look has shown of the builds that match a name. */
 struct build_state {
-    const build_message *record; /* the most trusted of them; NULL: the tracker knows none */
+    const build_message *record; /* the most trusted of these builds; NULL: the tracker knows none */
     bool is_current;
     bool is_target;
     uint32_t slots;
     uint32_t eligible;
-    silo_message **silos; /* that live */
+    silo_message **silos; /* the live silos */
     size_t silo_count;
 };
 

@@ -34,6 +34,7 @@ static enum exit_code prepare(struct release *release)
             EXIT_USAGE,
             "release: give `compose SERVICE`, `kubernetes DEPLOYMENT`, or `SERVICE BUILD` with --start and --stop");
     }
+
     release->service = invocation->arguments[0];
     release->build = invocation->arguments[1];
     return EXIT_DONE;
@@ -43,8 +44,10 @@ static enum exit_code start(struct release *release)
 {
     const size_t running = release_find(release, release->build).silo_count;
     const struct tool tool = new_shell(release, "--start", release->build);
-    const bool has_all = running > 0 && running >= release->seen.service->size;
-    return has_all ? EXIT_DONE : tool_run(&tool, WORDS(((struct shell *)release)->start));
+    if (running > 0 && running >= release->seen.service->size) {
+        return EXIT_DONE;
+    }
+    return tool_run(&tool, WORDS(((struct shell *)release)->start));
 }
 
 static void show_log(struct release *release)
@@ -56,12 +59,13 @@ static void show_log(struct release *release)
     }
 }
 
-/* If the program puts an id of its own before QVT_BUILD, the command still gets what --start has got. */
+/* The program may put an id of its own before QVT_BUILD. --stop still gets the same name as --start did. */
 static enum exit_code stop(struct release *release, const char *build)
 {
     const build_message *own = release_find(release, release->build).record;
     const char *separator = strrchr(build, BUILD_ID_SEPARATOR);
     const bool has_prefix = separator != NULL && own != NULL && strcmp(build_name(own), release->build) != 0;
+
     const struct tool tool = new_shell(release, "--stop", has_prefix ? separator + 1 : build);
     return tool_run(&tool, WORDS(((struct shell *)release)->stop));
 }

@@ -1,4 +1,5 @@
-/* A tool keeps qvtctl's terminal, so that it can ask for a password. What it starts in the background may outlive qvtctl. */
+/* A tool keeps qvtctl's terminal, so that it can ask for a password. What it starts in the background may outlive
+ * qvtctl. */
 #define _GNU_SOURCE /* memfd_create */
 #include "client/qvtctl/release/tool.h"
 
@@ -54,6 +55,7 @@ static int execute(struct tool tool, const char *const *words, FILE *out, FILE *
     int status;
     tool_add(&tool, words);
     add_word(&tool, NULL);
+
     (void)fflush(stdout);
     (void)signal(SIGCHLD, SIG_DFL);
     const pid_t pid = fork();
@@ -67,9 +69,11 @@ static int execute(struct tool tool, const char *const *words, FILE *out, FILE *
     if (pid < 0) {
         return CANNOT_RUN;
     }
+
     if (ends_within(pid, tool.timeout_ms, &status)) {
         return process_exit_code(status);
     }
+
     if (kill(pid, SIGTERM) == 0 && !ends_within(pid, KILL_AFTER_MS, &status)) {
         (void)kill(pid, SIGKILL);
     }
@@ -107,11 +111,13 @@ enum exit_code tool_read(const struct tool *tool, const char *const *words, cons
     struct document_error error;
     FILE *file = new_file();
     enum exit_code code = report_end(tool, execute(*tool, words, file, stderr));
+
     (void)fseek(file, 0, SEEK_SET);
     if (code == EXIT_DONE && !document_read(file, tool->memory, &documents, &error)) {
         code =
             report(EXIT_REFUSED, "cannot read the output of %s: line %zu: %s", tool->name, error.line, error.message);
     }
+
     (void)fclose(file);
     *out = document_first(documents, "");
     return code;
@@ -130,8 +136,11 @@ static void print_last_lines(const char *text, size_t len)
     const char *end = text + len, *line = end;
     for (long left = strtol(LOG_LINES, NULL, 10); line > text && left > 0;) {
         line--;
-        left -= line > text && line[-1] == '\n';
+        if (line > text && line[-1] == '\n') {
+            left--;
+        }
     }
+
     while (line < end) {
         const char *next = memchr(line, '\n', (size_t)(end - line));
         fputs("  | ", stderr);
@@ -147,13 +156,16 @@ void tool_show_log(const struct tool *tool, const char *const *words, const char
     char *text = command_alloc(tool->memory, LOG_BYTES);
     struct tool quick = *tool;
     FILE *file = new_file();
+
     quick.timeout_ms = LOG_TIMEOUT_MS;
     (void)execute(quick, words, file, file);
+
     if (fseek(file, -LOG_BYTES, SEEK_END) != 0) {
         (void)fseek(file, 0, SEEK_SET);
     }
     const size_t len = fread(text, 1, LOG_BYTES, file);
     (void)fclose(file);
-    (void)report(EXIT_DONE, len > 0 ? "the log of %s ends with:" : "the log of %s is empty", owner);
+
+    report_notice(len > 0 ? "the log of %s ends with:" : "the log of %s is empty", owner);
     print_last_lines(text, len);
 }

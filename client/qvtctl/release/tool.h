@@ -10,9 +10,9 @@
 
 struct tool {
     struct arena *memory;
-    const char *name;   /* for errors, which never show the words */
-    int64_t timeout_ms; /* of each run */
-    char **words;       /* each run begins with these */
+    const char *name;   /* errors show this name, and never the words */
+    int64_t timeout_ms; /* the limit for each run */
+    char **words;       /* the command line of each run begins with these words */
     size_t count;
 };
 
@@ -21,16 +21,16 @@ void tool_add(struct tool *tool, const char *const *words);
 /* Adds nothing if the value is NULL. */
 void tool_add_flag(struct tool *tool, const char *flag, const char *value);
 
-/* Runs the tool with further words. All its output goes to stderr. EXIT_DONE; otherwise the failure was reported. */
+/* Runs the tool with further words. All its output goes to stderr. Returns EXIT_DONE, or reports the failure. */
 enum exit_code tool_run(const struct tool *tool, const char *const *words);
 
-/* The same, but reads its stdout as YAML or JSON. *out is NULL if it has printed nothing. */
+/* Like tool_run, but reads stdout as YAML or JSON. *out is NULL if the tool has printed nothing. */
 enum exit_code tool_read(const struct tool *tool, const char *const *words, const struct document_node **out);
 
-/* Runs it, and prints nothing. */
+/* Runs the tool, and prints nothing. */
 bool tool_succeeds(const struct tool *tool, const char *const *words);
 
-/* Runs it, and prints the last LOG_LINES of its output on stderr, as the log of `owner`. */
+/* Runs the tool, and prints the last LOG_LINES of its output on stderr, as the log of `owner`. */
 void tool_show_log(const struct tool *tool, const char *const *words, const char *owner);
 
 #endif

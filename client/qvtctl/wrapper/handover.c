@@ -1,11 +1,12 @@
-/* libqvt asks again and again whether a slot may leave, or has been taken. The first question begins a transfer, and the wrapper's
- * thread takes it through its stages.
+/* libqvt asks again and again whether a slot may leave, or has been taken. The first question begins a transfer, and
+ * the wrapper's thread takes it through its stages.
  *
  *   a slot leaves:  WAITING for the proxies and for --on-drain, QUEUED, RUNNING --give, DONE
  *   a slot comes:   QUEUED, RUNNING --take, DONE
  *
- * The holder releases the slot only after --take has passed. So if anything fails, the move is given up, and the slot stays with
- * its state. If one command hangs, the others would most likely hang too. So all queued moves in that direction are given up. */
+ * The holder releases the slot only after --take has passed. So if anything fails, the move is given up, and the slot
+ * stays with its state. If one command hangs, the others would most likely hang too. So all queued moves in that
+ * direction are given up. */
 #define _GNU_SOURCE /* memfd_create */
 #include "client/qvtctl/wrapper/handover.h"
 
@@ -18,8 +19,8 @@
 
 enum {
     PROXIES_PATIENCE_MS = 12000, /* longer than the tracker remembers a silent proxy */
-    /* How long a slot waits for a runner: for --give since its move began, and for --take since its state came. Then it stays
-     * for now, because proxies hold its requests only for 20 s. */
+    /* How long a slot waits for a runner: for --give since its move began, and for --take since its state came. Then it
+     * stays for now, because proxies hold its requests only for 20 s. */
     GIVE_PATIENCE_MS = 13000,
     TAKE_PATIENCE_MS = 5000,
     COMPLAINT_PAUSE_MS = 5000,
@@ -38,6 +39,7 @@ static char *with_variables(struct arena *memory, char *command)
     if (command == NULL || url_has_scheme(command)) {
         return command;
     }
+
     char *text = command_alloc(memory, sizeof HEAD + strlen(command));
     (void)stpcpy(stpcpy(text, HEAD), command);
     return text;
@@ -92,7 +94,7 @@ static void clear_transfer(struct transfer *transfer)
     *transfer = (struct transfer){.was_here = transfer->was_here, .kept_until_ms = transfer->kept_until_ms};
 }
 
-static void finish(struct transfer *transfer, qvt_status result)
+static void finish_transfer(struct transfer *transfer, qvt_status result)
 {
     transfer->stage = STAGE_DONE;
     transfer->result = result;
@@ -107,6 +109,7 @@ static bool open_transfer(struct handover *handover, struct transfer *transfer, 
     if (transfer->term == move->term) {
         return false;
     }
+
     clear_transfer(transfer);
     transfer->term = move->term;
     transfer->is_leaving = is_leaving;
@@ -125,6 +128,7 @@ static qvt_status result_of(const struct transfer *transfer)
 qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, qvt_slice *state)
 {
     struct transfer *transfer = &transfers_of(handover, move->actor_type)[move->slot];
+
     pthread_mutex_lock(&handover->lock);
     (void)open_transfer(handover, transfer, move, true);
     const qvt_status status = result_of(transfer);
@@ -139,12 +143,13 @@ qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, q
 qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, qvt_slice state)
 {
     struct transfer *transfer = &transfers_of(handover, move->actor_type)[move->slot];
+
     pthread_mutex_lock(&handover->lock);
     if (open_transfer(handover, transfer, move, false)) {
         if (buf_append_slice(&transfer->bytes, state) != QVT_OK) {
-            finish(transfer, QVT_NO_MEMORY);
+            finish_transfer(transfer, QVT_NO_MEMORY);
         } else if (state.len == 0 && !transfer->was_here) {
-            finish(transfer, QVT_OK);
+            finish_transfer(transfer, QVT_OK);
         }
         transfer->was_here |= state.len > 0;
     }
@@ -175,6 +180,7 @@ void handover_on_held(struct handover *handover, const qvt_held_slots *held)
 bool handover_keep_slots(struct handover *handover, const char *actor_type, const uint8_t *busy, uint8_t *kept)
 {
     struct transfer *transfers = transfers_of(handover, actor_type);
+
     pthread_mutex_lock(&handover->lock);
     const int64_t now_ms = session_now_ms();
     for (size_t slot = 0; busy != NULL && slot < HOME_SLOTS; slot++) {
@@ -192,30 +198,33 @@ bool handover_keep_slots(struct handover *handover, const char *actor_type, cons
 /* False: it is too soon after the last complaint. */
 static bool may_complain(struct handover *handover, int64_t now_ms)
 {
-    const bool may = handover->complained_ms == 0 || now_ms - handover->complained_ms >= COMPLAINT_PAUSE_MS;
-    handover->complained_ms = may ? now_ms : handover->complained_ms;
-    return may;
+    if (handover->complained_ms != 0 && now_ms - handover->complained_ms < COMPLAINT_PAUSE_MS) {
+        return false;
+    }
+    handover->complained_ms = now_ms;
+    return true;
 }
 
 /* The tracker's answer about the proxies counts only if the wrapper asked after the move began, and after its
  * last promise to keep the slot had ended. */
-static void follow_waiting(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
+static void advance_waiting(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
 {
     const size_t index = (size_t)(transfer - handover->transfers), slot = index % HOME_SLOTS;
     const struct proxies_view *view = &facts->lookout->views[index / HOME_SLOTS];
     const bool is_known = view->asked_ms > transfer->since_ms && view->asked_ms > transfer->kept_until_ms;
     const bool awaits_save = facts->save != SAVE_NEEDLESS && (facts->is_draining || view->is_draining);
     const bool is_quiet = view->is_complete && (!view->has_proxies || view->quiet_moves[slot] == transfer->term);
+
     if (awaits_save && facts->save == SAVE_FAILED) {
-        finish(transfer, QVT_INTERNAL);
+        finish_transfer(transfer, QVT_INTERNAL);
     } else if (is_known && !awaits_save && handover->give == NULL) {
-        finish(transfer, QVT_OK);
+        finish_transfer(transfer, QVT_OK);
     } else if (is_known && !awaits_save && is_quiet) {
         transfer->stage = STAGE_QUEUED;
     } else if (facts->save != SAVE_RUNNING && facts->now_ms - transfer->since_ms >= PROXIES_PATIENCE_MS) {
-        finish(transfer, QVT_DEADLINE_EXCEEDED);
+        finish_transfer(transfer, QVT_DEADLINE_EXCEEDED);
         if (may_complain(handover, facts->now_ms)) {
-            (void)report(EXIT_DONE, "slot %zu stays for now: a proxy may still have a request in flight", slot);
+            report_notice("slot %zu stays for now: a proxy may still have a request in flight", slot);
         }
     }
 }
@@ -225,7 +234,7 @@ static void give_up_queued(struct handover *handover, bool is_leaving)
     for (struct transfer *transfer = handover->transfers; transfer < handover->transfers + transfer_count(handover);
          transfer++) {
         if (transfer->stage == STAGE_QUEUED && transfer->is_leaving == is_leaving) {
-            finish(transfer, QVT_INTERNAL);
+            finish_transfer(transfer, QVT_INTERNAL);
         }
     }
 }
@@ -233,7 +242,7 @@ static void give_up_queued(struct handover *handover, bool is_leaving)
 static void fail_run(struct handover *handover, struct runner *runner, const char *fault,
                      const struct handover_facts *facts)
 {
-    finish(runner->transfer, QVT_INTERNAL);
+    finish_transfer(runner->transfer, QVT_INTERNAL);
     qvt_client_note_calls(facts->client, runner->command.arguments[1], 0, 1);
     runner->command.has_complained = !may_complain(handover, facts->now_ms);
     periodic_command_complain(&runner->command, fault);
@@ -250,7 +259,7 @@ static bool read_state(struct transfer *transfer, int file, size_t len)
     return transfer->has_state;
 }
 
-static void follow_run(struct handover *handover, struct runner *runner, const struct handover_facts *facts)
+static void advance_run(struct handover *handover, struct runner *runner, const struct handover_facts *facts)
 {
     struct transfer *transfer = runner->transfer;
     struct stat file = {.st_size = 0};
@@ -258,15 +267,20 @@ static void follow_run(struct handover *handover, struct runner *runner, const s
         free_runner(runner);
         return;
     }
+
     const enum periodic_result result = runner->result;
     if (result == PERIODIC_FAILED) {
         fail_run(handover, runner, runner->command.fault, facts);
     } else if (transfer->is_leaving && (fstat(runner->file, &file) != 0 || file.st_size > STATE_BYTES_MAX)) {
         fail_run(handover, runner, "printed more than 64 MiB", facts);
     } else if (result == PERIODIC_PASSED) {
-        const bool is_read = !transfer->is_leaving || read_state(transfer, runner->file, (size_t)file.st_size);
-        finish(transfer, is_read ? QVT_OK : QVT_NO_MEMORY);
+        if (transfer->is_leaving && !read_state(transfer, runner->file, (size_t)file.st_size)) {
+            finish_transfer(transfer, QVT_NO_MEMORY);
+        } else {
+            finish_transfer(transfer, QVT_OK);
+        }
     }
+
     if (transfer->stage == STAGE_DONE) {
         free_runner(runner);
     }
@@ -289,9 +303,10 @@ static void begin_run(struct handover *handover, struct runner *runner, struct t
     const size_t index = (size_t)(transfer - handover->transfers);
     runner->file = open_file(transfer);
     if (runner->file < 0) {
-        finish(transfer, QVT_NO_MEMORY);
+        finish_transfer(transfer, QVT_NO_MEMORY);
         return;
     }
+
     snprintf(runner->slot, sizeof runner->slot, "%zu", index % HOME_SLOTS);
     runner->command = (struct periodic_command){
         .flag = transfer->is_leaving ? "--give" : "--take",
@@ -302,44 +317,53 @@ static void begin_run(struct handover *handover, struct runner *runner, struct t
         .input = transfer->is_leaving ? 0 : runner->file,
         .result = transfer->is_leaving ? runner->file : 0,
     };
+
     runner->transfer = transfer;
     runner->term = transfer->term;
     runner->result = PERIODIC_NO_RESULT;
     transfer->stage = STAGE_RUNNING;
 }
 
-/* Returns the oldest queued transfer. A slot that comes goes first, because its callers have waited for --give already.
- * NULL: none is queued. */
+/* A slot that comes goes first, because its callers have waited for --give already. Otherwise the older one does. */
+static bool runs_before(const struct transfer *a, const struct transfer *b)
+{
+    if (a->is_leaving != b->is_leaving) {
+        return b->is_leaving;
+    }
+    return a->since_ms < b->since_ms;
+}
+
+/* NULL: no transfer is queued. */
 static struct transfer *next_queued(const struct handover *handover)
 {
     struct transfer *next = NULL;
     for (struct transfer *transfer = handover->transfers; transfer < handover->transfers + transfer_count(handover);
          transfer++) {
-        if (transfer->stage == STAGE_QUEUED &&
-            (next == NULL ||
-             (transfer->is_leaving == next->is_leaving ? transfer->since_ms < next->since_ms : next->is_leaving))) {
+        if (transfer->stage == STAGE_QUEUED && (next == NULL || runs_before(transfer, next))) {
             next = transfer;
         }
     }
     return next;
 }
 
-static void follow_transfer(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
+static void advance_transfer(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
 {
     if (transfer->stage == STAGE_NONE || transfer->stage == STAGE_DONE) {
         return;
     }
+
     handover->is_busy = true;
     if (facts->is_draining && transfer->is_leaving) {
         handover->leaving_until_ms = facts->now_ms + HOME_DRAIN_GAP_MS;
     }
+
     if (facts->is_program_down) {
-        finish(transfer, transfer->is_leaving ? QVT_OK : QVT_FAILED_PRECONDITION);
+        finish_transfer(transfer, transfer->is_leaving ? QVT_OK : QVT_FAILED_PRECONDITION);
     } else if (transfer->stage == STAGE_WAITING) {
-        follow_waiting(handover, transfer, facts);
+        advance_waiting(handover, transfer, facts);
     } else if (transfer->stage == STAGE_QUEUED &&
                facts->now_ms - transfer->since_ms >= (transfer->is_leaving ? GIVE_PATIENCE_MS : TAKE_PATIENCE_MS)) {
-        finish(transfer, QVT_DEADLINE_EXCEEDED);
+        finish_transfer(transfer, QVT_DEADLINE_EXCEEDED);
     }
     handover->has_waiting |= transfer->stage == STAGE_WAITING;
 }
@@ -357,23 +381,31 @@ static void advance_commands(struct handover *handover)
 void handover_advance(struct handover *handover, const struct handover_facts *facts)
 {
     struct runner *const runners = handover->runners;
-    struct transfer *next;
+
     advance_commands(handover);
+
     pthread_mutex_lock(&handover->lock);
     handover->is_busy = handover->has_waiting = false;
     for (size_t i = 0; i < transfer_count(handover); i++) {
-        follow_transfer(handover, &handover->transfers[i], facts);
+        advance_transfer(handover, &handover->transfers[i], facts);
     }
+
     for (struct runner *runner = runners; runner < runners + HANDOVER_RUNNERS; runner++) {
         if (runner->transfer != NULL) {
-            follow_run(handover, runner, facts);
+            advance_run(handover, runner, facts);
         }
     }
+
     for (struct runner *runner = runners; runner < runners + HANDOVER_RUNNERS; runner++) {
-        if (runner->transfer == NULL && (next = next_queued(handover)) != NULL) {
+        if (runner->transfer != NULL) {
+            continue;
+        }
+        struct transfer *next = next_queued(handover);
+        if (next != NULL) {
             begin_run(handover, runner, next);
         }
     }
     pthread_mutex_unlock(&handover->lock);
+
     advance_commands(handover);
 }

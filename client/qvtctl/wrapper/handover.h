@@ -32,7 +32,7 @@ struct handover {
     struct runner {
         struct periodic_command command;
         enum periodic_result result;
-        struct transfer *transfer; /* NULL: it is free */
+        struct transfer *transfer; /* NULL: the runner is free */
         uint64_t term;
         int file; /* a file in memory: the input of --take, or the output of --give */
         char slot[8];
@@ -45,22 +45,23 @@ struct handover {
     bool is_busy;     /* handover_advance must be called again soon */
 };
 
-/* The commands and the silo are borrowed. Set `wake` afterwards: other threads call it when handover_advance has work. */
+/* The commands and the silo are borrowed. Set `wake` afterwards: other threads call it when handover_advance has
+ * work. */
 void handover_init(struct handover *handover, struct arena *memory, const qvt_silo_options *silo, char *give,
                    char *take, uint32_t timeout_ms);
 
 /* Kills the commands that run. The silo must have ended. */
 void handover_deinit(struct handover *handover);
 
-/* libqvt calls these on its thread, through qvt_homes_options. The first two begin the transfer of a slot that leaves or comes,
- * and return UNAVAILABLE until it is done. The third forgets the transfer of a slot that has left or stays. The last one notes
- * which slots the program has had. */
+/* libqvt calls these on its thread, through qvt_homes_options. The first two begin the transfer of a slot that leaves
+ * or comes, and return UNAVAILABLE until it is done. The third forgets the transfer of a slot that has left or stays.
+ * The last one records which slots the program has had. */
 qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, qvt_slice *state);
 qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, qvt_slice state);
 void handover_on_move(struct handover *handover, const qvt_move *move);
 void handover_on_held(struct handover *handover, const qvt_held_slots *held);
 
-/* As keep_slots of qvt_homes_options. */
+/* Implements keep_slots of qvt_homes_options. */
 bool handover_keep_slots(struct handover *handover, const char *actor_type, const uint8_t *busy, uint8_t *kept);
 
 /* What --on-drain means for the slots of a silo that drains. */
@@ -70,12 +71,12 @@ struct handover_facts {
     const struct lookout *lookout;
     enum handover_save save;
     bool is_draining;     /* the wrapper knows that its silo drains */
-    bool is_program_down; /* it has no state to give, and takes none */
+    bool is_program_down; /* the program has no state to give, and takes none */
     qvt_client *client;   /* counts the commands that fail */
     int64_t now_ms;
 };
 
-/* Lets slots go on that have waited, and starts and ends commands. Call it on the wrapper's thread. */
+/* Advances the transfers that wait, and starts and ends commands. Call it on the wrapper's thread. */
 void handover_advance(struct handover *handover, const struct handover_facts *facts);
 
 #endif

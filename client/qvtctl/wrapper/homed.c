@@ -6,13 +6,15 @@
 
 static qvt_status restore(qvt_homed_actor *actor, const qvt_homed_state *state)
 {
-    (void)actor, (void)state;
+    (void)actor;
+    (void)state;
     return QVT_INTERNAL;
 }
 
 static qvt_status handle(qvt_homed_actor *actor, const qvt_homed_message *message)
 {
-    (void)actor, (void)message;
+    (void)actor;
+    (void)message;
     return QVT_INTERNAL;
 }
 
@@ -64,9 +66,11 @@ qvt_homes_options homed_options(struct arena *memory, const qvt_silo_options *si
     const qvt_without_lease without_lease = homed->file != NULL ? QVT_WITHOUT_LEASE_STOP : QVT_WITHOUT_LEASE_CONTINUE;
     qvt_homed_type *types = command_alloc(memory, silo->version_count * sizeof *types);
     qvt_homes_options options = QVT_HOMES_OPTIONS_INIT;
+
     for (size_t i = 0; i < silo->version_count; i++) {
         types[i] = (qvt_homed_type){silo->versions[i].actor_type, without_lease, restore, handle, save, end};
     }
+
     options.types = types;
     options.type_count = silo->version_count;
     options.on_held = on_held;
@@ -77,6 +81,7 @@ qvt_homes_options homed_options(struct arena *memory, const qvt_silo_options *si
         options.keep_slots = keep_slots;
         options.take_slot = homed->handover->take != NULL ? take_slot : NULL;
     }
+
     /* Nobody calls a silo whose slots have no state. */
     options.peer_listen = homed->handover != NULL ? NULL : "127.0.0.1:0";
     return options;

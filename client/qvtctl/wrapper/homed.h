@@ -6,7 +6,7 @@
 #include "client/qvtctl/wrapper/handover.h"
 #include "client/qvtctl/wrapper/slots_file.h"
 
-/* The parts that libqvt tells when the silo's slots change. Both may be NULL. */
+/* The parts that libqvt notifies when the silo's slots change. Both may be NULL. */
 struct homed {
     struct slots_file *file;
     struct handover *handover;

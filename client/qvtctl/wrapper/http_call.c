@@ -1,5 +1,6 @@
-/* The thread connects, sends the request, and reads the answer through stdio (RFC 9112). Each wait also watches the output pipe,
- * so the wrapper can end a call that hangs. A redirect fails, because it may lead to a login page that answers 200. */
+/* The thread connects, sends the request, and reads the answer through stdio (RFC 9112). Each wait also watches the
+ * output pipe, so the wrapper can end a call that hangs. A redirect fails, because it may lead to a login page that
+ * answers 200. */
 #define _GNU_SOURCE /* fopencookie */
 #include "client/qvtctl/wrapper/http_call.h"
 
@@ -12,6 +13,8 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <unistd.h>
+
+#include "base/minmax.h"
 
 enum { LINE_BYTES = 256, MALFORMED = -1, UNTIL_CLOSE = -2, CHUNKED = -3 };
 
@@ -43,10 +46,15 @@ static const char *connect_to_server(struct http_call *call)
     if (failure != 0) {
         return gai_strerror(failure);
     }
+
     for (const struct addrinfo *address = addresses; address != NULL; address = address->ai_next) {
         socklen_t size = sizeof failure;
         call->socket = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        failure = call->socket >= 0 && connect(call->socket, address->ai_addr, address->ai_addrlen) == 0 ? 0 : errno;
+        if (call->socket >= 0 && connect(call->socket, address->ai_addr, address->ai_addrlen) == 0) {
+            failure = 0;
+        } else {
+            failure = errno;
+        }
         if (failure == EINPROGRESS && await_socket(call, POLLOUT)) {
             (void)getsockopt(call->socket, SOL_SOCKET, SO_ERROR, &failure, &size);
         }
@@ -55,6 +63,7 @@ static const char *connect_to_server(struct http_call *call)
         }
         (void)close(call->socket);
     }
+
     freeaddrinfo(addresses);
     return failure != 0 ? strerror(failure) : NULL;
 }
@@ -62,25 +71,40 @@ static const char *connect_to_server(struct http_call *call)
 /* The request has no "Connection: close", because a server may then leave out the length of its answer. */
 static bool send_request(const struct http_call *call)
 {
-    const off_t size = call->input != 0 ? lseek(call->input, 0, SEEK_END) : 0;
+    off_t size = 0;
+    if (call->input != 0) {
+        size = lseek(call->input, 0, SEEK_END);
+    }
+
     char content[100] = "";
     if (strcmp(call->method, "GET") != 0) {
         snprintf(content, sizeof content, "%sContent-Length: %lld\r\n",
                  call->input != 0 ? "Content-Type: application/octet-stream\r\n" : "", (long long)size);
     }
-    bool is_sent = dprintf(call->socket, "%s %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: qvtctl\r\nAccept: */*\r\n%s\r\n",
-                           call->method, call->url.target, call->url.authority, content) > 0;
-    for (off_t at = 0; is_sent && at < size;) {
-        is_sent = await_socket(call, POLLOUT) &&
-                  (sendfile(call->socket, call->input, &at, (size_t)(size - at)) >= 0 || errno == EAGAIN);
+
+    if (dprintf(call->socket, "%s %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: qvtctl\r\nAccept: */*\r\n%s\r\n", call->method,
+                call->url.target, call->url.authority, content) <= 0) {
+        return false;
     }
-    return is_sent;
+
+    for (off_t at = 0; at < size;) {
+        if (!await_socket(call, POLLOUT)) {
+            return false;
+        }
+        if (sendfile(call->socket, call->input, &at, (size_t)(size - at)) < 0 && errno != EAGAIN) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static ssize_t read_socket(void *data, char *bytes, size_t size)
 {
     const struct http_call *call = data;
-    return await_socket(call, POLLIN) ? read(call->socket, bytes, size) : -1;
+    if (!await_socket(call, POLLIN)) {
+        return -1;
+    }
+    return read(call->socket, bytes, size);
 }
 
 /* Keeps the beginning of the line, in lower case and without blanks. False: the line has no end. */
@@ -111,6 +135,7 @@ static long read_head(FILE *answer, int64_t *length)
     if (!read_line(answer, line) || sscanf(line, "http/1.%*1[01]%3[0-9]", status) != 1) {
         return 0;
     }
+
     while (read_line(answer, line)) {
         if (line[0] == '\0') {
             return strtol(status, NULL, 10);
@@ -118,8 +143,8 @@ static long read_head(FILE *answer, int64_t *length)
         if (strncmp(line, "transfer-encoding:", 18) == 0) {
             *length = strcmp(line + 18, "chunked") == 0 ? CHUNKED : MALFORMED;
         } else if (strncmp(line, "content-length:", 15) == 0 && *length != CHUNKED) {
-            const int64_t told = read_length(line + 15, 10);
-            *length = *length == UNTIL_CLOSE || *length == told ? told : MALFORMED;
+            const int64_t stated = read_length(line + 15, 10);
+            *length = *length == UNTIL_CLOSE || *length == stated ? stated : MALFORMED;
         }
     }
     return 0;
@@ -129,7 +154,7 @@ static bool copy_bytes(FILE *answer, int64_t length, int sink)
 {
     char bytes[16384];
     for (int64_t left = length == UNTIL_CLOSE ? INT64_MAX : length; left > 0;) {
-        const size_t count = fread(bytes, 1, left < (int64_t)sizeof bytes ? (size_t)left : sizeof bytes, answer);
+        const size_t count = fread(bytes, 1, (size_t)min_i64(left, (int64_t)sizeof bytes), answer);
         if (count == 0 || write(sink, bytes, count) != (ssize_t)count) {
             return count == 0 && length == UNTIL_CLOSE && ferror(answer) == 0;
         }
@@ -138,41 +163,69 @@ static bool copy_bytes(FILE *answer, int64_t length, int sink)
     return length != MALFORMED;
 }
 
+static int64_t read_chunk_length(FILE *answer)
+{
+    char line[LINE_BYTES];
+    if (!read_line(answer, line)) {
+        return MALFORMED;
+    }
+    return read_length(line, 16);
+}
+
 static bool copy_chunks(FILE *answer, int sink)
 {
     char line[LINE_BYTES];
     int64_t length;
-    while ((length = read_line(answer, line) ? read_length(line, 16) : MALFORMED) != 0) {
+    while ((length = read_chunk_length(answer)) != 0) {
         if (!copy_bytes(answer, length, sink) || !read_line(answer, line) || line[0] != '\0') {
             return false;
         }
     }
+
     while (read_line(answer, line) && line[0] != '\0') {} /* trailers */
     return feof(answer) == 0 && ferror(answer) == 0;
+}
+
+static bool copy_body(FILE *answer, int64_t length, int sink)
+{
+    if (length == CHUNKED) {
+        return copy_chunks(answer, sink);
+    }
+    return copy_bytes(answer, length, sink);
 }
 
 /* A server that has not read the whole request may still have said why. */
 static void exchange(struct http_call *call, FILE *answer)
 {
     const bool is_sent = send_request(call);
+
     int64_t length;
     long status;
-    while ((status = read_head(answer, &length)) / 100 == 1) {}
-    length = status == 0 || status == 204 || status == 304 ? 0 : length;
+    while ((status = read_head(answer, &length)) / 100 == 1) {} /* skips interim answers */
+    if (status == 0 || status == 204 || status == 304) {
+        length = 0;
+    }
+
     const int sink = status / 100 == 2 && call->result != 0 ? call->result : call->output;
-    const bool is_whole = length == CHUNKED ? copy_chunks(answer, sink) : copy_bytes(answer, length, sink);
+    const bool is_whole = copy_body(answer, length, sink);
+
     if (status != 0 && status / 100 != 2) {
         snprintf(call->fault, sizeof call->fault, "got status %ld for %s%s", status, call->method,
                  status / 100 == 3 ? ", and follows no redirect" : "");
         return;
     }
-    snprintf(call->fault, sizeof call->fault, "%s",
-             status == 0 ? "got no HTTP/1 answer"
-             : !is_sent  ? "could not send its whole request"
-             : !is_whole ? "got an answer that is cut off or malformed"
-             : call->result != 0 && length == UNTIL_CLOSE
-                 ? "needs an answer with Content-Length or chunks, to know that it is whole"
-                 : "");
+
+    const char *fault = "";
+    if (status == 0) {
+        fault = "got no HTTP/1 answer";
+    } else if (!is_sent) {
+        fault = "could not send its whole request";
+    } else if (!is_whole) {
+        fault = "got an answer that is cut off or malformed";
+    } else if (call->result != 0 && length == UNTIL_CLOSE) {
+        fault = "needs an answer with Content-Length or chunks, to know that it is whole";
+    }
+    snprintf(call->fault, sizeof call->fault, "%s", fault);
 }
 
 static void *make_call(void *data)
@@ -182,6 +235,7 @@ static void *make_call(void *data)
     if (answer == NULL) {
         command_end_without_memory();
     }
+
     const char *cause = connect_to_server(call);
     if (cause != NULL) {
         snprintf(call->fault, sizeof call->fault, "cannot connect to %.40s: %s", call->url.authority, cause);
@@ -189,6 +243,7 @@ static void *make_call(void *data)
         exchange(call, answer);
         (void)close(call->socket);
     }
+
     (void)fclose(answer);
     (void)close(call->output);
     return NULL;

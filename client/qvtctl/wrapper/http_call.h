@@ -15,11 +15,11 @@ struct http_call {
     int output; /* a pipe for any other body; the thread closes it when it ends */
     pthread_t thread;
     int socket;
-    char fault[100]; /* when the thread has ended; empty: a whole 2xx answer has come */
+    char fault[100]; /* valid when the thread has ended; empty: a whole 2xx answer has come */
 };
 
-/* Starts the thread, and returns 0 or an errno. To end the call, close the other end of `output` and join the thread. That blocks
- * only while a name other than localhost is looked up. */
+/* Starts the thread, and returns 0 or an errno. To end the call, close the other end of `output` and join the thread.
+ * That blocks only while a name other than localhost is looked up. */
 int http_call_start(struct http_call *call);
 
 #endif

@@ -17,6 +17,7 @@ static void read_container_id(char out[13])
     if (mounts == NULL) {
         return;
     }
+
     while (fgets(line, sizeof line, mounts) != NULL) {
         const char *id = strstr(line, " /etc/hostname ") != NULL ? line : NULL;
         while (id != NULL && (id = strstr(id, "containers/")) != NULL) {
@@ -35,13 +36,14 @@ char *identity_find_id(struct arena *memory, uint32_t port)
     char container[13], id[sizeof host.nodename + 32];
     (void)uname(&host);
     read_container_id(container);
+
     const bool is_unique = container[0] == '\0' || strcmp(container, host.nodename) == 0;
     snprintf(id, sizeof id, "%s_%u%s%s", host.nodename, (unsigned)port, is_unique ? "" : "_",
              is_unique ? "" : container);
     return request_copy_text(memory, port != 0 ? id : host.nodename);
 }
 
-/* A later one is better. Many programs listen only on IPv4. */
+/* The kinds of route, worst first. Many programs listen only on IPv4. */
 enum route { ROUTE_NONE, ROUTE_LOOPBACK, ROUTE_IPV6, ROUTE_IPV4 };
 
 /* A UDP socket gets its source address when it connects, and sends nothing. */
@@ -52,6 +54,7 @@ static enum route find_source(struct sockaddr_storage *source, const struct sock
     if (probe < 0) {
         return ROUTE_NONE;
     }
+
     const bool has_route = connect(probe, (const struct sockaddr *)tracker, sizeof *tracker) == 0 &&
                            getsockname(probe, (struct sockaddr *)source, &size) == 0;
     (void)close(probe);

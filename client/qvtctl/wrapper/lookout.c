@@ -21,7 +21,7 @@ void lookout_init(struct lookout *lookout, const struct invocation *invocation, 
     async_call_init(&lookout->call, invocation);
 }
 
-static void hear_proxies(struct proxies_view *view, const Quark__Version__V1__GetProxiesResponse *answer)
+static void apply_proxies(struct proxies_view *view, const Quark__Version__V1__GetProxiesResponse *answer)
 {
     view->is_complete = !answer->incomplete;
     view->has_proxies = answer->proxies > 0;
@@ -36,7 +36,7 @@ static void hear_proxies(struct proxies_view *view, const Quark__Version__V1__Ge
 }
 
 /* A tracker of an earlier release says nothing of pins, and keeps none in a drain. */
-static void hear_pins(struct lookout *lookout, struct proxies_view *view, const Quark__Version__V1__ProxiedSilo *silo)
+static void apply_pins(struct lookout *lookout, struct proxies_view *view, const Quark__Version__V1__ProxiedSilo *silo)
 {
     const Quark__Version__V1__PinnedUsers *users = silo->pinned_users;
     const int64_t at_ms = lookout->asked_ms;
@@ -44,11 +44,13 @@ static void hear_pins(struct lookout *lookout, struct proxies_view *view, const 
         lookout->drain = (struct lookout_drain){at_ms, 0, silo->draining ? DRAIN_PINS_ENDED : DRAIN_PINS_UNSPECIFIED};
         return;
     }
+
     const int64_t due_ms = users->drain_left != NULL ? at_ms + command_milliseconds(users->drain_left, 0) : 0;
     lookout->drain = (struct lookout_drain){at_ms, due_ms, (enum proto_drain_pins)users->drain};
     if (users->idle != NULL) {
         lookout->pinned_ms = later_of(1, session_now_ms() - command_milliseconds(users->idle, 0));
     }
+
     if (view->is_complete) {
         view->pins = (struct pins_view){at_ms - command_milliseconds(users->report_age, 0),
                                         users->proxies_digest,
@@ -75,36 +77,44 @@ static enum others judge_others(const Quark__Version__V1__ListSilosResponse *ans
     return others;
 }
 
-void lookout_hear(struct lookout *lookout)
+void lookout_apply_answer(struct lookout *lookout)
 {
     struct async_call *call = &lookout->call;
-    if (!async_call_take(call, false) || call->method == METHOD(DRAIN_SILO)) {
+    if (!async_call_finish(call, false) || call->method == METHOD(DRAIN_SILO)) {
         return;
     }
+
     const void *answer = call->answer;
     if (call->method == METHOD(LIST_SILOS)) {
-        lookout->others = answer == NULL ? OTHERS_UNKNOWN : judge_others(answer, lookout->silo->silo_id);
+        lookout->others = OTHERS_UNKNOWN;
+        if (answer != NULL) {
+            lookout->others = judge_others(answer, lookout->silo->silo_id);
+        }
         return;
     }
+
     struct proxies_view *view = &lookout->views[lookout->type];
     const Quark__Version__V1__GetProxiesResponse *proxies = answer;
     const bool has_failed = answer == NULL && call->error.status != QVT_UNIMPLEMENTED;
     lookout->has_failed = has_failed && lookout->is_urgent;
     *view =
         (struct proxies_view){.asked_ms = has_failed ? 0 : lookout->asked_ms, .is_complete = true, .pins = view->pins};
+
     if (answer != NULL) {
-        hear_proxies(view, answer);
+        apply_proxies(view, answer);
     }
     if (proxies != NULL && proxies->n_silos > 0) {
-        hear_pins(lookout, view, proxies->silos[0]);
+        apply_pins(lookout, view, proxies->silos[0]);
     }
 }
 
 static bool may_ask(const struct lookout *lookout, int64_t *asked_ms, int64_t pause_ms, int64_t now_ms)
 {
-    const bool may = !lookout->call.is_running && now_ms - *asked_ms >= pause_ms;
-    *asked_ms = may ? now_ms : *asked_ms;
-    return may;
+    if (lookout->call.is_running || now_ms - *asked_ms < pause_ms) {
+        return false;
+    }
+    *asked_ms = now_ms;
+    return true;
 }
 
 static char *copy_text(struct lookout *lookout, const char *name)
@@ -129,6 +139,7 @@ void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_
     if (!may_ask(lookout, &lookout->asked_ms, pause_ms_of(lookout, is_urgent, now_ms), now_ms)) {
         return;
     }
+
     Quark__Version__V1__GetProxiesRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__get_proxies_request__init(request);
     lookout->type = (lookout->type + 1) % lookout->silo->version_count;
@@ -137,6 +148,7 @@ void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_
     request->incarnations = command_alloc(&call->memory, sizeof incarnation);
     request->incarnations[request->n_incarnations++] = incarnation;
     request->linearizable = lookout->is_urgent = is_urgent;
+
     async_call_send(call, METHOD(GET_PROXIES), &request->base, &quark__version__v1__get_proxies_response__descriptor);
 }
 
@@ -148,6 +160,7 @@ void lookout_ask_others(struct lookout *lookout, int64_t now_ms)
     if (!may_ask(lookout, &lookout->others_asked_ms, PAUSE_MS, now_ms)) {
         return;
     }
+
     Quark__Version__V1__ListSilosRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__list_silos_request__init(request);
     request->cluster = call->settings.cluster;
@@ -156,15 +169,17 @@ void lookout_ask_others(struct lookout *lookout, int64_t now_ms)
     request->n_statuses = sizeof living / sizeof living[0];
     request->page_size = SILOS_MAX;
     request->linearizable = true;
+
     async_call_send(call, METHOD(LIST_SILOS), &request->base, &quark__version__v1__list_silos_response__descriptor);
 }
 
-void lookout_tell_pins(struct lookout *lookout, uint64_t incarnation, enum proto_drain_pins pins, int64_t left_ms)
+void lookout_send_pins(struct lookout *lookout, uint64_t incarnation, enum proto_drain_pins pins, int64_t left_ms)
 {
     struct async_call *call = &lookout->call;
     if (call->is_running || lookout->drain.pins == DRAIN_PINS_UNSPECIFIED || lookout->drain.pins >= pins) {
         return;
     }
+
     Quark__Version__V1__DrainSiloRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__drain_silo_request__init(request);
     request->cluster = call->settings.cluster;
@@ -174,6 +189,7 @@ void lookout_tell_pins(struct lookout *lookout, uint64_t incarnation, enum proto
     request->timeout = command_alloc(&call->memory, sizeof *request->timeout);
     google__protobuf__duration__init(request->timeout);
     request->timeout->seconds = shorter_of(later_of(left_ms, 0) / 1000 + 1, DRAIN_TIMEOUT_MAX_S);
+
     lookout->drain.pins = pins;
     async_call_send(call, METHOD(DRAIN_SILO), &request->base, &quark__version__v1__drain_silo_response__descriptor);
 }

@@ -1,5 +1,5 @@
-/* Asks the tracker what the wrapper cannot see itself: whether proxies still use its silo, and how the other silos are. All of it
- * belongs to the wrapper's thread. Moments are those of session_now_ms. */
+/* Asks the tracker what the wrapper cannot see itself: whether proxies still use its silo, and whether the other silos
+ * are healthy. Only the wrapper's thread may use the lookout. Times are those of session_now_ms. */
 #ifndef QVT_CLIENT_QVTCTL_WRAPPER_LOOKOUT_H
 #define QVT_CLIENT_QVTCTL_WRAPPER_LOOKOUT_H
 
@@ -23,7 +23,7 @@ struct proxies_view {
     struct pins_view pins;
     bool is_draining;                 /* the silo is DRAINING */
     bool is_routed;                   /* some proxy may send new requests to the silo */
-    bool is_busy;                     /* some proxy may have an open request on it */
+    bool is_busy;                     /* some proxy may have an open request on the silo */
     uint64_t quiet_moves[HOME_SLOTS]; /* the term of the slot's move, if all proxies report it as quiet */
 };
 
@@ -41,7 +41,7 @@ struct lookout {
         int64_t asked_ms, due_ms; /* due_ms is 0 unless an operator has fixed the time */
         enum proto_drain_pins pins;
     } drain;
-    enum others others; /* WELL: at least one is offered and healthy. The wrapper clears it */
+    enum others others; /* WELL: at least one is offered and healthy. The wrapper resets this member */
     size_t type;        /* the index of the type that the last question about proxies named */
     int64_t began_ms, asked_ms, others_asked_ms;
 };
@@ -49,22 +49,23 @@ struct lookout {
 /* Call this before the invocation opens a session. The lookout must not move. The silo is borrowed. */
 void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo);
 
-/* Takes the answer that has come. */
-void lookout_hear(struct lookout *lookout);
+/* Applies the tracker's answer, if one has come. */
+void lookout_apply_answer(struct lookout *lookout);
 
-/* Each of these asks, unless a question is under way or was asked a moment ago. If the question is not urgent, the pause
- * is up to 5 s. */
+/* Each of these asks, unless a question is under way or was asked a moment ago. If the question is not urgent, the
+ * pause is up to 5 s. */
 void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_urgent, int64_t now_ms);
 void lookout_ask_others(struct lookout *lookout, int64_t now_ms);
 
-/* Tells the tracker what the drain does with pins, and how long it may still take. It does so once after each answer that shows an
- * earlier value. */
-void lookout_tell_pins(struct lookout *lookout, uint64_t incarnation, enum proto_drain_pins pins, int64_t left_ms);
+/* Tells the tracker what the drain does with pins, and how long the drain may still take. Sends once after each answer
+ * that shows an earlier value of `pins`. */
+void lookout_send_pins(struct lookout *lookout, uint64_t incarnation, enum proto_drain_pins pins, int64_t left_ms);
 
-/* The pins of all types as one. */
+/* Merges the pins of all types. */
 struct pins_view lookout_pins(const struct lookout *lookout);
 
-/* The views of all types as one, without quiet_moves. Only those count that are complete, and were asked for since that moment. */
+/* The merged views of all types, without quiet_moves. A view counts only if it is complete, and was asked for at
+ * since_ms or later. */
 struct proxies_summary {
     bool is_known; /* the views of all types count */
     bool is_draining, is_routed, is_busy;

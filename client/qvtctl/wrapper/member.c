@@ -4,10 +4,12 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/minmax.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/session.h"
 
-/* A silo that leaves has no actors to save. But if the program still runs, half of this time is for the state of its slots. */
+/* A silo that leaves has no actors to save. But if the program still runs, half of this time is for the state of its
+ * slots. */
 enum { HANDOVER_DEADLINE_MS = 30000 };
 
 /* --- on the threads of libqvt --- */
@@ -61,7 +63,7 @@ static void on_end(void *data, const qvt_silo_report *report)
 static void on_drain(void *data, qvt_drain_phase phase, uint32_t left_ms)
 {
     send_event(data, EVENT_DRAIN, (int)phase);
-    send_event(data, EVENT_DRAIN_TIME, left_ms < INT32_MAX ? (int)left_ms : INT32_MAX);
+    send_event(data, EVENT_DRAIN_TIME, (int)min_u32(left_ms, INT32_MAX));
 }
 
 static void on_lease_held(void *data)
@@ -95,11 +97,13 @@ bool member_init(struct member *member, const struct member_options *options)
 {
     *member =
         (struct member){.life = QVT_LIFE_OPTIONS_INIT, .client = options->client, .slots_file = options->slots_file};
+
     member->client.on_drain = on_drain;
     member->client.on_lease_held = on_lease_held;
     member->client.on_lease_lost = on_lease_lost;
     member->client.on_silo_state = on_silo_state;
     member->client.data = member;
+
     member->life.client = &member->client;
     member->life.silo = &options->silo;
     member->life.homes = options->homes;
@@ -111,6 +115,7 @@ bool member_init(struct member *member, const struct member_options *options)
     member->life.on_progress = on_progress;
     member->life.on_end = on_end;
     member->life.data = member;
+
     return sem_init(&member->may_pass, 0, 0) == 0 && pipe2(member->events, O_CLOEXEC | O_NONBLOCK) == 0;
 }
 
@@ -137,6 +142,7 @@ void member_join(struct member *member)
     free_silo(member);
     member->state = (struct member_state){.gate = GATE_NONE};
     slots_file_freeze(member->slots_file, false);
+
     if (qvt_silo_start(&member->silo, &member->life, &error) != QVT_OK) {
         (void)report_error(&error);
         member->state.has_left = true;
@@ -147,14 +153,14 @@ static void announce_drain(struct member *member)
 {
     if (member->silo == NULL || qvt_client_enter_phase_async(qvt_silo_client(member->silo), QVT_PHASE_DRAINING, NULL,
                                                              on_announced, member) != QVT_OK) {
-        member->state.is_unheard = true;
+        member->state.is_drain_unconfirmed = true;
     }
 }
 
 void member_drain(struct member *member)
 {
-    if (!member->state.wants_drain || member->state.is_unheard) {
-        member->state.is_unheard = false;
+    if (!member->state.wants_drain || member->state.is_drain_unconfirmed) {
+        member->state.is_drain_unconfirmed = false;
         member->state.wants_drain = true;
         announce_drain(member);
     }
@@ -165,7 +171,7 @@ static bool is_no_drain(qvt_drain_phase phase)
     return phase == QVT_DRAIN_NONE || phase == QVT_DRAIN_CANCELLED;
 }
 
-static void take_event(struct member *member, struct event event)
+static void apply_event(struct member *member, struct event event)
 {
     struct member_state *state = &member->state;
     switch (event.kind) {
@@ -185,7 +191,7 @@ static void take_event(struct member *member, struct event event)
         }
         break;
     case EVENT_ANNOUNCED:
-        state->is_unheard = !event.value;
+        state->is_drain_unconfirmed = !event.value;
         qvt_client_heartbeat(qvt_silo_client(member->silo)); /* only its answer has the phase of the drain */
         break;
     }
@@ -204,7 +210,7 @@ void member_read_events(struct member *member)
 {
     struct event event;
     while (read(member->events[0], &event, sizeof event) > 0) {
-        take_event(member, event);
+        apply_event(member, event);
     }
     open_needless_gate(member);
 }
@@ -223,9 +229,11 @@ void member_leave(struct member *member, bool has_crashed)
     member->state.is_leaving = true;
     member->state.has_left |= member->silo == NULL;
     member->state.drain_due_ms = session_now_ms() + HANDOVER_DEADLINE_MS / 2;
+
     /* When the silo unregisters, other silos get its slots at once. */
     slots_file_freeze(member->slots_file, true);
     slots_file_clear(member->slots_file);
+
     if (member->silo != NULL && has_crashed) {
         qvt_silo_crash(member->silo);
     } else if (member->silo != NULL) {

@@ -1,5 +1,5 @@
-/* The wrapper's silo, as a member of the cluster. libqvt runs it on threads of its own. They only send events through a pipe, so
- * everything here belongs to the wrapper's thread. */
+/* The wrapper's silo, as a member of the cluster. libqvt runs it on threads of its own. They only send events through a
+ * pipe, so everything here belongs to the wrapper's thread. */
 #ifndef QVT_CLIENT_QVTCTL_WRAPPER_MEMBER_H
 #define QVT_CLIENT_QVTCTL_WRAPPER_MEMBER_H
 
@@ -27,13 +27,13 @@ struct member_state {
     enum member_gate gate;
     qvt_drain_phase drain;
     int64_t drain_due_ms; /* when the time for an operator's drain or for leaving is over, or 0 */
-    bool is_offered;      /* it has passed GATE_OFFER, so callers may know it */
+    bool is_offered;      /* the silo has passed GATE_OFFER, so callers may know it */
     bool has_lease;
-    uint32_t renewals; /* how often the lease had been renewed at the last member_ask_tracker */
-    bool wants_drain;  /* the wrapper has asked for a drain */
-    bool is_unheard;   /* no tracker took that drain */
-    bool is_leaving;   /* the wrapper has begun to unregister the silo */
-    bool is_unhealthy; /* heartbeats report the worst health */
+    uint32_t renewals;         /* how often the lease had been renewed at the last member_ask_tracker */
+    bool wants_drain;          /* the wrapper has asked for a drain */
+    bool is_drain_unconfirmed; /* no tracker has accepted that drain */
+    bool is_leaving;           /* the wrapper has begun to unregister the silo */
+    bool is_unhealthy;         /* heartbeats report the worst health */
     bool is_superseded;
     bool has_left; /* the silo has left; it does so by itself if it is refused or superseded */
 };
@@ -42,7 +42,7 @@ struct member {
     qvt_life_options life;
     qvt_client_options client;
     struct slots_file *slots_file;
-    qvt_silo *silo; /* NULL: it has not joined */
+    qvt_silo *silo; /* NULL: the silo has not joined */
     struct member_state state;
     int events[2]; /* the pipe from libqvt's threads */
     sem_t may_pass;
@@ -54,8 +54,8 @@ bool member_init(struct member *member, const struct member_options *options);
 /* The silo must have left, if it has joined. */
 void member_deinit(struct member *member);
 
-/* Begins to register the silo as JOINING. If it has joined before, it must have left. A failure is logged, and counts as
- * has_left. */
+/* Begins to register the silo as JOINING. If it has joined before, it must have left. A failure is logged, and counts
+ * as has_left. */
 void member_join(struct member *member);
 
 /* Updates the state. Call it when events[0] is readable. */
@@ -63,14 +63,15 @@ void member_read_events(struct member *member);
 
 void member_let_pass(struct member *member);
 
-/* Asks the tracker to drain the silo. Asks again if somebody cancels that drain. A second call asks only if no tracker took
- * the first. */
+/* Asks the tracker to drain the silo. Asks again if somebody cancels that drain. A second call asks only if no tracker
+ * has accepted the first. */
 void member_drain(struct member *member);
 
 /* Begins to unregister the silo. Gates no longer hold it up. */
 void member_leave(struct member *member, bool has_crashed);
 
-/* Sends a heartbeat now. member_is_answered is false until a tracker has answered one, and so has told of a drain. */
+/* Sends a heartbeat now. member_is_answered is false until a tracker has answered a heartbeat. That answer says whether
+ * the silo drains. */
 void member_ask_tracker(struct member *member);
 bool member_is_answered(const struct member *member);
 
@@ -82,7 +83,7 @@ uint64_t member_incarnation(const struct member *member);
 
 struct member_slots {
     uint32_t count;
-    bool can_leave; /* some are moving, or another silo could take them */
+    bool can_leave; /* some slots are moving, or another silo could take them */
 };
 
 struct member_slots member_slots(const struct member *member);

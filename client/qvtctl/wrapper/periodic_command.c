@@ -17,10 +17,12 @@ static int start_shell(struct periodic_command *command, int output)
                                 NULL};
     char *words[sizeof argv / sizeof argv[0]];
     memcpy(words, argv, sizeof words); /* exec changes no word, although its parameter is not const */
+
     const int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (nothing < 0) {
         return errno;
     }
+
     const int streams[3] = {command->input != 0 ? command->input : nothing,
                             command->result != 0 ? command->result : output,
                             command->shows_errors ? STDERR_FILENO : output};
@@ -36,9 +38,10 @@ static int start_call(struct periodic_command *command, int output)
                                        .input = command->input,
                                        .result = command->result,
                                        .output = output};
-    return url_read(&command->call.url, command->text, command->arguments[0], command->arguments[1]) == NULL
-               ? http_call_start(&command->call)
-               : EINVAL;
+    if (url_read(&command->call.url, command->text, command->arguments[0], command->arguments[1]) != NULL) {
+        return EINVAL;
+    }
+    return http_call_start(&command->call);
 }
 
 /* Returns 0 or an errno. */
@@ -48,19 +51,28 @@ static int start_run(struct periodic_command *command)
     command->has_exited = false;
     command->output[0] = '\0';
     command->output_len = 0;
+
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return errno;
     }
+
     const bool is_url = url_has_scheme(command->text);
-    const int failure = fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0 ? errno
-                        : is_url                                 ? start_call(command, ends[1])
-                                                                 : start_shell(command, ends[1]);
+    int failure;
+    if (fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0) {
+        failure = errno;
+    } else if (is_url) {
+        failure = start_call(command, ends[1]);
+    } else {
+        failure = start_shell(command, ends[1]);
+    }
+
     if (failure != 0 || !is_url) {
         (void)close(ends[1]);
     }
     if (failure != 0) {
         (void)close(ends[0]);
     }
+
     command->pipe = ends[0];
     command->is_running = failure == 0;
     return failure;
@@ -78,10 +90,14 @@ static void close_pipe(struct periodic_command *command)
 static void read_output(struct periodic_command *command)
 {
     char bytes[4096];
-    const ssize_t count = command->pipe < 0 ? -1 : read(command->pipe, bytes, sizeof bytes);
+    ssize_t count = -1;
+    if (command->pipe >= 0) {
+        count = read(command->pipe, bytes, sizeof bytes);
+    }
     if (count == 0) {
         close_pipe(command);
     }
+
     for (ssize_t i = 0; i < count && command->output_len < PERIODIC_OUTPUT_MAX; i++) {
         command->output[command->output_len++] = bytes[i];
     }
@@ -94,13 +110,14 @@ static enum periodic_result end_run(struct periodic_command *command, enum perio
     if (command->is_running && url_has_scheme(command->text)) {
         (void)pthread_join(command->call.thread, NULL);
     }
+
     command->is_running = false;
     process_end(&command->process);
     command->due_ms = now_ms + command->pause_ms;
     return result;
 }
 
-static enum periodic_result follow_run(struct periodic_command *command, int64_t now_ms)
+static enum periodic_result advance_run(struct periodic_command *command, int64_t now_ms)
 {
     read_output(command);
     if (command->pipe < 0 && url_has_scheme(command->text)) {
@@ -111,10 +128,12 @@ static enum periodic_result follow_run(struct periodic_command *command, int64_t
         snprintf(command->fault, sizeof command->fault, "%s", command->call.fault);
         return command->fault[0] == '\0' ? PERIODIC_PASSED : PERIODIC_FAILED;
     }
+
     if (command->has_exited) {
         snprintf(command->fault, sizeof command->fault, "ended with exit code %d", command->exit_code);
         return end_run(command, command->exit_code == 0 ? PERIODIC_PASSED : PERIODIC_FAILED, now_ms);
     }
+
     if (now_ms >= command->due_ms) {
         snprintf(command->fault, sizeof command->fault, "did not end within %u ms", (unsigned)command->timeout_ms);
         return end_run(command, PERIODIC_FAILED, now_ms);
@@ -126,21 +145,26 @@ enum periodic_result periodic_command_advance(struct periodic_command *command, 
 {
     command->is_wanted = is_wanted && command->text != NULL;
     if (command->is_running) {
-        return is_wanted ? follow_run(command, now_ms) : end_run(command, PERIODIC_NO_RESULT, now_ms);
+        if (!is_wanted) {
+            return end_run(command, PERIODIC_NO_RESULT, now_ms);
+        }
+        return advance_run(command, now_ms);
     }
     if (now_ms < periodic_command_due_ms(command)) {
         return PERIODIC_NO_RESULT;
     }
+
     const int failure = start_run(command);
     if (failure != 0) {
         snprintf(command->fault, sizeof command->fault, "cannot start: %s", strerror(failure));
         return end_run(command, PERIODIC_FAILED, now_ms);
     }
+
     command->due_ms = now_ms + command->timeout_ms;
     return PERIODIC_NO_RESULT;
 }
 
-void periodic_command_note_exit(struct periodic_command *command, pid_t pid, int exit_code)
+void periodic_command_on_exit(struct periodic_command *command, pid_t pid, int exit_code)
 {
     if (pid == command->process.pid) {
         command->has_exited = true;
@@ -162,8 +186,8 @@ void periodic_command_complain(struct periodic_command *command, const char *fau
 {
     const qvt_slice output = trim_blanks(qvt_slice_text(command->output));
     if (!command->has_complained) {
-        (void)report(EXIT_DONE, "%s %s%s%.*s", command->flag, fault, output.len > 0 ? "; it printed: " : "",
-                     (int)output.len, (const char *)output.data);
+        report_notice("%s %s%s%.*s", command->flag, fault, output.len > 0 ? "; it printed: " : "", (int)output.len,
+                      (const char *)output.data);
     }
     command->has_complained = true;
 }

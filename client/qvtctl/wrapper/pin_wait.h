@@ -1,5 +1,5 @@
-/* Knows when the silo last had a user that a proxy has pinned to it. Proxies and trackers forget these users when
- * they restart, so the wrapper follows them from its start. Moments are those of session_now_ms. */
+/* Knows when the silo last had a user that a proxy has pinned to it. Proxies and trackers forget these users when they
+ * restart, so the wrapper tracks them from its start. Times are those of session_now_ms. */
 #ifndef QVT_CLIENT_QVTCTL_WRAPPER_PIN_WAIT_H
 #define QVT_CLIENT_QVTCTL_WRAPPER_PIN_WAIT_H
 
@@ -16,7 +16,7 @@ struct pin_wait {
     struct port_clients known;  /* all connections at the last look */
 };
 
-/* Takes what the lookout has heard. In a drain, it also looks for connections that no proxy reports. */
-void pin_wait_follow(struct pin_wait *wait, const struct lookout *lookout, bool drains, int64_t now_ms);
+/* Applies the lookout's last answers. In a drain, also looks for connections that no proxy reports. */
+void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool drains, int64_t now_ms);
 
 #endif

@@ -12,7 +12,8 @@
 #include "rpc/net/lookup.h"
 #include "rules/address.h"
 
-/* The address is that of this machine, so an answer comes at once or never. On Linux, SO_SNDTIMEO limits connect too. */
+/* The address is that of this machine, so an answer comes at once or never. On Linux, SO_SNDTIMEO limits connect
+ * too. */
 static enum port_state try_address(const struct sockaddr_storage *address)
 {
     const struct timeval timeout = {.tv_usec = 200000};
@@ -20,9 +21,14 @@ static enum port_state try_address(const struct sockaddr_storage *address)
     if (probe < 0) {
         return PORT_UNKNOWN;
     }
-    const bool is_open = setsockopt(probe, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) == 0 &&
-                         connect(probe, (const struct sockaddr *)address, sizeof *address) == 0;
-    const enum port_state state = is_open ? PORT_OPEN : errno == ECONNREFUSED ? PORT_CLOSED : PORT_UNKNOWN;
+
+    enum port_state state = PORT_UNKNOWN;
+    if (setsockopt(probe, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) == 0 &&
+        connect(probe, (const struct sockaddr *)address, sizeof *address) == 0) {
+        state = PORT_OPEN;
+    } else if (errno == ECONNREFUSED) {
+        state = PORT_CLOSED;
+    }
     (void)close(probe);
     return state;
 }
@@ -56,6 +62,7 @@ static void read_clients(const char *path, uint32_t port, struct port_clients *o
     if (file == NULL) {
         return;
     }
+
     while (fgets(line, sizeof line, file) != NULL) {
         if (sscanf(line, "%*s %*[^:]:%4s %*[^:]:%4s %2s", own, other, state) == 3 && strtoul(own, NULL, 16) == port) {
             const uint16_t client = (uint16_t)strtoul(other, NULL, 16);

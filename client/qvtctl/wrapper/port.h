@@ -20,8 +20,8 @@ struct port_clients {
     uint64_t bits[PORT_CLIENT_WORDS];
 };
 
-/* Lists the connections to this port of the machine. `all` also has the closed ones that the kernel still knows. Without /proc,
- * both are empty. */
+/* Lists the connections to this port of the machine. `all` also has the closed ones that the kernel still knows.
+ * Without /proc, both are empty. */
 void port_list_clients(uint32_t port, struct port_clients *open, struct port_clients *all);
 
 #endif

@@ -7,8 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* When one end of a pipe closes, Linux signals the owner of the other end. Only qvtctl keeps the ends open, so this also
- * happens if qvtctl is killed. PR_SET_PDEATHSIG would not reach the children of the process. */
+/* When one end of a pipe closes, Linux signals the owner of the other end. Only qvtctl keeps the ends open, so this
+ * also happens if qvtctl is killed. PR_SET_PDEATHSIG would not reach the children of the process. */
 static bool kill_group_at_close(int end)
 {
     return fcntl(end, F_SETOWN, -getpid()) == 0 && fcntl(end, F_SETSIG, SIGKILL) == 0 &&
@@ -16,23 +16,26 @@ static bool kill_group_at_close(int end)
 }
 
 /* This runs in the child. It returns only if it fails, with errno set. */
-static void become(const struct process *process, char *const *argv, const int streams[3])
+static void exec_in_child(const struct process *process, char *const *argv, const int streams[3])
 {
     sigset_t none;
     if (setsid() < 0 || !kill_group_at_close(process->leash[0]) || !kill_group_at_close(process->leash[1])) {
         return;
     }
+
     for (int i = 0; i < 3; i++) {
         if (streams[i] != i && dup2(streams[i], i) < 0) {
             return;
         }
     }
+
     /* qvtctl ignores SIGPIPE, and a script's job in the background ignores SIGINT and SIGQUIT. */
     (void)signal(SIGPIPE, SIG_DFL);
     (void)signal(SIGINT, SIG_DFL);
     (void)signal(SIGQUIT, SIG_DFL);
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
+
     (void)execvp(argv[0], argv);
 }
 
@@ -43,13 +46,15 @@ static int fork_and_exec(struct process *process, char *const *argv, const int s
     if (pipe2(outcome, O_CLOEXEC) != 0) {
         return errno;
     }
+
     process->pid = fork();
     if (process->pid == 0) {
-        become(process, argv, streams);
+        exec_in_child(process, argv, streams);
         const int cause = errno;
         (void)!write(outcome[1], &cause, sizeof cause);
         _exit(1);
     }
+
     int failure = process->pid < 0 ? errno : 0;
     (void)close(outcome[1]);
     (void)!read(outcome[0], &failure, sizeof failure);

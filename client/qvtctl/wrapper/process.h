@@ -6,13 +6,13 @@
 #include <sys/types.h>
 
 struct process {
-    pid_t pid;    /* also the id of its group; 0: it does not run */
+    pid_t pid;    /* also the id of the process group; 0: the process does not run */
     int leash[2]; /* a pipe; when it closes, the kernel kills the group */
 };
 
-/* Starts argv[0], which is searched in $PATH. The process gets a session of its own, so Ctrl-C does not reach it. It can
- * still read and write the terminal. `streams` has its stdin, stdout and stderr. Returns 0, or the errno that says why it
- * did not start. The caller reaps the process in both cases. */
+/* Starts argv[0], which is searched in $PATH. The process gets a session of its own, so Ctrl-C does not reach it. It
+ * can still read and write the terminal. `streams` has its stdin, stdout and stderr. Returns 0, or the errno that says
+ * why it did not start. The caller reaps the process in both cases. */
 int process_start(struct process *process, char *const *argv, const int streams[3]);
 
 /* Kills all that is left of the process and its group. Does nothing if it does not run. */

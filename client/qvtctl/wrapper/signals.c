@@ -9,13 +9,14 @@
 
 int signals_catch(void)
 {
-    /* These tell of the wrapper's own faults, and of its own writes. */
+    /* The wrapper's own faults and writes cause these signals. */
     static const int own[] = {SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP, SIGPIPE};
     sigset_t caught;
     (void)sigfillset(&caught);
     for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
         (void)sigdelset(&caught, own[i]);
     }
+
     (void)signal(SIGCHLD, SIG_DFL); /* if our parent ignored it, the kernel would throw exit codes away */
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1L, 0L, 0L, 0L);
     (void)sigprocmask(SIG_BLOCK, &caught, NULL);
@@ -54,7 +55,10 @@ int signals_find(const char *name)
         int number;
     } known[] = {{"TERM", SIGTERM}, {"INT", SIGINT},   {"QUIT", SIGQUIT},   {"HUP", SIGHUP},
                  {"USR1", SIGUSR1}, {"USR2", SIGUSR2}, {"WINCH", SIGWINCH}, {"KILL", SIGKILL}};
-    name += strncasecmp(name, "SIG", 3) == 0 ? 3 : 0;
+
+    if (strncasecmp(name, "SIG", 3) == 0) {
+        name += 3;
+    }
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
         if (strcasecmp(name, known[i].name) == 0) {
             return known[i].number;

@@ -17,8 +17,10 @@ static qvt_status format_slots(const struct slots_file *file, int64_t until_ms, 
     struct json_writer json;
     json_writer_init(&json, text);
     json_writer_begin_object(&json);
+
     json_writer_key_string(&json, "until");
     json_writer_double(&json, (double)until_ms / 1000);
+
     json_writer_key_string(&json, "slots");
     json_writer_begin_object(&json);
     for (size_t i = 0; i < file->silo->version_count; i++) {
@@ -32,12 +34,13 @@ static qvt_status format_slots(const struct slots_file *file, int64_t until_ms, 
         json_writer_end_array(&json);
     }
     json_writer_end_object(&json);
+
     json_writer_end_object(&json);
     return json.status;
 }
 
-/* There is no fsync, because the file means nothing after a crash of the machine. O_EXCL refuses a link that somebody has put
- * in the way. False: errno says why. */
+/* There is no fsync, because the file means nothing after a crash of the machine. O_EXCL refuses a link that somebody
+ * has put in the way. False: errno says why. */
 static bool replace_file(const struct slots_file *file, qvt_slice text)
 {
     (void)unlink(file->temporary);
@@ -45,7 +48,8 @@ static bool replace_file(const struct slots_file *file, qvt_slice text)
     if (descriptor < 0) {
         return false;
     }
-    errno = ENOSPC; /* a short write sets none */
+
+    errno = ENOSPC; /* a short write does not set errno */
     const bool is_written = write(descriptor, text.data, text.len) == (ssize_t)text.len;
     return close(descriptor) == 0 && is_written && rename(file->temporary, file->path) == 0;
 }
@@ -55,31 +59,38 @@ static bool write_slots(struct slots_file *file, int64_t until_ms)
 {
     struct buf text = BUF_INIT;
     const bool is_written = format_slots(file, until_ms, &text) == QVT_OK && replace_file(file, buf_slice(&text));
+
     if (!is_written && !file->has_complained) {
-        (void)report(EXIT_DONE, "--slots-file: cannot write %s: %s", file->path, strerror(errno));
+        report_notice("--slots-file: cannot write %s: %s", file->path, strerror(errno));
     }
     if (!is_written) {
         (void)unlink(file->temporary);
         (void)unlink(file->path);
     }
+
     file->has_complained = !is_written;
     buf_deinit(&text);
     return is_written;
 }
 
-/* The file itself cannot carry the lock, because each write replaces it. The descriptor stays open until the process ends.
- * False: the failure was reported. */
+/* The file itself cannot carry the lock, because each write replaces it. The descriptor stays open until the process
+ * ends. False: the failure was reported. */
 static bool become_only_writer(struct arena *memory, const char *path)
 {
     const size_t size = strlen(path) + sizeof ".writer";
     char *lock_path = command_alloc(memory, size);
     snprintf(lock_path, size, "%s.writer", path);
+
     const int descriptor = open(lock_path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    const int failure = descriptor < 0 ? errno : file_lock_take(descriptor);
+    int failure = errno;
+    if (descriptor >= 0) {
+        failure = file_lock_take(descriptor);
+    }
+
     if (failure == EWOULDBLOCK) {
-        (void)report(EXIT_DONE, "--slots-file: another `silo run` writes %s; give each silo its own file", path);
+        report_notice("--slots-file: another `silo run` writes %s; give each silo its own file", path);
     } else if (failure != 0) {
-        (void)report(EXIT_DONE, "--slots-file: cannot write %s: %s", lock_path, strerror(failure));
+        report_notice("--slots-file: cannot write %s: %s", lock_path, strerror(failure));
     }
     return failure == 0;
 }
@@ -89,9 +100,10 @@ bool slots_file_init(struct slots_file *file, struct arena *memory, const char *
     const size_t size = strlen(path) + sizeof ".4294967295";
     struct stat found;
     if (stat(path, &found) == 0 && !S_ISREG(found.st_mode)) {
-        (void)report(EXIT_DONE, "--slots-file: %s is no file", path);
+        report_notice("--slots-file: %s is no file", path);
         return false;
     }
+
     *file = (struct slots_file){.path = path, .silo = silo, .lock = PTHREAD_MUTEX_INITIALIZER};
     file->held = command_alloc(memory, silo->version_count * sizeof *file->held);
     file->temporary = command_alloc(memory, size);
@@ -104,6 +116,7 @@ void slots_file_set(struct slots_file *file, const qvt_held_slots *held)
     /* The wall clock is read first, so that a pause between the two readings makes the lease shorter. */
     const int64_t now_ms = clock_wall_us(clock_system()) / 1000;
     const int64_t until_ms = now_ms + (held->lease_until_us - clock_monotonic_us(clock_system())) / 1000;
+
     pthread_mutex_lock(&file->lock);
     for (size_t i = 0; i < file->silo->version_count && !file->is_frozen; i++) {
         if (strcmp(file->silo->versions[i].actor_type, held->actor_type) == 0) {

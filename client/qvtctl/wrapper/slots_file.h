@@ -19,8 +19,8 @@ struct slots_file {
     bool has_complained;
 };
 
-/* Writes a file without slots. path and silo are borrowed. False: it cannot be written, or another process writes it.
- * That was reported. */
+/* Writes a file without slots. path and silo are borrowed. Reports the failure and returns false if the file cannot be
+ * written, or if another process writes it. */
 bool slots_file_init(struct slots_file *file, struct arena *memory, const char *path, const qvt_silo_options *silo);
 
 /* Writes the slots that the silo holds of one type. If the file cannot be written, it is deleted. */

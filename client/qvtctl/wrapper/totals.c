@@ -15,6 +15,7 @@ static bool read_total(const char **text, uint64_t *out)
     if (isdigit((unsigned char)*begin) == 0 || total > TOTAL_MAX || strchr(BLANKS, *end) == NULL) {
         return false;
     }
+
     *text = end;
     *out = (uint64_t)total;
     return true;
@@ -27,10 +28,12 @@ bool totals_read(struct totals *totals, const char *text, struct new_calls *out)
         now.failures > now.calls) {
         return false;
     }
+
     *out = (struct new_calls){0, 0};
     if (now.calls == 0 && totals->calls > 0) {
         return true; /* `curl | awk` prints this if curl fails; the next reading must not count all calls again */
     }
+
     if (totals->are_known && now.calls >= totals->calls && now.failures >= totals->failures) {
         /* A program may count a call when it begins, and its failure only after the next reading. */
         const uint64_t calls = now.calls - totals->calls;

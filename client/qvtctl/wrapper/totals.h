@@ -17,8 +17,9 @@ struct new_calls {
     uint64_t failed;
 };
 
-/* Reads "CALLS FAILURES", each a number such as 12, 12.0 or 1.5e+06. The first reading has no new calls. Neither has one in
- * which a total went down, because the program has begun to count anew. False: the text is something else, and nothing changes. */
+/* Reads "CALLS FAILURES", each a number such as 12, 12.0 or 1.5e+06. The first reading has no new calls. Neither has
+ * one in which a total went down, because the program has reset its counters. False: the text is something else, and
+ * nothing changes. */
 bool totals_read(struct totals *totals, const char *text, struct new_calls *out);
 
 #endif

@@ -14,9 +14,11 @@ bool url_has_scheme(const char *text)
 
 static bool skip_prefix(const char **text, const char *prefix)
 {
-    const bool is_there = strncasecmp(*text, prefix, strlen(prefix)) == 0;
-    *text += is_there ? strlen(prefix) : 0;
-    return is_there;
+    if (strncasecmp(*text, prefix, strlen(prefix)) != 0) {
+        return false;
+    }
+    *text += strlen(prefix);
+    return true;
 }
 
 static const char *read_target(struct url *out, const char *text, const char *slot, const char *actor_type)
@@ -27,6 +29,7 @@ static const char *read_target(struct url *out, const char *text, const char *sl
         if ((size_t)(end - out->target) + (slot != NULL ? 3 * strlen(actor_type) : 0) + 8 > sizeof out->target) {
             return "has a URL that is too long";
         }
+
         if (slot != NULL &&
             (skip_prefix(&text, "{slot}") || skip_prefix(&text, "$QVT_SLOT") || skip_prefix(&text, "${QVT_SLOT}"))) {
             end = stpcpy(end, slot);
@@ -44,6 +47,7 @@ static const char *read_target(struct url *out, const char *text, const char *sl
             *end++ = *text++;
         }
     }
+
     *end = '\0';
     return lacks_slot ? "needs {slot} in its URL" : NULL;
 }
@@ -53,12 +57,16 @@ const char *url_read(struct url *out, const char *text, const char *slot, const 
     if (!skip_prefix(&text, "http://")) {
         return "takes only http:// URLs; for https:// and others, give a command such as curl";
     }
+
     const size_t len = strcspn(text, "/?");
     snprintf(out->authority, sizeof out->authority, "%.*s", (int)len, text);
     if (strcspn(out->authority, "@${# \t\r\n") != len || !silo_read_address(&out->server, out->authority) ||
         out->server.host.len == 0) {
         return "needs HOST or HOST:PORT after http://, without a user or a variable";
     }
-    out->server.port = out->server.port != 0 ? out->server.port : 80;
+
+    if (out->server.port == 0) {
+        out->server.port = 80;
+    }
     return read_target(out, text + len, slot, actor_type);
 }

@@ -13,8 +13,8 @@ struct url {
 /* Whether the text begins with a scheme, as no command does. The text may be NULL. */
 bool url_has_scheme(const char *text);
 
-/* Reads the URL, and puts the slot and the actor type in place of their names. Both are NULL if the flag has no slot. Returns NULL,
- * or what is wrong, as a static text that follows the flag's name. */
+/* Reads the URL, and puts the slot and the actor type in place of their names. Both are NULL if the flag has no slot.
+ * Returns NULL, or what is wrong, as a static text that follows the flag's name. */
 const char *url_read(struct url *out, const char *text, const char *slot, const char *actor_type);
 
 #endif

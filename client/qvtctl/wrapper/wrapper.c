@@ -1,4 +1,5 @@
-/* The wrapper's loop. It waits for signals, for events of the silo and for its commands, and then takes the steps that are due.
+/* The wrapper's loop. It waits for signals, for events of the silo and for its commands, and then takes the steps that
+ * are due.
  *
  *   SERVING --SIGTERM, SIGINT, SIGQUIT--> DRAINING
  *   DRAINING --no caller, pinned user, open request or slot is left, and --on-drain has passed--> STOPPING
@@ -7,11 +8,11 @@
  *   STOPPING, EVICTING --the program ends, but not the rest of its group--> LINGERING
  *   any --the program and its group end--> LEAVING --the silo has left--> the loop ends
  *
- * The silo is JOINING until the check passes. A status only moves forward. So if the check fails later, the silo leaves and
- * joins again, while the program goes on. It stays if the other silos are no better.
+ * The silo is JOINING until the check passes. A status only moves forward. So if the check fails later, the silo leaves
+ * and joins again, while the program goes on. It stays if the other silos are no better.
  *
- * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program runs, and
- * the wrapper waits for a drain only if the silo has had pinned users. */
+ * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program
+ * runs, and the wrapper waits for a drain only if the silo has had pinned users. */
 #include "client/qvtctl/wrapper/wrapper.h"
 
 #include <errno.h>
@@ -71,17 +72,17 @@ struct wrapper {
     int64_t started_ms;
     int64_t deadline_ms; /* when the stage's time is over; INT64_MAX: none */
     int64_t port_due_ms;
-    int64_t join_due_ms;    /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
-    int64_t retold_ms;      /* when the wrapper last repeated its wish to drain */
-    int64_t drain_since_ms; /* when the wrapper learned of the drain; 0: the silo does not drain */
-    int64_t alone_since_ms; /* when the last caller stopped choosing the silo; 0: callers may choose it */
-    int stop_signal;        /* the signal that began DRAINING */
-    unsigned failures;      /* how many checks in a row have failed */
-    unsigned zeros;         /* readings of --calls before the first call */
-    bool is_ready;          /* the last check has passed */
+    int64_t join_due_ms;       /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
+    int64_t drain_repeated_ms; /* when the wrapper last repeated its wish to drain */
+    int64_t drain_since_ms;    /* when the wrapper learned of the drain; 0: the silo does not drain */
+    int64_t alone_since_ms;    /* when the last caller stopped choosing the silo; 0: callers may choose it */
+    int stop_signal;           /* the signal that began DRAINING */
+    unsigned failures;         /* how many checks in a row have failed */
+    unsigned zeros;            /* readings of --calls before the first call */
+    bool is_ready;             /* the last check has passed */
     bool was_ready;
-    bool has_named_port; /* the log has said that the silo waits for its port */
-    bool has_named_others;
+    bool has_logged_port; /* the log has said that the silo waits for its port */
+    bool has_logged_others;
     bool is_saved;   /* --on-drain has passed in this drain */
     bool is_drained; /* nothing is left to wait for in this drain */
     int exit_code;
@@ -104,12 +105,17 @@ static bool probes_port(const struct wrapper *wrapper)
     return wrapper->options->check == NULL && wants_checks(wrapper);
 }
 
-static void note_check(struct wrapper *wrapper, bool has_passed)
+static void record_check(struct wrapper *wrapper, bool has_passed)
 {
     wrapper->is_ready = has_passed;
-    wrapper->failures = has_passed ? 0 : wrapper->failures + 1;
-    wrapper->has_named_others &= !has_passed;
+    if (has_passed) {
+        wrapper->failures = 0;
+        wrapper->has_logged_others = false;
+    } else {
+        wrapper->failures++;
+    }
     wrapper->options->lookout->others = OTHERS_UNKNOWN;
+
     if (wrapper->failures == 1 && wrapper->member.state.is_offered) {
         member_ask_tracker(&wrapper->member); /* withdraw needs to know whether the silo drains */
     }
@@ -120,14 +126,16 @@ static void try_port(struct wrapper *wrapper)
     const qvt_silo_options *silo = &wrapper->options->member.silo;
     const enum port_state state = port_probe(silo->address, silo->port);
     if (state != PORT_UNKNOWN) {
-        note_check(wrapper, state == PORT_OPEN);
+        record_check(wrapper, state == PORT_OPEN);
     }
+
     const bool is_offered = wrapper->is_ready || wrapper->member.state.is_offered;
     wrapper->port_due_ms = wrapper->now_ms + (is_offered ? wrapper->options->interval_ms : PORT_PAUSE_MS);
-    if (!wrapper->was_ready && !wrapper->is_ready && !wrapper->has_named_port && is_slow_to_start(wrapper)) {
-        wrapper->has_named_port = true;
-        (void)report(EXIT_DONE, "the silo stays JOINING until %s takes connections on port %u", silo->address,
-                     (unsigned)silo->port);
+
+    if (!wrapper->was_ready && !wrapper->is_ready && !wrapper->has_logged_port && is_slow_to_start(wrapper)) {
+        wrapper->has_logged_port = true;
+        report_notice("the silo stays JOINING until %s takes connections on port %u", silo->address,
+                      (unsigned)silo->port);
     }
 }
 
@@ -137,40 +145,43 @@ static void run_check(struct wrapper *wrapper)
     const enum periodic_result result = periodic_command_advance(check, wants_checks(wrapper), wrapper->now_ms);
     if (result == PERIODIC_PASSED) {
         if (check->has_complained) {
-            (void)report(EXIT_DONE, "--check passes");
+            report_notice("--check passes");
         }
         check->has_complained = false;
-        note_check(wrapper, true);
+        record_check(wrapper, true);
     } else if (result == PERIODIC_FAILED) {
         if (wrapper->was_ready || is_slow_to_start(wrapper)) {
             periodic_command_complain(check, check->fault);
         }
-        note_check(wrapper, false);
+        record_check(wrapper, false);
     }
+
     member_set_unhealthy(&wrapper->member, wrapper->options->check != NULL && wrapper->member.state.is_offered &&
                                                wrapper->failures >= FAILURES_TO_WITHDRAW);
 }
 
-/* A check that fails on all silos tells of something that they share, and they may still serve most requests. Each of them has
- * said that it is unhealthy before it looks at the others. So the last one that looks stays. */
+/* If the check fails on all silos, the cause is something that they share, and they may still serve most requests. Each
+ * silo reports that it is unhealthy before it looks at the others. So the last one that looks stays. */
 static bool must_withdraw(struct wrapper *wrapper)
 {
     struct lookout *lookout = wrapper->options->lookout;
     if (wrapper->options->check == NULL) {
         return true;
     }
+
     if (lookout->others == OTHERS_UNKNOWN) {
         lookout_ask_others(lookout, wrapper->now_ms);
-    } else if (lookout->others == OTHERS_UNWELL && !wrapper->has_named_others) {
-        wrapper->has_named_others = true;
-        (void)report(EXIT_DONE, "the silo goes on serving, because no other silo is healthy");
+    } else if (lookout->others == OTHERS_UNWELL && !wrapper->has_logged_others) {
+        wrapper->has_logged_others = true;
+        report_notice("the silo goes on serving, because no other silo is healthy");
     }
+
     return lookout->others == OTHERS_NONE ||
            (lookout->others == OTHERS_WELL && wrapper->failures >= FAILURES_AMONG_OTHERS);
 }
 
-/* A silo that drains does not leave, because its next incarnation would not drain. While the tracker is away it cannot leave,
- * and its next registration would count as a crash. */
+/* A silo that drains does not leave, because its next incarnation would not drain. While the tracker is unreachable,
+ * the silo cannot leave, and its next registration would count as a crash. */
 static void withdraw(struct wrapper *wrapper)
 {
     struct member *member = &wrapper->member;
@@ -178,13 +189,13 @@ static void withdraw(struct wrapper *wrapper)
         member_drain(member);
     } else if (member->state.drain == QVT_DRAIN_NONE && !member->state.is_leaving && member_is_answered(member) &&
                must_withdraw(wrapper)) {
-        (void)report(EXIT_DONE, "the silo is JOINING again until %s",
-                     wrapper->options->check != NULL ? "--check passes" : "its port takes connections");
+        report_notice("the silo is JOINING again until %s",
+                      wrapper->options->check != NULL ? "--check passes" : "its port takes connections");
         member_leave(member, false);
     }
 }
 
-static void follow_readiness(struct wrapper *wrapper)
+static void update_readiness(struct wrapper *wrapper)
 {
     struct member *member = &wrapper->member;
     if (probes_port(wrapper) && wrapper->now_ms >= wrapper->port_due_ms) {
@@ -192,6 +203,7 @@ static void follow_readiness(struct wrapper *wrapper)
     }
     run_check(wrapper);
     wrapper->was_ready |= wrapper->is_ready;
+
     if (wrapper->stage != SERVING) {
         return;
     }
@@ -219,6 +231,7 @@ static void count_calls(struct wrapper *wrapper)
     struct new_calls calls;
     const enum periodic_result result =
         periodic_command_advance(command, wrapper->was_ready && wrapper->stage <= DRAINING, wrapper->now_ms);
+
     if (result == PERIODIC_FAILED) {
         periodic_command_complain(command, command->fault);
     } else if (result == PERIODIC_PASSED && !totals_read(&wrapper->totals, command->output, &calls)) {
@@ -226,16 +239,21 @@ static void count_calls(struct wrapper *wrapper)
     } else if (result == PERIODIC_PASSED) {
         command->has_complained = false;
         report_calls(wrapper, calls);
-        if (wrapper->totals.calls == 0 && ++wrapper->zeros == ZEROS_TO_WARN) {
-            (void)report(EXIT_DONE, "warning: --calls still prints 0 calls, so the guard cannot judge this version; "
-                                    "if the program gets requests, check the command");
+        if (wrapper->totals.calls != 0) {
+            return;
+        }
+
+        wrapper->zeros++;
+        if (wrapper->zeros == ZEROS_TO_WARN) {
+            report_notice("warning: --calls still prints 0 calls, so the guard cannot judge this version; "
+                          "if the program gets requests, check the command");
         }
     }
 }
 
 /* --- drains and the end --- */
 
-static void enter(struct wrapper *wrapper, enum stage stage)
+static void enter_stage(struct wrapper *wrapper, enum stage stage)
 {
     const bool has_deadline = stage == DRAINING || stage == EVICTING || stage == LINGERING;
     wrapper->stage = stage;
@@ -251,7 +269,7 @@ static void signal_program(const struct wrapper *wrapper, int otherwise)
 static void stop_program(struct wrapper *wrapper, int number)
 {
     signal_program(wrapper, number);
-    enter(wrapper, STOPPING);
+    enter_stage(wrapper, STOPPING);
 }
 
 /* Without a tracker, callers cannot learn of a drain, so waiting for them is no use. */
@@ -259,12 +277,17 @@ static bool is_without_drain(const struct wrapper *wrapper)
 {
     const struct member_state *state = &wrapper->member.state;
     return wrapper->stage == DRAINING &&
-           (!state->is_offered || state->is_leaving || state->is_unheard || !state->has_lease);
+           (!state->is_offered || state->is_leaving || state->is_drain_unconfirmed || !state->has_lease);
 }
 
-static void keep_since(int64_t *since_ms, bool holds, int64_t now_ms)
+/* *since_ms is when a condition began to hold, or 0 while it does not hold. */
+static void update_since(int64_t *since_ms, bool holds, int64_t now_ms)
 {
-    *since_ms = !holds ? 0 : *since_ms != 0 ? *since_ms : now_ms;
+    if (!holds) {
+        *since_ms = 0;
+    } else if (*since_ms == 0) {
+        *since_ms = now_ms;
+    }
 }
 
 static bool may_have_pins(const struct wrapper *wrapper)
@@ -272,14 +295,17 @@ static bool may_have_pins(const struct wrapper *wrapper)
     return wrapper->options->member.homes == NULL && wrapper->member.state.is_offered && wrapper->stage <= DRAINING;
 }
 
-/* When a drain that waits for pinned users must be over. An operator's time replaces --drain-timeout until a signal comes. */
+/* When a drain that waits for pinned users must be over. An operator's time replaces --drain-timeout until a signal
+ * comes. */
 static int64_t pinned_due_ms(const struct wrapper *wrapper)
 {
-    const struct lookout_drain *told = &wrapper->options->lookout->drain;
-    const bool is_fixed = told->due_ms != 0 && told->asked_ms >= wrapper->drain_since_ms;
-    return earlier_of(is_fixed ? told->due_ms : wrapper->drain_since_ms + wrapper->options->pinned_timeout_ms,
-                      wrapper->stage == DRAINING ? wrapper->stopped_ms + wrapper->options->pinned_timeout_ms
-                                                 : INT64_MAX);
+    const struct lookout_drain *drain = &wrapper->options->lookout->drain;
+    const bool is_fixed = drain->due_ms != 0 && drain->asked_ms >= wrapper->drain_since_ms;
+    const int64_t due_ms = is_fixed ? drain->due_ms : wrapper->drain_since_ms + wrapper->options->pinned_timeout_ms;
+    if (wrapper->stage == DRAINING) {
+        return earlier_of(due_ms, wrapper->stopped_ms + wrapper->options->pinned_timeout_ms);
+    }
+    return due_ms;
 }
 
 /* Why the drain need not keep pins any more, or NULL. The last part of its time is for open requests and --on-drain. */
@@ -289,12 +315,19 @@ static const char *why_pins_end(const struct wrapper *wrapper, int64_t due_ms)
     const struct lookout *lookout = options->lookout;
     const struct pins_view pins = lookout_pins(lookout);
     const int64_t since_ms = wrapper->drain_since_ms, used_ms = wrapper->pin_wait.used_ms, span_ms = due_ms - since_ms;
-    const int64_t rest_ms =
-        used_ms == 0 ? span_ms : span_ms / 10 + (options->on_drain != NULL ? 2 * PINS_END_MS : PINS_END_MS);
+
     const bool is_reported = member_is_unreachable(&wrapper->member) && lookout_summary(lookout, since_ms).is_known &&
                              (!pins.is_taken || pins.reported_ms >= since_ms + NEWCOMERS_MS);
-    const bool is_idle = used_ms == 0 ? is_reported || is_without_drain(wrapper) || lookout->has_failed
-                                      : is_reported && pins.reported_ms - used_ms >= options->pin_idle_ms;
+    int64_t rest_ms;
+    bool is_idle;
+    if (used_ms == 0) {
+        rest_ms = span_ms;
+        is_idle = is_reported || is_without_drain(wrapper) || lookout->has_failed;
+    } else {
+        rest_ms = span_ms / 10 + (options->on_drain != NULL ? 2 * PINS_END_MS : PINS_END_MS);
+        is_idle = is_reported && pins.reported_ms - used_ms >= options->pin_idle_ms;
+    }
+
     if (due_ms - wrapper->now_ms <= shorter_of(shorter_of(rest_ms, span_ms / 2), DRAIN_TIMEOUT_US / 1000)) {
         return "the drain's time is nearly over";
     }
@@ -307,49 +340,59 @@ static const char *why_pins_end(const struct wrapper *wrapper, int64_t due_ms)
     return is_idle ? "no user has come for --pin-idle" : NULL;
 }
 
-/* Takes the drain's pins from KEPT to ENDED, through AWAITED if the silo has had some. After the wait, the
- * rest of the drain has at most drain_timeout_ms. */
-static void follow_pins(struct wrapper *wrapper)
+/* Moves the drain's pins from KEPT to ENDED, through AWAITED if the silo has had pinned users. After the wait, the rest
+ * of the drain has at most drain_timeout_ms. */
+static void advance_pins(struct wrapper *wrapper)
 {
     const struct wrapper_options *options = wrapper->options;
     const int64_t now_ms = wrapper->now_ms;
     const bool drains = wrapper->drain_since_ms != 0, has_waited = wrapper->pins == DRAIN_PINS_AWAITED;
-    pin_wait_follow(&wrapper->pin_wait, options->lookout, drains && wrapper->pins != DRAIN_PINS_ENDED, now_ms);
+    pin_wait_update(&wrapper->pin_wait, options->lookout, drains && wrapper->pins != DRAIN_PINS_ENDED, now_ms);
     if (!drains || wrapper->pins == DRAIN_PINS_ENDED) {
         wrapper->pins = drains ? DRAIN_PINS_ENDED : DRAIN_PINS_KEPT;
         return;
     }
+
     const bool had_pins = wrapper->pin_wait.used_ms != 0;
     const int64_t due_ms = had_pins ? pinned_due_ms(wrapper) : wrapper->drain_since_ms + options->drain_timeout_ms;
     const char *why = why_pins_end(wrapper, due_ms);
-    wrapper->pins = why != NULL ? DRAIN_PINS_ENDED : had_pins ? DRAIN_PINS_AWAITED : DRAIN_PINS_KEPT;
+    if (why != NULL) {
+        wrapper->pins = DRAIN_PINS_ENDED;
+    } else {
+        wrapper->pins = had_pins ? DRAIN_PINS_AWAITED : DRAIN_PINS_KEPT;
+    }
+
     wrapper->late_ms =
         ((has_waited ? now_ms : wrapper->drain_since_ms) + earlier_of(due_ms, now_ms + options->drain_timeout_ms)) / 2;
     if (had_pins && wrapper->stage == DRAINING) {
-        wrapper->deadline_ms = earlier_of(wrapper->stopped_ms + options->pinned_timeout_ms,
-                                          why != NULL ? now_ms + options->drain_timeout_ms : INT64_MAX);
+        wrapper->deadline_ms = wrapper->stopped_ms + options->pinned_timeout_ms;
+        if (why != NULL) {
+            wrapper->deadline_ms = earlier_of(wrapper->deadline_ms, now_ms + options->drain_timeout_ms);
+        }
     }
+
     if (why != NULL && has_waited) {
         wrapper->late_ms = later_of(wrapper->late_ms, now_ms + PINS_END_MS);
-        (void)report(EXIT_DONE, "the pins end, because %s", why);
+        report_notice("the pins end, because %s", why);
     } else if (wrapper->pins == DRAIN_PINS_AWAITED && !has_waited) {
-        (void)report(EXIT_DONE,
-                     "the drain waits for pinned users, until none has come for %g s, and at most for %.0f s",
-                     options->pin_idle_ms / 1000.0, (double)(due_ms - now_ms) / 1000);
+        report_notice("the drain waits for pinned users, until none has come for %g s, and at most for %.0f s",
+                      options->pin_idle_ms / 1000.0, (double)(due_ms - now_ms) / 1000);
     }
 }
 
-/* A silo that no proxy pins users to has nothing to tell. A tracker that was away at the signal must still learn of the drain. */
-static void tell_pins(struct wrapper *wrapper)
+/* If no proxy pins users to the silo, there is nothing to send. A tracker that was unreachable when the signal came
+ * must still learn of the drain. */
+static void send_pins(struct wrapper *wrapper)
 {
     struct lookout *lookout = wrapper->options->lookout;
     const bool waits = wrapper->pins == DRAIN_PINS_AWAITED;
     if (wrapper->pin_wait.used_ms != 0 || lookout_pins(lookout).is_taken) {
-        lookout_tell_pins(lookout, member_incarnation(&wrapper->member), wrapper->pins,
+        lookout_send_pins(lookout, member_incarnation(&wrapper->member), wrapper->pins,
                           waits ? pinned_due_ms(wrapper) - wrapper->now_ms : 0);
     }
-    if (waits && wrapper->stage == DRAINING && lookout->drain.asked_ms > wrapper->retold_ms) {
-        wrapper->retold_ms = wrapper->now_ms;
+
+    if (waits && wrapper->stage == DRAINING && lookout->drain.asked_ms > wrapper->drain_repeated_ms) {
+        wrapper->drain_repeated_ms = wrapper->now_ms;
         member_drain(&wrapper->member);
     }
 }
@@ -357,7 +400,7 @@ static void tell_pins(struct wrapper *wrapper)
 /* How far a drain is. */
 struct drain_view {
     bool may_save; /* no request changes the program's state any more */
-    bool is_stale; /* requests may have changed it since it was saved */
+    bool is_stale; /* requests may have changed the state since it was saved */
     bool is_over;  /* the silo has nothing left but to save */
 };
 
@@ -369,14 +412,15 @@ static struct drain_view view_leaving_slots(const struct wrapper *wrapper)
     const bool has_begun = wrapper->commands[SAVE].is_running;
     const bool is_routed = proxies.is_routed || (handover != NULL && wrapper->now_ms < handover->kept_until_ms);
     const bool is_held = proxies.is_known && !is_routed && !proxies.is_busy;
+
     return (struct drain_view){
         .may_save = !is_routed && (has_begun || (is_held && handover != NULL && handover->has_waiting)),
         .is_stale = is_routed,
     };
 }
 
-/* Proxies go on sending requests for slots that no other silo can take. An open request that takes very long must leave time
- * for the save. */
+/* Proxies go on sending requests for slots that no other silo can take. An open request that takes very long must leave
+ * time for the save. */
 static struct drain_view view_callers(const struct wrapper *wrapper, bool has_slots)
 {
     const struct lookout *lookout = wrapper->options->lookout;
@@ -385,53 +429,71 @@ static struct drain_view view_callers(const struct wrapper *wrapper, bool has_sl
     const bool is_idle = is_without_drain(wrapper) || lookout->has_failed ||
                          (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
     const bool is_late = wrapper->now_ms >= wrapper->late_ms;
+
     const bool is_over = is_alone && (is_idle || wrapper->is_drained);
     return (struct drain_view){.may_save = is_over || (is_alone && (is_late || wrapper->commands[SAVE].is_running)),
                                .is_over = is_over};
 }
 
-/* The lookout may tell of a drain before a heartbeat does. */
+/* The lookout may learn of a drain before a heartbeat does. */
 static struct drain_view view_drain(struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
     const struct member *member = &wrapper->member;
-    const bool is_told = (handover != NULL || lookout_pins(wrapper->options->lookout).is_taken) &&
-                         lookout_summary(wrapper->options->lookout, wrapper->now_ms - 1000).is_draining;
-    const bool drains = wrapper->stage == DRAINING ||
-                        (wrapper->stage == SERVING && (member->state.drain >= QVT_DRAIN_ANNOUNCED || is_told));
-    const struct member_slots slots = drains ? member_slots(member) : (struct member_slots){.count = 0};
+    const bool lookout_sees_drain = (handover != NULL || lookout_pins(wrapper->options->lookout).is_taken) &&
+                                    lookout_summary(wrapper->options->lookout, wrapper->now_ms - 1000).is_draining;
+    const bool drains =
+        wrapper->stage == DRAINING ||
+        (wrapper->stage == SERVING && (member->state.drain >= QVT_DRAIN_ANNOUNCED || lookout_sees_drain));
+
+    struct member_slots slots = {.count = 0};
+    if (drains) {
+        slots = member_slots(member);
+    }
     const bool has_leaving_slots = slots.can_leave && !is_without_drain(wrapper);
-    if (drains && is_told && wrapper->drain_since_ms == 0 && member->silo != NULL) {
+
+    if (drains && lookout_sees_drain && wrapper->drain_since_ms == 0 && member->silo != NULL) {
         member_ask_tracker(&wrapper->member); /* the answer has the drain's time */
     }
-    keep_since(&wrapper->drain_since_ms, drains, wrapper->now_ms);
-    follow_pins(wrapper);
-    keep_since(&wrapper->alone_since_ms,
-               wrapper->pins == DRAIN_PINS_ENDED && !has_leaving_slots &&
-                   (member_is_unreachable(member) || is_without_drain(wrapper)),
-               wrapper->now_ms);
-    return !drains             ? (struct drain_view){.is_stale = true}
-           : has_leaving_slots ? view_leaving_slots(wrapper)
-                               : view_callers(wrapper, slots.count > 0);
+
+    update_since(&wrapper->drain_since_ms, drains, wrapper->now_ms);
+    advance_pins(wrapper);
+    update_since(&wrapper->alone_since_ms,
+                 wrapper->pins == DRAIN_PINS_ENDED && !has_leaving_slots &&
+                     (member_is_unreachable(member) || is_without_drain(wrapper)),
+                 wrapper->now_ms);
+
+    if (!drains) {
+        return (struct drain_view){.is_stale = true};
+    }
+    if (has_leaving_slots) {
+        return view_leaving_slots(wrapper);
+    }
+    return view_callers(wrapper, slots.count > 0);
 }
 
-static enum handover_save follow_save(struct wrapper *wrapper, const struct drain_view *view)
+static enum handover_save advance_save(struct wrapper *wrapper, const struct drain_view *view)
 {
     struct periodic_command *save = &wrapper->commands[SAVE];
     wrapper->is_saved &= !view->is_stale;
     const bool is_due = !wrapper->is_saved && wrapper->was_ready && save->text != NULL;
+
     const enum periodic_result result = periodic_command_advance(save, is_due && view->may_save, wrapper->now_ms);
     save->has_complained &= wrapper->drain_since_ms != 0;
     if (result == PERIODIC_FAILED) {
         periodic_command_complain(save, save->fault);
         return SAVE_FAILED;
     }
+
     wrapper->is_saved |= result == PERIODIC_PASSED;
-    return !is_due || wrapper->is_saved ? SAVE_NEEDLESS : save->is_running ? SAVE_RUNNING : SAVE_DUE;
+    if (!is_due || wrapper->is_saved) {
+        return SAVE_NEEDLESS;
+    }
+    return save->is_running ? SAVE_RUNNING : SAVE_DUE;
 }
 
-/* Whether the slots need the rest of a time span to leave. A few slots need one --give and one --take. Many slots and --on-drain
- * take an unknown time, so they get half of the span. */
+/* Whether the slots need the rest of a time span to leave. A few slots need one --give and one --take. Many slots and
+ * --on-drain take an unknown time, so they get half of the span. */
 static bool is_short_of_time(const struct wrapper *wrapper, int64_t due_ms, int64_t span_ms)
 {
     const struct wrapper_options *options = wrapper->options;
@@ -440,7 +502,7 @@ static bool is_short_of_time(const struct wrapper *wrapper, int64_t due_ms, int6
     return due_ms - wrapper->now_ms <= shorter_of(needed_ms, span_ms / 2);
 }
 
-static void follow_moves(struct wrapper *wrapper, enum handover_save save)
+static void advance_moves(struct wrapper *wrapper, enum handover_save save)
 {
     struct handover *handover = wrapper->options->handover;
     const bool is_port_closed = wrapper->options->check == NULL && wrapper->failures >= FAILURES_TO_WITHDRAW;
@@ -452,56 +514,62 @@ static void follow_moves(struct wrapper *wrapper, enum handover_save save)
         .client = wrapper->member.silo != NULL ? qvt_silo_client(wrapper->member.silo) : NULL,
         .now_ms = wrapper->now_ms,
     };
+
     const int64_t due_ms = wrapper->member.state.drain_due_ms;
     handover->is_late =
         (wrapper->stage == DRAINING &&
          is_short_of_time(wrapper, wrapper->deadline_ms, wrapper->options->drain_timeout_ms)) ||
         (facts.is_draining && due_ms != 0 && is_short_of_time(wrapper, due_ms, due_ms - wrapper->drain_since_ms));
+
     handover_advance(handover, &facts);
     wrapper->is_waiting |= handover->is_busy;
 }
 
-static void follow_drain(struct wrapper *wrapper)
+static void advance_drain(struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
     const struct drain_view view = view_drain(wrapper);
-    const enum handover_save save = follow_save(wrapper, &view);
+    const enum handover_save save = advance_save(wrapper, &view);
     wrapper->is_drained = view.is_over && save == SAVE_NEEDLESS;
     wrapper->is_waiting = wrapper->drain_since_ms != 0 && !wrapper->is_drained && wrapper->pins != DRAIN_PINS_AWAITED;
+
     if (wrapper->is_drained && wrapper->member.state.gate == GATE_EMPTY) {
         member_let_pass(&wrapper->member);
     }
     if (wrapper->is_drained && wrapper->stage == DRAINING) {
         stop_program(wrapper, wrapper->stop_signal);
     }
+
     const bool awaits_proxies = wrapper->is_waiting && !is_without_drain(wrapper);
     if (handover != NULL) {
-        follow_moves(wrapper, save);
+        advance_moves(wrapper, save);
     }
+
     const bool is_urgent = awaits_proxies || (handover != NULL && handover->has_waiting);
-    tell_pins(wrapper);
+    send_pins(wrapper);
     if (is_urgent || may_have_pins(wrapper)) {
         lookout_ask_proxies(wrapper->options->lookout, member_incarnation(&wrapper->member), is_urgent,
                             wrapper->now_ms);
     }
 }
 
-static void follow_deadline(struct wrapper *wrapper)
+static void enforce_deadline(struct wrapper *wrapper)
 {
     if (wrapper->now_ms < wrapper->deadline_ms) {
         return;
     }
     if (wrapper->stage == DRAINING) {
-        (void)report(EXIT_DONE, "--drain-timeout is over, so the program gets the signal now");
+        report_notice("--drain-timeout is over, so the program gets the signal now");
         stop_program(wrapper, wrapper->stop_signal);
     } else {
-        (void)report(EXIT_DONE, "--drain-timeout is over, so the program is killed");
+        report_notice("--drain-timeout is over, so the program is killed");
         process_signal_group(&wrapper->program, SIGKILL);
         wrapper->deadline_ms = INT64_MAX;
     }
 }
 
-/* The name of a stopped container does not resolve. The silo could not register then, so it waits and guesses no address. */
+/* The name of a stopped container does not resolve. The silo could not register then, so it waits and guesses no
+ * address. */
 static void join_with_address(struct wrapper *wrapper)
 {
     const struct wrapper_options *options = wrapper->options;
@@ -510,28 +578,31 @@ static void join_with_address(struct wrapper *wrapper)
         member_join(&wrapper->member);
         return;
     }
+
     if (wrapper->join_due_ms == 0) {
-        (void)report(EXIT_DONE, "the silo registers when the tracker's address %s resolves and has a route",
-                     options->member.client.endpoints[0]);
+        report_notice("the silo registers when the tracker's address %s resolves and has a route",
+                      options->member.client.endpoints[0]);
     }
     wrapper->join_due_ms = session_now_ms() + ADDRESS_PAUSE_MS;
 }
 
 /* If the silo has left by itself, libqvt has logged why. */
-static void follow_silo(struct wrapper *wrapper)
+static void update_membership(struct wrapper *wrapper)
 {
     const struct member_state *state = &wrapper->member.state;
     if (wrapper->stage == SERVING && wrapper->now_ms >= wrapper->join_due_ms) {
         join_with_address(wrapper);
         wrapper->now_ms = session_now_ms();
     }
+
     if (wrapper->stage == SERVING && state->has_left && state->is_leaving && !state->is_superseded) {
         member_join(&wrapper->member);
     }
+
     if (wrapper->stage <= DRAINING && (state->is_superseded || (state->has_left && !state->is_leaving))) {
-        (void)report(EXIT_DONE, "the program is stopped, because its silo cannot be registered");
+        report_notice("the program is stopped, because its silo cannot be registered");
         signal_program(wrapper, SIGTERM);
-        enter(wrapper, EVICTING);
+        enter_stage(wrapper, EVICTING);
     }
 }
 
@@ -539,7 +610,7 @@ static void leave(struct wrapper *wrapper, bool has_crashed)
 {
     process_end(&wrapper->program);
     member_leave(&wrapper->member, has_crashed);
-    enter(wrapper, LEAVING);
+    enter_stage(wrapper, LEAVING);
 }
 
 /* A start script may end at the signal, while the server that it has started needs time. */
@@ -547,16 +618,17 @@ static void on_program_end(struct wrapper *wrapper, int exit_code)
 {
     wrapper->exit_code = wrapper->stage == EVICTING ? EXIT_REFUSED : exit_code;
     if (wrapper->stage > DRAINING) {
-        enter(wrapper, LINGERING);
+        enter_stage(wrapper, LINGERING);
         return;
     }
+
     leave(wrapper, exit_code != 0);
     if (exit_code != 0) {
-        (void)report(EXIT_DONE, "the program has crashed with exit code %d", exit_code);
+        report_notice("the program has crashed with exit code %d", exit_code);
     }
 }
 
-static void follow_group(struct wrapper *wrapper)
+static void check_process_group(struct wrapper *wrapper)
 {
     if (wrapper->stage == LINGERING && !process_group_lives(&wrapper->program)) {
         leave(wrapper, false);
@@ -572,10 +644,10 @@ static void reap_children(struct wrapper *wrapper)
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
         for (size_t i = 0; i < PERIODIC_COUNT; i++) {
-            periodic_command_note_exit(&wrapper->commands[i], pid, process_exit_code(status));
+            periodic_command_on_exit(&wrapper->commands[i], pid, process_exit_code(status));
         }
         for (size_t i = 0; handover != NULL && i < HANDOVER_RUNNERS; i++) {
-            periodic_command_note_exit(&handover->runners[i].command, pid, process_exit_code(status));
+            periodic_command_on_exit(&handover->runners[i].command, pid, process_exit_code(status));
         }
         if (pid == wrapper->program.pid) {
             on_program_end(wrapper, process_exit_code(status));
@@ -589,11 +661,11 @@ static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
     if (caught.number == SIGCHLD) {
         reap_children(wrapper);
     } else if (is_stop && wrapper->stage == SERVING) {
-        (void)report(EXIT_DONE, "the silo drains before the program gets the signal; a second signal does not wait");
+        report_notice("the silo drains before the program gets the signal; a second signal does not wait");
         wrapper->stop_signal = caught.number;
         wrapper->stopped_ms = wrapper->now_ms;
         member_drain(&wrapper->member);
-        enter(wrapper, DRAINING);
+        enter_stage(wrapper, DRAINING);
     } else if (is_stop && wrapper->stage == DRAINING) {
         stop_program(wrapper, caught.number);
     } else if (is_stop && wrapper->stage == LINGERING) {
@@ -614,11 +686,19 @@ static void await_work(const struct wrapper *wrapper)
         {wrapper->signals, POLLIN, 0}, {wrapper->member.events[0], POLLIN, 0}, {wrapper->wake, POLLIN, 0}};
     nfds_t count = 3;
     eventfd_t wakes;
+
     int64_t due_ms =
         earlier_of(wrapper->deadline_ms, wrapper->now_ms + (wrapper->is_waiting ? LOOK_EVERY_MS : INT32_MAX));
-    due_ms = may_have_pins(wrapper) ? earlier_of(due_ms, wrapper->now_ms + PINS_EVERY_MS) : due_ms;
-    due_ms = wrapper->stage == SERVING ? earlier_of(due_ms, wrapper->join_due_ms) : due_ms;
-    due_ms = probes_port(wrapper) ? earlier_of(due_ms, wrapper->port_due_ms) : due_ms;
+    if (may_have_pins(wrapper)) {
+        due_ms = earlier_of(due_ms, wrapper->now_ms + PINS_EVERY_MS);
+    }
+    if (wrapper->stage == SERVING) {
+        due_ms = earlier_of(due_ms, wrapper->join_due_ms);
+    }
+    if (probes_port(wrapper)) {
+        due_ms = earlier_of(due_ms, wrapper->port_due_ms);
+    }
+
     for (size_t i = 0; i < PERIODIC_COUNT; i++) {
         sources[count++] = (struct pollfd){periodic_command_descriptor(&wrapper->commands[i]), POLLIN, 0};
         due_ms = earlier_of(due_ms, periodic_command_due_ms(&wrapper->commands[i]));
@@ -626,8 +706,9 @@ static void await_work(const struct wrapper *wrapper)
     for (size_t i = 0; handover != NULL && i < HANDOVER_RUNNERS; i++) {
         sources[count++] = (struct pollfd){periodic_command_descriptor(&handover->runners[i].command), POLLIN, 0};
     }
+
     const int64_t left_ms = due_ms - session_now_ms();
-    (void)poll(sources, count, left_ms > 0 ? (int)left_ms : 0);
+    (void)poll(sources, count, (int)longer_of(left_ms, 0));
     (void)eventfd_read(wrapper->wake, &wakes);
 }
 
@@ -637,21 +718,22 @@ static void wake_loop(void *data)
     (void)eventfd_write(((const struct wrapper *)data)->wake, 1);
 }
 
-static void take_steps(struct wrapper *wrapper)
+static void run_due_steps(struct wrapper *wrapper)
 {
     struct caught_signal caught;
     wrapper->now_ms = session_now_ms();
     member_read_events(&wrapper->member);
-    lookout_hear(wrapper->options->lookout);
+    lookout_apply_answer(wrapper->options->lookout);
     while (signals_next(wrapper->signals, &caught)) {
         on_signal(wrapper, caught);
     }
-    follow_silo(wrapper);
-    follow_deadline(wrapper);
-    follow_readiness(wrapper);
+
+    update_membership(wrapper);
+    enforce_deadline(wrapper);
+    update_readiness(wrapper);
     count_calls(wrapper);
-    follow_drain(wrapper);
-    follow_group(wrapper);
+    advance_drain(wrapper);
+    check_process_group(wrapper);
 }
 
 static void supervise(struct wrapper *wrapper)
@@ -660,6 +742,7 @@ static void supervise(struct wrapper *wrapper)
     snprintf(pid, sizeof pid, "%ld", (long)wrapper->program.pid);
     (void)setvbuf(stderr, NULL, _IOLBF, 0); /* the program must not write into the middle of a line */
     (void)setenv("QVT_PROGRAM_PID", pid, 1);
+
     wrapper->started_ms = session_now_ms();
     wrapper->options->lookout->call.on_done = wake_loop;
     wrapper->options->lookout->call.data = wrapper;
@@ -667,9 +750,12 @@ static void supervise(struct wrapper *wrapper)
         wrapper->options->handover->wake = wake_loop;
         wrapper->options->handover->data = wrapper;
     }
+
     join_with_address(wrapper);
-    for (take_steps(wrapper); wrapper->stage != LEAVING || !wrapper->member.state.has_left; take_steps(wrapper)) {
+    run_due_steps(wrapper);
+    while (wrapper->stage != LEAVING || !wrapper->member.state.has_left) {
         await_work(wrapper);
+        run_due_steps(wrapper);
     }
 }
 
@@ -687,18 +773,21 @@ int wrapper_run(const struct wrapper_options *options)
         .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
         .deadline_ms = INT64_MAX,
     };
+
     if (wrapper.signals < 0 || wrapper.wake < 0 || !member_init(&wrapper.member, &options->member)) {
         return (int)report(EXIT_REFUSED, "cannot watch over a program: %s", strerror(errno));
     }
+
     const int failure = process_start(&wrapper.program, options->program, streams);
     if (failure == 0) {
         supervise(&wrapper);
     } else {
-        (void)report(EXIT_DONE, "cannot run '%s': %s", options->program[0], strerror(failure));
+        report_notice("cannot run '%s': %s", options->program[0], strerror(failure));
         wrapper.exit_code = failure == ENOENT ? EXIT_NO_PROGRAM : EXIT_CANNOT_RUN;
     }
+
     member_deinit(&wrapper.member);
-    (void)async_call_take(&options->lookout->call, true);
+    (void)async_call_finish(&options->lookout->call, true);
     (void)close(wrapper.wake);
     (void)close(wrapper.signals);
     return wrapper.exit_code;

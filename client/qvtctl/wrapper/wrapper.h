@@ -7,10 +7,10 @@
 
 /* Commands may be NULL. Everything is borrowed. */
 struct wrapper_options {
-    char *const *program; /* its name and arguments, and NULL */
+    char *const *program; /* the program's name and arguments, and then NULL */
     struct member_options member;
-    char
-        *found_address; /* NULL, or member.silo.address: an empty text of NET_ADDRESS_TEXT_MAX that the wrapper fills */
+    /* NULL, or member.silo.address: an empty text of NET_ADDRESS_TEXT_MAX that the wrapper fills. */
+    char *found_address;
     struct lookout *lookout;
     struct handover *handover; /* NULL: slots move at once, if the types have homes */
     int stop_signal;           /* the signal that stops the program; 0: the one that the wrapper got */
@@ -24,8 +24,8 @@ struct wrapper_options {
     uint32_t pin_idle_ms;
 };
 
-/* Returns when the program has ended and the silo has left. The result is the exit code for qvtctl. The process must not have
- * another thread or child. Nearly all signals stay blocked afterwards. */
+/* Returns when the program has ended and the silo has left. The result is the exit code for qvtctl. The process must
+ * not have another thread or child. Nearly all signals stay blocked afterwards. */
 int wrapper_run(const struct wrapper_options *options);
 
 #endif

@@ -16,9 +16,11 @@
 
 static enum style style_of_state(int state)
 {
-    return state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT     ? STYLE_GOOD
-           : state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_RETIRABLE ? STYLE_WARNING
-                                                                                 : STYLE_PLAIN;
+    switch (state) {
+    case QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT: return STYLE_GOOD;
+    case QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_RETIRABLE: return STYLE_WARNING;
+    default: return STYLE_PLAIN;
+    }
 }
 
 /* Adds the cells VERSION, STATE, SILOS and ELIGIBLE. */
@@ -26,12 +28,17 @@ static void add_version(struct table *table, const Quark__Version__V1__ActorType
 {
     char room[12];
     if (version->version[0] == '\0') {
-        table_add(table, version->rest ? "(rest)" : version->range[0] != '\0' ? version->range : "(any)");
+        if (version->rest) {
+            table_add(table, "(rest)");
+        } else {
+            table_add(table, version->range[0] != '\0' ? version->range : "(any)");
+        }
         for (int i = 0; i < 3; i++) {
             table_add(table, "");
         }
         return;
     }
+
     bool is_served = version->unserved == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED;
     table_add(table, version->version);
     table_add_styled(table, is_served ? style_of_state((int)version->state) : STYLE_BAD, "%s",
@@ -48,6 +55,7 @@ static enum exit_code show_versions_of_types(const void *message)
     char since[SHOW_TIME_MAX];
     bool is_unknown = false;
     bool has_rest = false;
+
     table_add_header(&table, header);
     for (size_t i = 0; i < answer->n_versions; i++) {
         const Quark__Version__V1__ActorTypeVersion *version = answer->versions[i];
@@ -58,6 +66,7 @@ static enum exit_code show_versions_of_types(const void *message)
         show_callers(&table, version->callers, version->n_callers);
         is_unknown = is_unknown || version->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_UNKNOWN;
     }
+
     enum exit_code code = table_show(&table);
     if (has_rest && !table_has_names_only()) {
         fputs("(rest): these callers asked more different questions than the tracker keeps\n", output());
@@ -97,10 +106,12 @@ static enum exit_code set_floor(const struct invocation *invocation)
     if (invocation->argument_count != 2) {
         return report(EXIT_USAGE, "floor set: give the actor type and the number of the schema");
     }
+
     struct request_field field = request_field(invocation->memory, invocation->request, "state_floor");
-    return value_read(&parse, &floor, field, invocation->arguments[1])
-               ? ask(invocation->settings, &invocation->command->rpc, invocation->request)
-               : report(EXIT_USAGE, "%s", parse.error);
+    if (!value_read(&parse, &floor, field, invocation->arguments[1])) {
+        return report(EXIT_USAGE, "%s", parse.error);
+    }
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static enum exit_code show_floor(const void *message)
@@ -124,12 +135,14 @@ static enum exit_code show_state(const void *message)
         puts("this type has no floor, and never had a rollout");
         return EXIT_DONE;
     }
+
     table_add(&table, "state floor");
     if (state->state_floor > 0) {
         table_add_format(&table, "%u", (unsigned)state->state_floor);
     } else {
         table_add(&table, "none");
     }
+
     table_add_pair(&table, "current version", state->current_version);
     for (size_t i = 0; i < state->n_rolled_back_versions; i++) {
         table_add_pair(&table, "rolled back", state->rolled_back_versions[i]);

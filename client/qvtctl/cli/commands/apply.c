@@ -30,8 +30,10 @@ static void show_policy(struct arena *memory, const Quark__Version__V1__AppliedP
     };
     struct policy_difference *differences;
     size_t outcome = (size_t)policy->outcome, count = policy_diff(memory, policy->before, policy->after, &differences);
+
     print_escaped("", policy->actor_type[0] != '\0' ? policy->actor_type : "(default)");
     printf(": %s%s\n", words[outcome < sizeof words / sizeof words[0] ? outcome : 0], is_dry_run ? " (dry run)" : "");
+
     for (size_t i = 0; i < count; i++) {
         printf("  %s:", differences[i].field);
         if (policy->before != NULL) {
@@ -47,7 +49,10 @@ static void show_policy(struct arena *memory, const Quark__Version__V1__AppliedP
 /* The policy as the change leaves it. NULL: it is deleted. */
 static const policy_message *policy_after(const policy_list *before, const Quark__Version__V1__AppliedPolicy *policy)
 {
-    return (int)policy->outcome == APPLY_OUTCOME_UNCHANGED ? policy_find(before, policy->actor_type) : policy->after;
+    if ((int)policy->outcome == APPLY_OUTCOME_UNCHANGED) {
+        return policy_find(before, policy->actor_type);
+    }
+    return policy->after;
 }
 
 static enum exit_code send_file(struct session *session, const struct invocation *invocation)
@@ -60,20 +65,26 @@ static enum exit_code send_file(struct session *session, const struct invocation
             policy_set_inherits(request->policies[i], true);
         }
     }
-    session->has_checked_cluster = true; /* the write may create it */
+
+    session->has_checked_cluster = true; /* the write may create the cluster */
     const policy_list *before = policy_ask_list(session);
-    if (session_is_away(session->error.status)) {
+    if (session_is_unreachable(session->error.status)) {
         return ask_report(session);
     }
+
     const Quark__Version__V1__ApplyPoliciesResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         return policy_file_report(&options->file, &session->error);
     }
+
     const Quark__Version__V1__ApplyReport *applied = answer->report;
     const policy_message *general = policy_find(before, "");
     for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
-        general = applied->policies[i]->actor_type[0] == '\0' ? policy_after(before, applied->policies[i]) : general;
+        if (applied->policies[i]->actor_type[0] == '\0') {
+            general = policy_after(before, applied->policies[i]);
+        }
     }
+
     /* The report begins with the policies of the request, in their order. */
     for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
         if (!invocation->settings->json) {
@@ -85,7 +96,11 @@ static enum exit_code send_file(struct session *session, const struct invocation
                                   request->policies[i], policy_after(before, applied->policies[i]), general);
         }
     }
-    return invocation->settings->json ? ask_show(session, rpc, answer) : EXIT_DONE;
+
+    if (invocation->settings->json) {
+        return ask_show(session, rpc, answer);
+    }
+    return EXIT_DONE;
 }
 
 static enum exit_code apply(const struct invocation *invocation)
@@ -94,9 +109,9 @@ static enum exit_code apply(const struct invocation *invocation)
     if (options->path == NULL) {
         return report(EXIT_USAGE, "name the file with -f FILE, or stdin with -f -");
     }
-    enum exit_code code =
-        policy_file_read(&options->file, options->path, invocation->memory, (void *)invocation->request);
-    return code == EXIT_DONE ? session_run(invocation, send_file) : code;
+
+    EXIT_TRY(policy_file_read(&options->file, options->path, invocation->memory, (void *)invocation->request));
+    return session_run(invocation, send_file);
 }
 
 static const struct flag apply_flags[] = {

@@ -122,33 +122,37 @@ static bool read_moment(const char *text, Google__Protobuf__Timestamp *out)
         out->nanos = ms > 0 ? (int32_t)(ms % 1000) * 1000000 : 0;
         return true;
     }
+
     snprintf(midnight, sizeof midnight, "%.11sT00:00:00Z", text);
     return time_text_read_timestamp(text, &out->seconds, &out->nanos) ||
            time_text_read_timestamp(midnight, &out->seconds, &out->nanos);
 }
 
-/* text NULL: the flag was not given. */
+/* `text` is NULL if the flag was not given. */
 static enum exit_code set_moment(const struct invocation *invocation, const char *field, const char *text)
 {
     if (text == NULL) {
         return EXIT_DONE;
     }
+
     Google__Protobuf__Timestamp **time = request_field(invocation->memory, invocation->request, field).member;
     *time = (Google__Protobuf__Timestamp *)request_new_message(invocation->memory,
                                                                &google__protobuf__timestamp__descriptor);
-    return read_moment(text, *time) ? EXIT_DONE
-                                    : report(EXIT_USAGE,
-                                             "--%s: '%s' is neither an age such as 2h or 7d, nor a time such as "
-                                             "2026-01-31 or 2026-01-31T12:00:00Z",
-                                             field, UTF8_SHORT_TEXT(text));
+    if (read_moment(text, *time)) {
+        return EXIT_DONE;
+    }
+    return report(EXIT_USAGE,
+                  "--%s: '%s' is neither an age such as 2h or 7d, nor a time such as "
+                  "2026-01-31 or 2026-01-31T12:00:00Z",
+                  field, UTF8_SHORT_TEXT(text));
 }
 
 static enum exit_code list_entries(const struct invocation *invocation)
 {
     const struct options *options = invocation->options;
-    enum exit_code code = set_moment(invocation, "since", options->since);
-    code = code == EXIT_DONE ? set_moment(invocation, "until", options->until) : code;
-    return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->rpc, invocation->request) : code;
+    EXIT_TRY(set_moment(invocation, "since", options->since));
+    EXIT_TRY(set_moment(invocation, "until", options->until));
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static const struct flag list_flags[] = {

@@ -12,12 +12,16 @@ static void add_version(struct table *table, const char *silo_id, const char *ac
 {
     Quark__Version__V1__AssemblyVersionInfo empty;
     quark__version__v1__assembly_version_info__init(&empty);
-    info = info != NULL ? info : &empty;
+    if (info == NULL) {
+        info = &empty;
+    }
+
     table_add(table, silo_id);
     table_add(table, actor_type);
     table_add(table, show_type_version(info));
     table_add(table, info->assembly_name);
     table_add(table, info->build_id);
+
     if (info->_contract_fingerprint_case != QUARK__VERSION__V1__ASSEMBLY_VERSION_INFO___CONTRACT_FINGERPRINT__NOT_SET) {
         table_add_format(table, "%016" PRIx64, info->contract_fingerprint);
     } else {
@@ -58,6 +62,7 @@ static enum exit_code run(const struct invocation *invocation)
     if (invocation->argument == NULL) {
         return ask(invocation->settings, &invocation->command->rpc, invocation->request);
     }
+
     Quark__Version__V1__GetSiloCapabilitiesRequest request;
     quark__version__v1__get_silo_capabilities_request__init(&request);
     request.silo_id = invocation->argument;

@@ -1,5 +1,5 @@
-/* qvtctl cluster list, cluster create, cluster delete, status and expiry resume. Each sends one request, and shows the answer or the
- * error. */
+/* qvtctl cluster list, cluster create, cluster delete, status and expiry resume. Each sends one request, and shows the
+ * answer or the error. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,6 +27,7 @@ static void add_cluster(struct table *table, const Quark__Version__V1__ClusterIn
         }
         return;
     }
+
     table_add_format(table, "%u", (unsigned)cluster->silos);
     table_add_format(table, "%u", (unsigned)cluster->dead_silos);
     table_add_format(table, "%u", (unsigned)cluster->policies);
@@ -163,12 +164,14 @@ static void add_expiry(struct table *table, const Quark__Version__V1__GetCluster
         [EXPIRY_PAUSE_STORE_SILENT] = "paused: the store is out of reach",
         [EXPIRY_PAUSE_NEW_LEASES] = "running; every silo got a new lease, and some have sent no heartbeat since",
     };
+
     /* An older tracker says only whether there is a pause, and a newer one may have other reasons. */
     unsigned reason = answer->expiry_paused ? EXPIRY_PAUSE_SILENT_SILOS : EXPIRY_PAUSE_UNSPECIFIED;
     if ((int)answer->expiry_pause > EXPIRY_PAUSE_UNSPECIFIED &&
         (size_t)answer->expiry_pause < sizeof texts / sizeof texts[0]) {
         reason = (unsigned)answer->expiry_pause;
     }
+
     char room[24];
     const Google__Protobuf__Duration *left = answer->expiry_pause_left;
     table_add(table, "expiry");
@@ -181,8 +184,8 @@ typedef Quark__Version__V1__Problem problem_message;
 /* The flags that say how to reach the tracker, if the user has typed them. Advised commands need them too. */
 static struct buf reach_flags = BUF_INIT;
 
-/* inherited: what the setting is without the flag. NO_MEMORY. */
-static qvt_status note_reach_flag(const char *flag, const char *value, const char *inherited)
+/* `inherited` is what the setting would be without the flag. Fails with NO_MEMORY. */
+static qvt_status add_reach_flag(const char *flag, const char *value, const char *inherited)
 {
     if (value == NULL || (inherited != NULL && strcmp(value, inherited) == 0)) {
         return QVT_OK;
@@ -191,16 +194,16 @@ static qvt_status note_reach_flag(const char *flag, const char *value, const cha
     return shell_word_append(&reach_flags, qvt_slice_text(value));
 }
 
-static qvt_status note_reach_flags(const struct settings *settings)
+static qvt_status collect_reach_flags(const struct settings *settings)
 {
     const struct environment *environment = settings->environment;
-    QVT_TRY(note_reach_flag("--endpoint", settings->endpoints,
-                            environment->endpoints != NULL ? environment->endpoints : "127.0.0.1:7070"));
-    QVT_TRY(note_reach_flag("--token-file", settings->token_file, NULL));
-    QVT_TRY(note_reach_flag("--tls-ca", settings->tls_ca, environment->tls_ca));
-    QVT_TRY(note_reach_flag("--tls-cert", settings->tls_cert, environment->tls_cert));
-    QVT_TRY(note_reach_flag("--tls-key", settings->tls_key, environment->tls_key));
-    QVT_TRY(note_reach_flag("--tls-server-name", settings->tls_server_name, environment->tls_server_name));
+    QVT_TRY(add_reach_flag("--endpoint", settings->endpoints,
+                           environment->endpoints != NULL ? environment->endpoints : "127.0.0.1:7070"));
+    QVT_TRY(add_reach_flag("--token-file", settings->token_file, NULL));
+    QVT_TRY(add_reach_flag("--tls-ca", settings->tls_ca, environment->tls_ca));
+    QVT_TRY(add_reach_flag("--tls-cert", settings->tls_cert, environment->tls_cert));
+    QVT_TRY(add_reach_flag("--tls-key", settings->tls_key, environment->tls_key));
+    QVT_TRY(add_reach_flag("--tls-server-name", settings->tls_server_name, environment->tls_server_name));
     return buf_append_text(&reach_flags, settings->tls && !environment->tls ? " --tls" : "");
 }
 
@@ -235,6 +238,7 @@ static void add_problems(struct table *table, const Quark__Version__V1__GetClust
     enum { FEW = 3 };
     const bool shows_all = table_columns() == TABLE_WIDE;
     uint32_t shown = 0;
+
     for (size_t i = 0; i < answer->n_problems && (shows_all || shown < FEW); i++) {
         const problem_message *problem = answer->problems[i];
         if (problem->kind == count->kind && problem->severity == count->severity) {
@@ -245,6 +249,7 @@ static void add_problems(struct table *table, const Quark__Version__V1__GetClust
             shown++;
         }
     }
+
     if (shown < count->problems) {
         add_severity(table, count->severity);
         table_add_format(table, "and %u more of this kind%s", (unsigned)(count->problems - shown),
@@ -258,6 +263,7 @@ static enum exit_code show_status(const void *message)
     struct table table = TABLE_INIT(2);
     add_position(&table, answer->position);
     add_age(&table, answer->age);
+
     for (size_t i = 0; i < answer->n_silos; i++) {
         char room[12];
         table_add_format(&table, "silos %s", show_silo_status((int)answer->silos[i]->status, room));
@@ -268,6 +274,7 @@ static enum exit_code show_status(const void *message)
     add_count(&table, "actor types", answer->actor_types, STYLE_PLAIN);
     add_count(&table, "policies", answer->policies, STYLE_PLAIN);
     add_expiry(&table, answer);
+
     for (size_t i = 0; i < answer->n_problem_counts; i++) {
         add_problems(&table, answer, answer->problem_counts[i]);
     }
@@ -278,9 +285,12 @@ static enum exit_code show_status(const void *message)
 
 static enum exit_code ask_for_status(const struct invocation *invocation)
 {
-    enum exit_code code = note_reach_flags(invocation->settings) == QVT_OK
-                              ? ask(invocation->settings, &invocation->command->rpc, invocation->request)
-                              : report(EXIT_REFUSED, "out of memory");
+    enum exit_code code;
+    if (collect_reach_flags(invocation->settings) == QVT_OK) {
+        code = ask(invocation->settings, &invocation->command->rpc, invocation->request);
+    } else {
+        code = report(EXIT_REFUSED, "out of memory");
+    }
     buf_deinit(&reach_flags);
     return code;
 }

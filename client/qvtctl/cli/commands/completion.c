@@ -24,7 +24,8 @@ static const char *completion_second(const struct command *command)
     return space != NULL ? space + 1 : NULL;
 }
 
-/* Whether the command, given by its index, has the first word of the command before it. Such commands stand together. */
+/* Whether the command, given by its index, has the first word of the command before it. Such commands stand
+ * together. */
 static bool completion_continues(size_t index)
 {
     return index > 0 && index < command_count &&
@@ -58,6 +59,7 @@ static const char *completion_source(const char *text)
                    {"ACTOR-TYPE", "versions"},
                    {"CLUSTER", "cluster list"},
                    {"SERVICE", "services"}};
+
     size_t begin = strspn(text, "["), len = strcspn(text + begin, "]., ");
     for (size_t i = 0; i < sizeof sources / sizeof sources[0]; i++) {
         if (strlen(sources[i].word) == len && memcmp(sources[i].word, text + begin, len) == 0) {
@@ -82,7 +84,7 @@ static void fish_describe(const char *text)
     puts("'");
 }
 
-/* Begins a line that holds once the words of the command were typed; NULL: always. */
+/* Begins a rule that applies once the words of the command were typed. For NULL, the rule always applies. */
 static void fish_begin(const struct command *command)
 {
     fputs("complete -c qvtctl", stdout);
@@ -113,6 +115,7 @@ static void fish_write_flags(const struct command *command, const struct flag *f
             printf(" -s %s", flag->short_name + 1);
         }
         printf(" -l %s", flag->name + 2);
+
         if (flag->value != NULL) {
             fputs(" -x", stdout);
             fish_write_choices(flag->value);
@@ -140,6 +143,7 @@ static void completion_write_fish(void)
 {
     puts("complete -c qvtctl -f");
     fish_write_flags(NULL, command_shared_flags);
+
     for (size_t i = 0; i < command_count; i++) {
         const struct command *command = commands[i];
         if (!completion_continues(i)) {
@@ -151,11 +155,13 @@ static void completion_write_fish(void)
                 fish_write_second_words(i);
             }
         }
+
         if (strchr(command->argument, '|') != NULL || completion_source(command->argument) != NULL) {
             fish_begin(command);
             fish_write_choices(command->argument);
             putchar('\n');
         }
+
         fish_write_flags(command, command->flags);
         fish_write_flags(command, command_is_list(command) ? command_list_flags : NULL);
     }
@@ -163,8 +169,8 @@ static void completion_write_fish(void)
 
 /* ---- bash and zsh ---- */
 
-/* The words before the one at hand make `line`; behind a flag that takes a value `skip` is set. `source` is the command that lists
- * more candidates, with the flags `shared` that every command has. */
+/* In the script, `line` has the words before the current one. `skip` is set after a flag that takes a value. `source`
+ * is the command that lists more candidates. It gets `shared`: those typed flags that every command has. */
 static const char head[] = "#compdef qvtctl\n"
                            "# Sets candidates to what may follow the words, each as WORD:DESCRIPTION.\n"
                            "_qvtctl_candidates() {\n"
@@ -249,6 +255,7 @@ static void write_values(const struct flag *flag)
         if (flag->value == NULL && !are_shared) {
             continue;
         }
+
         printf("            %s%s%s)", flag->name, flag->short_name != NULL ? "|" : "",
                flag->short_name != NULL ? flag->short_name : "");
         if (flag->value != NULL) {
@@ -301,17 +308,20 @@ static void write_script(void)
     for (size_t i = 0; i < command_count; i++) {
         write_values(commands[i]->flags);
     }
+
     fputs(middle, stdout);
     write_first_words();
     for (size_t i = 0; i < command_count; i++) {
         if (completion_second(commands[i]) != NULL && !completion_continues(i)) {
             write_second_words(i);
         }
+
         printf("        ' %s '*)", commands[i]->words);
         write_source(commands[i]->argument);
         fputs(" candidates=(", stdout);
         completion_choices(commands[i]->argument);
         putchar('\n');
+
         write_names(commands[i]->flags);
         if (command_is_list(commands[i])) {
             write_names(command_list_flags);
@@ -319,6 +329,7 @@ static void write_script(void)
         write_names(command_shared_flags);
         puts("            --help:\n        ) ;;");
     }
+
     fputs(tail, stdout);
 }
 
@@ -330,6 +341,7 @@ static enum exit_code run(const struct invocation *invocation)
     if (invocation->settings->json) {
         return report(EXIT_USAGE, "completion: the output is a script for the shell, which has no JSON form");
     }
+
     if (strcmp(shell, "fish") == 0) {
         completion_write_fish();
     } else if (strcmp(shell, "bash") == 0 || strcmp(shell, "zsh") == 0) {

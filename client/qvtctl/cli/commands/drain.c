@@ -2,9 +2,10 @@
  *
  * Without --wait, `silo drain` sets the silos DRAINING at once, and only shows what the stop check says.
  *
- * With --wait, it calls DrainSilo for each silo, which refuses if the check says BLOCKED. Several silos first pass one check
- * together. The command then asks for the drains four times a second until all have ended. The exit code is 1 if a drain timed
- * out or was cancelled, or if its silo died meanwhile. A silo that is DEAD already has nothing to drain, which is no failure. */
+ * With --wait, it calls DrainSilo for each silo, which refuses if the check says BLOCKED. Several silos first pass one
+ * check together. The command then asks for the drains four times a second until all have ended. The exit code is 1 if
+ * a drain timed out or was cancelled, or if its silo died meanwhile. A silo that is DEAD already has nothing to drain,
+ * which is no failure. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -58,8 +59,10 @@ static enum exit_code show_list(const void *message)
 static enum exit_code show_one(const void *message)
 {
     const Quark__Version__V1__GetDrainResponse *answer = message;
-    return answer->drain != NULL ? columns_show(drain_columns, &answer->drain, 1)
-                                 : report(EXIT_NOT_FOUND, "nobody asked this silo to drain");
+    if (answer->drain == NULL) {
+        return report(EXIT_NOT_FOUND, "nobody asked this silo to drain");
+    }
+    return columns_show(drain_columns, &answer->drain, 1);
 }
 
 static enum exit_code show_cancelled(const void *message)
@@ -107,6 +110,7 @@ static enum exit_code drain_at_once(struct session *session, const struct invoca
     if (code != EXIT_DONE || check == NULL) {
         return code;
     }
+
     report_warnings(check->warnings, check->n_warnings);
     if (!session->settings->json) {
         fputs("may it stop? ", stdout);
@@ -120,7 +124,7 @@ static enum exit_code drain_at_once(struct session *session, const struct invoca
 /* The drain of one silo, as it was last shown. */
 struct awaited {
     char *silo_id;
-    const char *prefix; /* of its lines: the id, if the command has several silos */
+    const char *prefix; /* begins each line about this drain: the id, if the command has several silos */
     bool was_gone;      /* the silo was DEAD before the command */
     bool is_over;
     bool waits;
@@ -145,10 +149,12 @@ static void show_drain_changes(const struct session *session, struct awaited *aw
          drain->actors == awaited->actors && waits == awaited->waits)) {
         return;
     }
+
     awaited->phase = drain->phase;
     awaited->queue_position = drain->queue_position;
     awaited->actors = drain->actors;
     awaited->waits = waits;
+
     if (drain->queue_position > 0) {
         table_add_format(&line, "%s%s: number %u in the queue, waits for %s", awaited->prefix, phase,
                          (unsigned)drain->queue_position, drain->waits_for);
@@ -159,6 +165,7 @@ static void show_drain_changes(const struct session *session, struct awaited *aw
     } else {
         table_add_format(&line, "%s%s", awaited->prefix, phase);
     }
+
     table_print(&line, stdout);
     (void)fflush(stdout);
 }
@@ -169,9 +176,11 @@ static enum exit_code end_of(const struct awaited *awaited, const drain_message 
     drain_phase phase = drain != NULL ? drain->phase : QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED;
     if (awaited->was_gone) {
         bool has_died = phase == QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_LOST;
-        return report(EXIT_DONE, "%snothing to do: the silo %s", awaited->prefix,
+        report_notice("%snothing to do: the silo %s", awaited->prefix,
                       has_died ? "died before it was empty" : "is DEAD already");
+        return EXIT_DONE;
     }
+
     switch (phase) {
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY: return EXIT_DONE;
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_TIMED_OUT:
@@ -187,8 +196,8 @@ static enum exit_code end_of(const struct awaited *awaited, const drain_message 
     }
 }
 
-/* EXIT_DONE also while the drain goes on. */
-static enum exit_code look_at(struct session *session, struct awaited *awaited)
+/* Returns EXIT_DONE even if the drain goes on. */
+static enum exit_code poll_drain(struct session *session, struct awaited *awaited)
 {
     const struct rpc *rpc = &command_drain_status.rpc;
     arena_reset(&session->memory);
@@ -199,6 +208,7 @@ static enum exit_code look_at(struct session *session, struct awaited *awaited)
         awaited->is_over = true;
         return ask_report(session);
     }
+
     const drain_message *drain = answer->drain;
     awaited->is_over = awaited->was_gone || drain == NULL || has_ended(drain->phase);
     if (drain != NULL && !awaited->was_gone) {
@@ -207,24 +217,35 @@ static enum exit_code look_at(struct session *session, struct awaited *awaited)
     if (awaited->is_over && session->settings->json) {
         (void)ask_show(session, rpc, answer);
     }
-    return awaited->is_over ? end_of(awaited, drain) : EXIT_DONE;
+
+    if (!awaited->is_over) {
+        return EXIT_DONE;
+    }
+    return end_of(awaited, drain);
 }
 
-/* A drain that fails does not end the wait for the others, but a tracker that stays away does. */
+/* A drain that fails does not end the wait for the others, but a tracker that stays unreachable does. */
 static enum exit_code wait_for_ends(struct session *session, struct awaited *all, size_t count)
 {
     const struct timespec pause = {.tv_nsec = LOOK_EVERY_NS};
     enum exit_code result = EXIT_DONE;
     session->is_patient = true;
+
     for (bool waits = true; waits;) {
         waits = false;
         (void)nanosleep(&pause, NULL);
         for (size_t i = 0; i < count; i++) {
-            enum exit_code code = all[i].is_over ? EXIT_DONE : look_at(session, &all[i]);
+            if (all[i].is_over) {
+                continue;
+            }
+
+            enum exit_code code = poll_drain(session, &all[i]);
             if (code == EXIT_UNREACHABLE) {
                 return code;
             }
-            result = result == EXIT_DONE ? code : result;
+            if (result == EXIT_DONE) {
+                result = code;
+            }
             waits = waits || !all[i].is_over;
         }
     }
@@ -237,9 +258,12 @@ static enum exit_code report_refusal(struct session *session, struct awaited *aw
     const struct selection one = {.silo_ids = &awaited->silo_id, .count = 1};
     bool is_blocked = session->error.reason != NULL && strcmp(session->error.reason, "BLOCKED") == 0;
     enum exit_code code = ask_report(session);
-    const stop_answer *check = is_blocked && !session->settings->json ? stop_ask(session, &one, NULL) : NULL;
-    if (check != NULL) {
-        stop_show(check);
+
+    if (is_blocked && !session->settings->json) {
+        const stop_answer *check = stop_ask(session, &one, NULL);
+        if (check != NULL) {
+            stop_show(check);
+        }
     }
     return is_blocked ? EXIT_BLOCKED : code;
 }
@@ -256,11 +280,16 @@ static enum exit_code begin_drain(struct session *session, const struct options 
     request->who = command_or_empty(options->selection.who);
     request->why = command_or_empty(options->selection.why);
     request->request_id = command_or_empty(options->selection.request_id);
+
     const Quark__Version__V1__DrainSiloResponse *begun = ask_tracker(session, &DRAIN, &request->base);
     if (begun == NULL) {
         awaited->was_gone = silo_is_gone(&session->error);
-        return awaited->was_gone ? EXIT_DONE : report_refusal(session, awaited);
+        if (awaited->was_gone) {
+            return EXIT_DONE;
+        }
+        return report_refusal(session, awaited);
     }
+
     report_warnings(begun->warnings, begun->n_warnings);
     if (begun->drain != NULL) {
         show_drain_changes(session, awaited, begun->drain);
@@ -268,7 +297,8 @@ static enum exit_code begin_drain(struct session *session, const struct options 
     return EXIT_DONE;
 }
 
-/* The tracker checks each drain alone. It would let the first silos drain, and keep the last ones in its queue for ever. */
+/* The tracker checks each drain alone. It would let the first silos drain, and keep the last ones in its queue for
+ * ever. */
 static enum exit_code check_together(struct session *session, const struct selection *selection)
 {
     const stop_answer *check = stop_ask(session, selection, NULL);
@@ -278,6 +308,7 @@ static enum exit_code check_together(struct session *session, const struct selec
     if (check->result != QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_BLOCKED) {
         return EXIT_DONE;
     }
+
     if (!session->settings->json) {
         stop_show(check);
     }
@@ -290,16 +321,22 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
 {
     const struct options *options = invocation->options;
     struct awaited *all = command_alloc(invocation->memory, selection->count * sizeof *all);
-    enum exit_code code =
-        selection->count > 1 && !options->force && !options->end_pins ? check_together(session, selection) : EXIT_DONE;
-    for (size_t i = 0; i < selection->count && code == EXIT_DONE; i++) {
+    if (selection->count > 1 && !options->force && !options->end_pins) {
+        EXIT_TRY(check_together(session, selection));
+    }
+
+    for (size_t i = 0; i < selection->count; i++) {
         size_t size = strlen(selection->silo_ids[i]) + sizeof ": ";
         char *prefix = command_alloc(invocation->memory, size);
         (void)snprintf(prefix, size, "%s: ", selection->silo_ids[i]);
         all[i] = (struct awaited){.silo_id = selection->silo_ids[i], .prefix = selection->is_one ? "" : prefix};
-        code = begin_drain(session, options, &all[i]);
+        EXIT_TRY(begin_drain(session, options, &all[i]));
     }
-    return code == EXIT_DONE && options->wait ? wait_for_ends(session, all, selection->count) : code;
+
+    if (!options->wait) {
+        return EXIT_DONE;
+    }
+    return wait_for_ends(session, all, selection->count);
 }
 
 static enum exit_code drain(const struct invocation *invocation)

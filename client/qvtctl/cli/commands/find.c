@@ -46,6 +46,7 @@ static enum exit_code show_found(const find_response *answer)
     static const char *const header[] = {"SILO", "VERSION", "ADDRESS", "INCARNATION", "NOTES"};
     struct table table = TABLE_INIT(5);
     table_add_header(&table, header);
+
     for (size_t i = 0; i < answer->n_silos; i++) {
         const Quark__Version__V1__CompatibleSilo *silo = answer->silos[i];
         char address[SHOW_ADDRESS_MAX];
@@ -53,6 +54,7 @@ static enum exit_code show_found(const find_response *answer)
         table_add(&table, show_version(silo->typed_version, silo->version));
         table_add(&table, show_address(silo->address, silo->port, address));
         table_add_format(&table, "%" PRIu64, silo->incarnation);
+
         char notes[48];
         int len = snprintf(notes, sizeof notes, "%s%s%s", silo->suspect ? ",suspect" : "",
                            silo->unhealthy ? ",unhealthy" : "", answer->other_version ? ",other-version" : "");
@@ -77,8 +79,11 @@ static enum exit_code show(const void *message)
             report_hint("--explain shows why each silo is ruled out");
         }
     }
-    bool shows_dropped = code == EXIT_DONE && answer->n_dropped > 0 && !table_has_names_only();
-    return shows_dropped ? columns_show(dropped_columns, answer->dropped, answer->n_dropped) : code;
+
+    if (code == EXIT_DONE && answer->n_dropped > 0 && !table_has_names_only()) {
+        return columns_show(dropped_columns, answer->dropped, answer->n_dropped);
+    }
+    return code;
 }
 
 const struct command command_find = {

@@ -21,10 +21,14 @@ static enum exit_code show(const struct session *session, int status)
     bool is_serving = status == GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING;
     char room[12];
     const char *name = show_enum(&grpc__health__v1__health_check_response__serving_status__descriptor, status, room);
+
     if (session->settings->json) {
         printf("{\"status\":\"%s\"}\n", name);
     } else {
-        enum style style = !style_is_on(stdout) ? STYLE_PLAIN : is_serving ? STYLE_GOOD : STYLE_BAD;
+        enum style style = STYLE_PLAIN;
+        if (style_is_on(stdout)) {
+            style = is_serving ? STYLE_GOOD : STYLE_BAD;
+        }
         printf("%s%s%s\n", style_begin(style), name, style_end(style));
     }
     return is_serving ? EXIT_DONE : EXIT_REFUSED;
@@ -36,6 +40,7 @@ static enum exit_code check_health(struct session *session, const struct invocat
     const struct rpc *by_status = &command_status.rpc;
     ProtobufCMessage *answer;
     qvt_error error;
+
     qvt_status status =
         session_call(session, &grpc_health_v1_health_methods[GRPC_HEALTH_V1_HEALTH_CHECK], invocation->request,
                      &grpc__health__v1__health_check_response__descriptor, &answer, &error);
@@ -45,9 +50,11 @@ static enum exit_code check_health(struct session *session, const struct invocat
     if (status != QVT_UNIMPLEMENTED || ((const check_request *)invocation->request)->service[0] != '\0') {
         return report_error(&error);
     }
-    return ask_tracker(session, by_status, ask_new_request(session, by_status)) != NULL
-               ? show(session, GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING)
-               : ask_report(session);
+
+    if (ask_tracker(session, by_status, ask_new_request(session, by_status)) == NULL) {
+        return ask_report(session);
+    }
+    return show(session, GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING);
 }
 
 static enum exit_code run(const struct invocation *invocation)

@@ -17,6 +17,7 @@ static void print_silos(const homes_response *answer)
     static const char *const header[] = {"SILO", "LOAD", "THIS-TYPE", "WEIGHT", "OF-MEAN", "HEALTH"};
     struct table table = TABLE_INIT(6);
     table_add_header(&table, header);
+
     for (size_t i = 0; i < answer->n_silos; i++) {
         const Quark__Version__V1__SiloSlots *silo = answer->silos[i];
         table_add(&table, silo->silo_id);
@@ -33,6 +34,7 @@ static void print_silos(const homes_response *answer)
         }
         table_add_styled(&table, STYLE_WARNING, "%s", silo->unhealthy ? "unhealthy" : "");
     }
+
     (void)fputc('\n', output());
     table_print(&table, output());
 }
@@ -75,9 +77,11 @@ void home_loads_print(const homes_response *answer)
     for (size_t i = 0; i < answer->n_silos; i++) {
         has_load |= answer->silos[i]->relative_load > 0 || answer->silos[i]->unhealthy;
     }
+
     if (answer->balance == QUARK__VERSION__V1__BALANCE__BALANCE_COUNT) {
         (void)fputs("The policy balances by count, so load and health move no slots.\n", output());
     }
+
     if (has_load) {
         print_silos(answer);
         print_first_rows(slot_columns, answer->hot_slots, answer->n_hot_slots);

@@ -1,4 +1,4 @@
-/* The part of `qvtctl homes` that tells of load. */
+/* The part of `qvtctl homes` that shows the load. */
 #ifndef QVT_CLIENT_QVTCTL_CLI_COMMANDS_HOME_LOADS_H
 #define QVT_CLIENT_QVTCTL_CLI_COMMANDS_HOME_LOADS_H
 

@@ -45,11 +45,13 @@ static void print_moves(const homes_response *answer)
     static const char *const header[] = {"SLOT", "FROM", "TO", "NOTES"};
     static const char *const NOTES[2][2] = {{"", "cancelled"}, {"overdue", "overdue,cancelled"}};
     struct table table = TABLE_INIT(4);
+
     for (size_t i = 0; i < answer->n_moves; i++) {
         const Quark__Version__V1__SlotMove *move = answer->moves[i];
         if (!move->overdue && !move->cancelled && table_columns() != TABLE_WIDE) {
             continue;
         }
+
         if (table.cell_count == 0) {
             table_add_header(&table, header);
         }
@@ -71,6 +73,7 @@ static void add_obstacles(struct table *table, const homes_response *answer)
                          show_address(link->address, link->peer_port, address),
                          move_failure_text((enum proto_move_failure)link->failure));
     }
+
     for (size_t i = 0; i < answer->n_silos; i++) {
         if (answer->silos[i]->unsaved > 0) {
             table_add(table, "saves fail");
@@ -89,6 +92,7 @@ static void print_waiting(const homes_response *answer)
         table_add(&table, "without holder");
         table_add_styled(&table, STYLE_WARNING, "%" PRIu32 " slots", answer->unheld_slots);
     }
+
     add_obstacles(&table, answer);
     table_add_pair(&table, "waits for", answer->waits_for);
     table_add_pair(&table, "hold ends in", answer->hold_left == NULL ? "" : show_duration(answer->hold_left, left));
@@ -140,8 +144,12 @@ static enum exit_code read_actor_id(const struct invocation *invocation)
     if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0') {
         return report(EXIT_USAGE, "%s: give the actor type and the id of the actor", invocation->command->words);
     }
+
     struct request_field field = request_field(invocation->memory, invocation->request, "actor_id");
-    return value_read(&parse, &id, field, invocation->arguments[1]) ? EXIT_DONE : report(EXIT_USAGE, "%s", parse.error);
+    if (!value_read(&parse, &id, field, invocation->arguments[1])) {
+        return report(EXIT_USAGE, "%s", parse.error);
+    }
+    return EXIT_DONE;
 }
 
 static void add_home(struct table *table, const Quark__Version__V1__Home *home)
@@ -170,6 +178,7 @@ static enum exit_code show_located(const void *message)
         return report(EXIT_NOT_FOUND, "no living silo holds slot %" PRIu32 " now; `qvtctl homes TYPE` says why",
                       answer->home->slot);
     }
+
     const Quark__Version__V1__CompatibleSilo *silo = answer->silos[0];
     table_add_pair(&table, "silo", silo->silo_id);
     table_add_pair(&table, "address", show_address(silo->address, silo->port, address));
@@ -180,8 +189,8 @@ static enum exit_code show_located(const void *message)
 
 static enum exit_code locate(const struct invocation *invocation)
 {
-    enum exit_code code = read_actor_id(invocation);
-    return code != EXIT_DONE ? code : ask(invocation->settings, &invocation->command->rpc, invocation->request);
+    EXIT_TRY(read_actor_id(invocation));
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 const struct command command_actor_locate = {
@@ -206,6 +215,7 @@ static enum exit_code show_moved(const void *message)
         table_add_format(&table, "%" PRIu32 " slots may move although a save fails", answer->from_storage_slots);
         return table_show(&table);
     }
+
     table_add_pair(&table, "silo", answer->silo_id);
     add_home(&table, answer->home);
     table_add_pair(&table, "pinned", answer->pinned ? "yes" : "no");
@@ -222,10 +232,12 @@ static enum exit_code move_and_wait(struct session *session, const struct invoca
     if (ask_tracker(session, &invocation->command->rpc, invocation->request) == NULL) {
         return ask_report(session);
     }
+
     quark__version__v1__find_compatible_silos_request__init(&where);
     where.actor_type = request->actor_type;
     where.actor_id = request->actor_id;
     where.linearizable = true;
+
     session->is_patient = true;
     do {
         (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_NS}, NULL);
@@ -235,6 +247,7 @@ static enum exit_code move_and_wait(struct session *session, const struct invoca
             return ask_report(session);
         }
     } while (found->home != NULL && strcmp(found->home->target_silo_id, request->to_silo_id) == 0);
+
     if (found->n_silos == 0 || strcmp(found->silos[0]->silo_id, request->to_silo_id) != 0) {
         return report(EXIT_REFUSED,
                       "the actor did not move: its silo gave the move up (its log says why), or the target has ended. "
@@ -249,6 +262,7 @@ static enum exit_code move(const struct invocation *invocation)
     const move_request *request = (const void *)invocation->request;
     const struct options *options = invocation->options;
     bool has_slot = request->_slot_case != QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET;
+
     if ((request->to_silo_id[0] != '\0') + (request->cancel != 0) + (request->from_storage != 0) != 1) {
         return report(EXIT_USAGE, "actor move: give one of --to, --cancel and --from-storage");
     }
@@ -261,12 +275,14 @@ static enum exit_code move(const struct invocation *invocation)
     if (options->wait && (has_slot || request->cancel)) {
         return report(EXIT_USAGE, "actor move: with --wait, give the id of an actor and --to");
     }
-    enum exit_code code = has_slot || request->from_storage ? EXIT_DONE : read_actor_id(invocation);
-    if (code != EXIT_DONE) {
-        return code;
+
+    if (!has_slot && !request->from_storage) {
+        EXIT_TRY(read_actor_id(invocation));
     }
-    return options->wait ? session_run(invocation, move_and_wait)
-                         : ask(invocation->settings, &invocation->command->rpc, invocation->request);
+    if (options->wait) {
+        return session_run(invocation, move_and_wait);
+    }
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static const struct flag move_flags[] = {

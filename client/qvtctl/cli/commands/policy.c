@@ -24,6 +24,7 @@ static void add_policy(struct table *table, const policy_message *policy)
     table_add_format(table, "%s%s", show_mode(policy, room), show_no_older(policy));
     table_add(table, show_selector(policy, room));
     table_add(table, policy->range);
+
     if (policy->ramp != NULL) {
         table_add_format(table, "%s=%u.%02u%%",
                          show_version(policy->ramp->typed_target_version, policy->ramp->target_version),
@@ -31,6 +32,7 @@ static void add_policy(struct table *table, const policy_message *policy)
     } else {
         table_add(table, "");
     }
+
     if (has_min_ready || policy->actor_type[0] == '\0') {
         table_add_format(table, "%u", has_min_ready ? (unsigned)policy->min_ready : PLACEMENT_MIN_READY_DEFAULT);
     } else {
@@ -45,11 +47,13 @@ static void add_rollout(struct table *table, const policy_message *policy, const
     struct arena memory;
     uint32_t failures;
     char room[12], limits[128 + ENDPOINT_PLACES * (sizeof ",tolerate-endpoint=" + ENDPOINT_NAME_MAX)] = "";
+
     if (rollout == NULL) {
         table_add(table, "");
         table_add(table, "");
         return;
     }
+
     const char *action = policy->service[0] != '\0' ? "ROLL_BACK" : "ROLL_BACK(service)/FREEZE(type)";
     if (policy->inherits && general != NULL && general->rollout != NULL && general->rollout->on_bad_version != 0) {
         action = SHOW_DEFAULT;
@@ -57,6 +61,7 @@ static void add_rollout(struct table *table, const policy_message *policy, const
     if (rollout->on_bad_version != 0) {
         action = show_enum(&quark__version__v1__bad_version_action__descriptor, (int)rollout->on_bad_version, room);
     }
+
     if (rollout->max_load > 0) {
         (void)utf8_append(limits, sizeof limits, ",max-load=%g", rollout->max_load);
     }
@@ -70,6 +75,7 @@ static void add_rollout(struct table *table, const policy_message *policy, const
     for (size_t i = 0; rollout->tolerate != NULL && i < rollout->tolerate->n_endpoints; i++) {
         (void)utf8_append(limits, sizeof limits, ",tolerate-endpoint=%s", rollout->tolerate->endpoints[i]);
     }
+
     arena_init(&memory, SIZE_MAX);
     table_add(table, steps_show(&memory, rollout->steps, rollout->n_steps));
     table_add_format(table, "%s%s%s%s", action, rollout->require_comparison ? ",require-comparison" : "",
@@ -86,8 +92,10 @@ static enum exit_code show(policy_message *const *policies, size_t count, const 
     for (size_t i = 0; i < count; i++) {
         has_steps = has_steps || policies[i]->rollout != NULL;
     }
+
     struct table table = TABLE_INIT(has_steps ? 9 : 7);
     table_add_header(&table, header);
+
     for (size_t i = 0; i < count; i++) {
         add_policy(&table, policies[i]);
         if (has_steps) {
@@ -123,18 +131,21 @@ static enum exit_code export_all(struct session *session, const struct invocatio
     if (list == NULL) {
         return ask_report(session);
     }
+
     for (size_t i = 0; i < list->n_policies; i++) {
         mark_for_export(list->policies[i]);
     }
+
     const enum exit_code code = ask_show(session, &invocation->command->rpc, list);
     return code == EXIT_DONE && session->settings->fail_empty && list->n_policies == 0 ? EXIT_NOT_FOUND : code;
 }
 
 static enum exit_code run_list(const struct invocation *invocation)
 {
-    return invocation->settings->json && !invocation->settings->watch
-               ? session_run(invocation, export_all)
-               : ask(invocation->settings, &invocation->command->rpc, invocation->request);
+    if (invocation->settings->json && !invocation->settings->watch) {
+        return session_run(invocation, export_all);
+    }
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static enum exit_code send_get(struct session *session, const struct invocation *invocation)
@@ -145,22 +156,26 @@ static enum exit_code send_get(struct session *session, const struct invocation 
     if (answer == NULL) {
         return ask_report(session);
     }
+
     mark_for_export(answer->policy);
     if (session->settings->json || table_columns() == TABLE_PLAIN || answer->policy == NULL ||
         (session->lacks_cluster && output_is_terminal())) {
         return ask_show(session, &invocation->command->rpc, answer);
     }
+
     const policy_list *list = policy_ask_list(session);
     if (list == NULL) {
         return ask_report(session);
     }
+
     Quark__Version__V1__ListServicesRequest *request = ask_new_request(session, &SERVICES);
     request->name = command_or_empty(invocation->argument);
     /* The tracker refuses a name that no service can have, and an old tracker refuses the call. */
     const Quark__Version__V1__ListServicesResponse *services = ask_tracker(session, &SERVICES, &request->base);
-    if (session_is_away(session->error.status)) {
+    if (session_is_unreachable(session->error.status)) {
         return ask_report(session);
     }
+
     const bool is_default = request->name[0] == '\0';
     const bool is_service =
         is_default || answer->policy->service[0] != '\0' || (services != NULL && services->n_services > 0);
@@ -190,8 +205,12 @@ static enum exit_code read_steps(const struct invocation *invocation, policy_mes
     const struct set_options *options = invocation->options;
     qvt_error error;
     if (options->steps == NULL) {
-        return options->step_time == NULL ? EXIT_DONE : report(EXIT_USAGE, "--step-time needs --steps");
+        if (options->step_time != NULL) {
+            return report(EXIT_USAGE, "--step-time needs --steps");
+        }
+        return EXIT_DONE;
     }
+
     (void)request_field(invocation->memory, &policy->base, "rollout.on_bad_version");
     Quark__Version__V1__RolloutPolicy *rollout = policy->rollout;
     if (steps_read(invocation->memory, options->steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
@@ -207,9 +226,8 @@ static void warn_of_resets(struct arena *memory, const policy_message *before, c
     size_t count = policy_diff(memory, before, after, &differences);
     for (size_t i = 0; i < count; i++) {
         if (differences[i].after == NULL) {
-            (void)report(EXIT_DONE,
-                         "warning: %s was %s and is now reset, because `policy set` replaces the whole policy",
-                         differences[i].field, differences[i].before);
+            report_notice("warning: %s was %s and is now reset, because `policy set` replaces the whole policy",
+                          differences[i].field, differences[i].before);
         }
     }
 }
@@ -218,20 +236,26 @@ static void warn_of_resets(struct arena *memory, const policy_message *before, c
 static enum exit_code replace(struct session *session, const struct invocation *invocation)
 {
     const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
-    session->has_checked_cluster = true; /* the write may create it */
+    session->has_checked_cluster = true; /* the write may create the cluster */
     const policy_list *before = policy_ask_list(session);
-    if (session_is_away(session->error.status)) {
+    if (session_is_unreachable(session->error.status)) {
         return ask_report(session);
     }
+
     const struct rpc *rpc = &invocation->command->rpc;
     const Quark__Version__V1__SetPolicyResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         return ask_report(session);
     }
+
     const policy_message *general = policy_find(before, "");
-    const enum exit_code code = session->settings->json
-                                    ? ask_show(session, rpc, answer)
-                                    : show(&answer->policy, answer->policy != NULL ? 1 : 0, general);
+    enum exit_code code;
+    if (session->settings->json) {
+        code = ask_show(session, rpc, answer);
+    } else {
+        code = show(&answer->policy, answer->policy != NULL ? 1 : 0, general);
+    }
+
     policy_show_inherited(invocation->memory, session->settings->json, request->policy, answer->policy, general);
     warn_of_resets(invocation->memory, policy_find(before, request->actor_type), request->policy);
     return code;
@@ -243,15 +267,18 @@ static enum exit_code set(const struct invocation *invocation)
     /* Without flags, the policy has only defaults, but it has to be there. */
     (void)request_field(invocation->memory, invocation->request, "policy.mode");
     policy_set_inherits(request->policy, true);
+
     if (request->policy->ramp != NULL && request->policy->ramp->target_version[0] == '\0') {
         return report(EXIT_USAGE, "--ramp-basis-points: of which version? give --ramp-version too");
     }
+
     const char *doubt = policy_doubt_name(request->actor_type);
     if (doubt != NULL) {
-        (void)report(EXIT_DONE, "warning: '%s' %s", request->actor_type, doubt);
+        report_notice("warning: '%s' %s", request->actor_type, doubt);
     }
-    enum exit_code code = read_steps(invocation, request->policy);
-    return code == EXIT_DONE ? session_run(invocation, replace) : code;
+
+    EXIT_TRY(read_steps(invocation, request->policy));
+    return session_run(invocation, replace);
 }
 
 static const struct flag set_flags[] = {
@@ -274,13 +301,13 @@ static const struct flag set_flags[] = {
     {"--step-time", "DURATION", "how long each step takes at least (2m)",
      OPTION(MESSAGE, struct set_options, step_time), .takes_no_time = true},
     {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
-     .field = "policy.rollout.require_comparison", .notes_zero = true},
+     .field = "policy.rollout.require_comparison", .records_zero = true},
     {"--on-bad-version", "freeze|roll_back", "what a finding does (roll_back for a service, else freeze)",
      .field = "policy.rollout.on_bad_version"},
     {"--keep-current", NULL, "no new silo is ready until its rollout is complete, so the old silos stay",
-     .field = "policy.rollout.keep_current", .notes_zero = true},
+     .field = "policy.rollout.keep_current", .records_zero = true},
     {"--max-load", "FACTOR", "no silo gets more than this many times its even share of the actors (2)",
-     .field = "policy.rollout.max_load", .notes_zero = true},
+     .field = "policy.rollout.max_load", .records_zero = true},
     {"--tolerate-failures", "SHARE", "the target may fail so many more of its calls, such as 0.5%",
      .field = "policy.rollout.tolerate.failures"},
     {"--tolerate-latency", "DURATION", "a call that takes less is never slow, such as 50ms",

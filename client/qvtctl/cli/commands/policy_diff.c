@@ -40,6 +40,7 @@ static const char *show_json(struct diff *diff, const struct json_message_type *
     if (writer.status != QVT_OK) {
         command_end_without_memory();
     }
+
     const char *colon = strchr(keep_text(diff, json.data, json.len - 1), ':');
     buf_deinit(&json);
     return colon != NULL ? colon + 1 : NULL;
@@ -49,7 +50,11 @@ static const char *show_value(struct diff *diff, const struct json_message_type 
                               unsigned index)
 {
     const ProtobufCFieldDescriptor *field = &type->descriptor->fields[index];
-    const char *json = message != NULL ? show_json(diff, type, message, index) : NULL;
+    if (message == NULL) {
+        return NULL;
+    }
+
+    const char *json = show_json(diff, type, message, index);
     if (json != NULL && field->descriptor == &quark__version__v1__rollout_step__descriptor) {
         return steps_show(diff->memory, *(Quark__Version__V1__RolloutStep * *const *)member_of(message, field->offset),
                           *(const size_t *)member_of(message, field->quantifier_offset));
@@ -58,7 +63,7 @@ static const char *show_value(struct diff *diff, const struct json_message_type 
         return show_enum(field->descriptor, *(const int *)member_of(message, field->offset),
                          command_alloc(diff->memory, 12));
     }
-    if (json == NULL && message != NULL && type == &quark_version_v1_rollout_policy_json_type &&
+    if (json == NULL && type == &quark_version_v1_rollout_policy_json_type &&
         rollout_settings_has_zero(((const rollout_policy_message *)message)->zero_keys, field->name)) {
         return field->type == PROTOBUF_C_TYPE_BOOL ? "false" : "0";
     }
@@ -93,10 +98,12 @@ static void compare(struct diff *diff, const struct json_message_type *type, con
         if (!is_setting(path)) {
             continue;
         }
+
         if (inner != NULL && inner->write_own == NULL && field->label != PROTOBUF_C_LABEL_REPEATED) {
             compare(diff, inner, path, inner_message(before, field), inner_message(after, field));
             continue;
         }
+
         const char *old = show_value(diff, type, before, i), *now = show_value(diff, type, after, i);
         struct policy_difference *added = request_append(diff->memory, &diff->differences, &diff->count, sizeof *added);
         *added = (struct policy_difference){keep_text(diff, path, strlen(path)), old, now,
@@ -114,13 +121,21 @@ size_t policy_keys(struct arena *memory, const Quark__Version__V1__Policy *befor
     return diff.count;
 }
 
+static bool differs(const struct policy_difference *key)
+{
+    if (key->before == NULL || key->after == NULL) {
+        return key->before != key->after;
+    }
+    return strcmp(key->before, key->after) != 0;
+}
+
 size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *before,
                    const Quark__Version__V1__Policy *after, struct policy_difference **out)
 {
     size_t count = 0;
     for (size_t i = 0, all = policy_keys(memory, before, after, out); i < all; i++) {
         const struct policy_difference key = (*out)[i];
-        if (key.before == NULL || key.after == NULL ? key.before != key.after : strcmp(key.before, key.after) != 0) {
+        if (differs(&key)) {
             (*out)[count++] = key;
         }
     }

@@ -16,7 +16,7 @@ struct policy_difference {
 size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *before,
                    const Quark__Version__V1__Policy *after, struct policy_difference **out);
 
-/* The same for all keys, also those that do not differ. Their order is always the same. */
+/* Like policy_diff, but for all keys, even those that do not differ. Their order is always the same. */
 size_t policy_keys(struct arena *memory, const Quark__Version__V1__Policy *before,
                    const Quark__Version__V1__Policy *after, struct policy_difference **out);
 

@@ -4,8 +4,8 @@
  * in the contract's JSON, or as in a flag of qvtctl. The line of each field is kept for the errors of the tracker.
  *
  * Reading stops at the first unknown key or wrong value. It also refuses files that may have lost policies by accident,
- * because --prune would delete these: a file without the list, and one page of a longer list. A policy that has lost its name
- * is refused too, because it would replace the cluster's default. */
+ * because --prune would delete these: a file without the list, and one page of a longer list. A policy that has lost
+ * its name is refused too, because it would replace the cluster's default. */
 #include "client/qvtctl/cli/commands/policy_file.h"
 
 #include <errno.h>
@@ -33,7 +33,7 @@ struct reader {
     struct policy_file *file;
     struct arena *memory;
     struct json_reader json;
-    qvt_error refusal; /* of `json` and of steps */
+    qvt_error refusal; /* why `json` or the reader of steps has refused a value */
     struct document_error error;
 };
 
@@ -56,18 +56,24 @@ static bool refuse_key(struct reader *reader, const struct json_message_type *ty
     size_t least = SIZE_MAX;
     for (unsigned i = 0; i < type->descriptor->n_fields; i++) {
         const char *name = type->fields[i].name;
-        nearest = help_is_nearer(member->key, name, &least) ? name : nearest;
-        nearest = help_is_nearer(member->key, type->descriptor->fields[i].name, &least) ? name : nearest;
+        if (help_is_nearer(member->key, name, &least)) {
+            nearest = name;
+        }
+        if (help_is_nearer(member->key, type->descriptor->fields[i].name, &least)) {
+            nearest = name;
+        }
         (void)utf8_append(known, sizeof known, "%s%s", i > 0 ? ", " : "", name);
     }
+
     const char *key = UTF8_SHORT_TEXT(member->key);
     if (type == &quark_version_v1_list_policies_response_json_type) {
         return document_fail(&reader->error, member->line, "unknown key '%s'; the file needs a list under 'policies'",
                              key);
     }
-    return nearest != NULL
-               ? document_fail(&reader->error, member->line, "unknown key '%s'; did you mean '%s'?", key, nearest)
-               : document_fail(&reader->error, member->line, "unknown key '%s'; the keys here are %s", key, known);
+    if (nearest != NULL) {
+        return document_fail(&reader->error, member->line, "unknown key '%s'; did you mean '%s'?", key, nearest);
+    }
+    return document_fail(&reader->error, member->line, "unknown key '%s'; the keys here are %s", key, known);
 }
 
 static size_t field_of(const struct json_message_type *type, const struct document_node *member)
@@ -83,6 +89,7 @@ static bool find_field(struct reader *reader, const struct json_message_type *ty
     if (*index == type->descriptor->n_fields) {
         return refuse_key(reader, type, member);
     }
+
     for (const struct document_node *other = map->first; other != member; other = other->next) {
         if (field_of(type, other) == *index) {
             return document_fail(&reader->error, member->line, "the key '%s' is given twice, as '%s' in line %zu",
@@ -101,9 +108,14 @@ const char *policy_doubt_name(const char *name)
     for (size_t i = 0; i < sizeof remains_of_templates / sizeof remains_of_templates[0]; i++) {
         is_variable = is_variable || strstr(name, remains_of_templates[i]) != NULL;
     }
-    return is_variable ? "looks like a variable that was not filled in; the policy applies only to exactly this name"
-           : strpbrk(name, "*?") != NULL ? "looks like a pattern, but the policy applies only to exactly this name"
-                                         : NULL;
+
+    if (is_variable) {
+        return "looks like a variable that was not filled in; the policy applies only to exactly this name";
+    }
+    if (strpbrk(name, "*?") != NULL) {
+        return "looks like a pattern, but the policy applies only to exactly this name";
+    }
+    return NULL;
 }
 
 static void *allocate(void *memory, size_t size)
@@ -129,16 +141,20 @@ static bool read_as_flag(struct reader *reader, const struct document_node *node
 {
     struct flag_parse parse = {.memory = reader->memory};
     const struct flag flag = {.name = key, .takes_no_time = true};
-    return value_read(&parse, &flag, target, node->text) ||
-           document_fail(&reader->error, node->line, "%s", parse.error);
+    if (!value_read(&parse, &flag, target, node->text)) {
+        return document_fail(&reader->error, node->line, "%s", parse.error);
+    }
+    return true;
 }
 
 static bool read_text(struct reader *reader, const ProtobufCFieldDescriptor *field, const struct document_node *node,
                       const char *key, struct request_field target)
 {
     if (field->descriptor == &quark__version__v1__rollout_step__descriptor) {
-        return steps_read_one(reader->memory, node->text, target.member, &reader->refusal) == QVT_OK ||
-               document_fail(&reader->error, node->line, "%s", reader->refusal.message);
+        if (steps_read_one(reader->memory, node->text, target.member, &reader->refusal) != QVT_OK) {
+            return document_fail(&reader->error, node->line, "%s", reader->refusal.message);
+        }
+        return true;
     }
     if (field->descriptor == &google__protobuf__duration__descriptor) {
         return read_as_flag(reader, node, key, target);
@@ -147,14 +163,16 @@ static bool read_text(struct reader *reader, const ProtobufCFieldDescriptor *fie
         return document_fail(&reader->error, node->line, "%s: expected keys with values, not '%s'", key,
                              UTF8_SHORT_TEXT(node->text));
     }
+
     struct json_value value =
         json_value_of_text(field->type == PROTOBUF_C_TYPE_BOOL ? truth_of(node->text) : node->text);
     if (json_value_read(&reader->json, &value, field, target.member) == QVT_OK) {
         return true;
     }
-    return field->type == PROTOBUF_C_TYPE_ENUM
-               ? read_as_flag(reader, node, key, target)
-               : document_fail(&reader->error, node->line, "%s %s", key, reader->refusal.message);
+    if (field->type == PROTOBUF_C_TYPE_ENUM) {
+        return read_as_flag(reader, node, key, target);
+    }
+    return document_fail(&reader->error, node->line, "%s %s", key, reader->refusal.message);
 }
 
 static bool read_message(struct reader *reader, const struct json_message_type *type, const struct document_node *map,
@@ -164,7 +182,7 @@ static bool read_message(struct reader *reader, const struct json_message_type *
 struct target {
     ProtobufCMessage *message;
     const ProtobufCFieldDescriptor *field;
-    const struct json_message_type *type; /* NULL: its values are no messages */
+    const struct json_message_type *type; /* NULL: the field's values are not messages */
     const char *key;
     const char *path;
 };
@@ -178,9 +196,12 @@ static bool read_value(struct reader *reader, const struct target *target, const
         const struct json_value text = json_value_of_text(node->text);
         ProtobufCMessage *mask = request_new_message(reader->memory, target->field->descriptor);
         *(ProtobufCMessage **)value.member = mask;
-        return json_message_read(&reader->json, target->type, &text, mask) == QVT_OK ||
-               document_fail(&reader->error, node->line, "%s %s", target->key, reader->refusal.message);
+        if (json_message_read(&reader->json, target->type, &text, mask) != QVT_OK) {
+            return document_fail(&reader->error, node->line, "%s %s", target->key, reader->refusal.message);
+        }
+        return true;
     }
+
     if (node->kind == DOCUMENT_TEXT) {
         return read_text(reader, target->field, node, target->key, value);
     }
@@ -188,6 +209,7 @@ static bool read_value(struct reader *reader, const struct target *target, const
         return document_fail(&reader->error, node->line, "%s: expected one value, not a %s", target->key,
                              node->kind == DOCUMENT_LIST ? "list" : "map");
     }
+
     ProtobufCMessage *inner = request_new_message(reader->memory, target->type->descriptor);
     *(ProtobufCMessage **)value.member = inner;
     return read_message(reader, target->type, node, path, inner);
@@ -198,13 +220,17 @@ static bool read_list(struct reader *reader, const struct target *target, const 
     size_t *count = (void *)((char *)target->message + target->field->quantifier_offset);
     if (list->kind == DOCUMENT_TEXT && target->field->descriptor == &quark__version__v1__rollout_step__descriptor) {
         void *steps = (char *)target->message + target->field->offset;
-        return steps_read(reader->memory, list->text, steps, count, &reader->refusal) == QVT_OK ||
-               document_fail(&reader->error, list->line, "%s", reader->refusal.message);
+        if (steps_read(reader->memory, list->text, steps, count, &reader->refusal) != QVT_OK) {
+            return document_fail(&reader->error, list->line, "%s", reader->refusal.message);
+        }
+        return true;
     }
+
     if (list->kind != DOCUMENT_LIST) {
         return document_fail(&reader->error, list->line,
                              "%s: expected a list; begin each item with '- ', or write [] for none", target->key);
     }
+
     for (const struct document_node *item = list->first; item != NULL; item = item->next) {
         char path[QVT_ERROR_FIELD_MAX];
         (void)utf8_format(path, sizeof path, "%s[%zu]", target->path, *count);
@@ -226,10 +252,11 @@ static bool check_name(struct reader *reader, const struct document_node *member
                              member->key,
                              strcasecmp(member->text, "null") == 0 ? ", or put the name null in quotes" : "");
     }
+
     const char *doubt = policy_doubt_name(member->text);
     if (doubt != NULL) {
-        (void)report(EXIT_DONE, "warning: %s:%zu: '%s' %s", reader->file->name, member->line,
-                     UTF8_SHORT_TEXT(member->text), doubt);
+        report_notice("warning: %s:%zu: '%s' %s", reader->file->name, member->line, UTF8_SHORT_TEXT(member->text),
+                      doubt);
     }
     return true;
 }
@@ -244,8 +271,11 @@ static bool read_field(struct reader *reader, const struct target *target, const
     if (member->is_null) {
         return true;
     }
-    return target->field->label == PROTOBUF_C_LABEL_REPEATED ? read_list(reader, target, member)
-                                                             : read_value(reader, target, member, target->path);
+
+    if (target->field->label == PROTOBUF_C_LABEL_REPEATED) {
+        return read_list(reader, target, member);
+    }
+    return read_value(reader, target, member, target->path);
 }
 
 static bool read_message(struct reader *reader, const struct json_message_type *type, const struct document_node *map,
@@ -257,6 +287,7 @@ static bool read_message(struct reader *reader, const struct json_message_type *
         if (!find_field(reader, type, map, member, &index)) {
             return false;
         }
+
         const ProtobufCFieldDescriptor *field = &type->descriptor->fields[index];
         (void)utf8_format(inner, sizeof inner, "%s.%s", path, field->name);
         const struct target target = {message, field, type->fields[index].type, member->key,
@@ -265,6 +296,7 @@ static bool read_message(struct reader *reader, const struct json_message_type *
             return false;
         }
     }
+
     for (const struct document_node *member = map->first; member != NULL; member = member->next) {
         if (!member->is_null && json_message_note_zero(&reader->json, message, field_of(type, member)) != QVT_OK) {
             command_end_without_memory();
@@ -284,10 +316,14 @@ static bool read_document(struct reader *reader, const struct document_node *doc
     const struct target policies = {request,
                                     protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "policies"),
                                     &quark_version_v1_policy_json_type, "policies", "policies"};
+
     if (document->kind != DOCUMENT_MAP) {
-        return document->is_null ||
-               document_fail(&reader->error, document->line, "the file needs a list under 'policies'");
+        if (document->is_null) {
+            return true;
+        }
+        return document_fail(&reader->error, document->line, "the file needs a list under 'policies'");
     }
+
     for (const struct document_node *member = document->first; member != NULL; member = member->next) {
         size_t index;
         if (strncmp(member->key, "x-", 2) == 0) {
@@ -296,6 +332,7 @@ static bool read_document(struct reader *reader, const struct document_node *doc
         if (!find_field(reader, type, document, member, &index)) {
             return false;
         }
+
         const char *name = type->descriptor->fields[index].name;
         if (strcmp(name, "next_page_token") == 0 && member->text != NULL && member->text[0] != '\0') {
             return document_fail(&reader->error, member->line,
@@ -318,13 +355,17 @@ static bool read_stream(struct reader *reader, FILE *stream, ProtobufCMessage *r
     if (!document_read(stream, reader->memory, &documents, &reader->error)) {
         return false;
     }
+
     for (const struct document_node *document = documents->first; document != NULL; document = document->next) {
         if (!read_document(reader, document, request, &has_list)) {
             return false;
         }
     }
-    return has_list ||
-           document_fail(&reader->error, 0, "the file has no policies; if you mean that, write 'policies: []'");
+
+    if (!has_list) {
+        return document_fail(&reader->error, 0, "the file has no policies; if you mean that, write 'policies: []'");
+    }
+    return true;
 }
 
 enum exit_code policy_file_read(struct policy_file *file, const char *path, struct arena *memory,
@@ -333,22 +374,29 @@ enum exit_code policy_file_read(struct policy_file *file, const char *path, stru
     bool is_stdin = strcmp(path, "-") == 0;
     struct reader reader = {.file = file, .memory = memory};
     *file = (struct policy_file){.name = is_stdin ? "stdin" : path};
-    FILE *stream = is_stdin ? stdin : fopen(path, "re");
+
+    FILE *stream = stdin;
+    if (!is_stdin) {
+        stream = fopen(path, "re");
+    }
     if (stream == NULL) {
         return report(errno == ENOENT ? EXIT_NOT_FOUND : EXIT_REFUSED, "%s: %s", path, strerror(errno));
     }
+
     json_reader_init(&reader.json, allocate, memory, &reader.refusal);
     bool is_read = read_stream(&reader, stream, &request->base);
     json_reader_deinit(&reader.json);
     if (!is_stdin) {
         (void)fclose(stream);
     }
+
     if (is_read) {
         return EXIT_DONE;
     }
-    return reader.error.line == 0
-               ? report(EXIT_USAGE, "%s: %s", file->name, reader.error.message)
-               : report(EXIT_USAGE, "%s:%zu: %s", file->name, reader.error.line, reader.error.message);
+    if (reader.error.line == 0) {
+        return report(EXIT_USAGE, "%s: %s", file->name, reader.error.message);
+    }
+    return report(EXIT_USAGE, "%s:%zu: %s", file->name, reader.error.line, reader.error.message);
 }
 
 /* A field that the file leaves out has the line of the nearest value around it. */
@@ -362,6 +410,7 @@ enum exit_code policy_file_report(const struct policy_file *file, const qvt_erro
             best = place;
         }
     }
+
     if (best == NULL) {
         return report_error(error);
     }

@@ -15,11 +15,12 @@ struct policy_file {
 enum exit_code policy_file_read(struct policy_file *file, const char *path, struct arena *memory,
                                 Quark__Version__V1__ApplyPoliciesRequest *request);
 
-/* Reports an error of the tracker. If it names a field of the request, the message begins with the file and the line. */
+/* Reports an error of the tracker. If it names a field of the request, the message begins with the file and the
+ * line. */
 enum exit_code policy_file_report(const struct policy_file *file, const qvt_error *error);
 
-/* Returns a warning for the name of a policy such as `Order*` or `${TYPE}`, which is valid but probably a mistake. The text
- * continues a sentence that begins with the name. NULL: the name looks right. */
+/* Returns a warning for the name of a policy such as `Order*` or `${TYPE}`, which is valid but probably a mistake. The
+ * text continues a sentence that begins with the name. NULL: the name looks right. */
 const char *policy_doubt_name(const char *name);
 
 #endif

@@ -40,9 +40,29 @@ static enum setting_source source_of(const struct policy_difference *key, const 
             return settings.sources[i];
         }
     }
-    return key->before != NULL || implies_key(own, key->field)      ? SOURCE_OWN
-           : key->after != NULL || implies_key(general, key->field) ? SOURCE_DEFAULT
-                                                                    : SOURCE_BUILT_IN;
+
+    if (key->before != NULL || implies_key(own, key->field)) {
+        return SOURCE_OWN;
+    }
+    if (key->after != NULL || implies_key(general, key->field)) {
+        return SOURCE_DEFAULT;
+    }
+    return SOURCE_BUILT_IN;
+}
+
+/* Two built-in values differ between a service and a type. For these, this says which one is shown. */
+static const char *source_suffix(const char *key, enum setting_source source, bool is_service)
+{
+    const bool is_steps = strcmp(key, "rollout.steps") == 0;
+    const bool depends_on_kind = source == SOURCE_BUILT_IN && (is_steps || strcmp(key, "rollout.onBadVersion") == 0);
+    if (!depends_on_kind) {
+        return "";
+    }
+
+    if (is_service) {
+        return ", for a service";
+    }
+    return is_steps ? ", for `rollout start` of a type" : ", for a type";
 }
 
 enum exit_code policy_show_sources(struct arena *memory, policy_message in_force, const policy_message *own,
@@ -54,28 +74,32 @@ enum exit_code policy_show_sources(struct arena *memory, policy_message in_force
     struct table table = TABLE_INIT(3);
     struct rollout_settings settings;
     struct policy_difference *keys, *values;
+
     rollout_settings_resolve(&settings, NULL, own, general,
                              is_service ? &ROLLOUT_BUILT_IN_SERVICE : &ROLLOUT_BUILT_IN_TYPE);
     in_force.rollout = &settings.values;
     const size_t count = policy_keys(memory, own, general, &keys);
     (void)policy_keys(memory, NULL, &in_force, &values);
+
     table_add_header(&table, header);
     for (size_t i = 0; i < count; i++) {
         const enum setting_source source = source_of(&keys[i], own, general);
-        const bool is_steps = strcmp(keys[i].field, "rollout.steps") == 0;
-        const bool depends_on_kind =
-            source == SOURCE_BUILT_IN && (is_steps || strcmp(keys[i].field, "rollout.onBadVersion") == 0);
         table_add(&table, keys[i].field);
-        table_add(&table, values[i].after != NULL ? values[i].after : values[i].is_switch ? "false" : "");
-        table_add_format(&table, "%s%s", sources[source],
-                         !depends_on_kind ? ""
-                         : is_service     ? ", for a service"
-                         : is_steps       ? ", for `rollout start` of a type"
-                                          : ", for a type");
+        if (values[i].after != NULL) {
+            table_add(&table, values[i].after);
+        } else {
+            table_add(&table, values[i].is_switch ? "false" : "");
+        }
+        table_add_format(&table, "%s%s", sources[source], source_suffix(keys[i].field, source, is_service));
     }
+
     table_add(&table, "etag");
     table_add(&table, in_force.etag);
-    table_add(&table, sources[own != NULL ? SOURCE_OWN : general != NULL ? SOURCE_DEFAULT : SOURCE_BUILT_IN]);
+    if (own != NULL) {
+        table_add(&table, sources[SOURCE_OWN]);
+    } else {
+        table_add(&table, sources[general != NULL ? SOURCE_DEFAULT : SOURCE_BUILT_IN]);
+    }
     return table_show(&table);
 }
 
@@ -86,6 +110,7 @@ void policy_show_inherited(struct arena *memory, bool only_warns, const policy_m
     if (stored == NULL || stored->actor_type[0] == '\0') {
         return;
     }
+
     const size_t count = policy_keys(memory, stored, general, &keys);
     for (const struct policy_difference *key = keys; key < keys + count; key++) {
         const enum setting_source source = source_of(key, stored, general);
@@ -94,10 +119,9 @@ void policy_show_inherited(struct arena *memory, bool only_warns, const policy_m
             output_escaped(stdout, qvt_slice_text(key->after));
             puts(" (inherited from the default policy)");
         } else if (source == SOURCE_BUILT_IN && source_of(key, asked, general) == SOURCE_DEFAULT) {
-            (void)report(EXIT_DONE,
-                         "warning: '%s' does not inherit %s, because the tracker is older than 0.4.0; repeat that key "
-                         "in this policy",
-                         UTF8_SHORT_TEXT(stored->actor_type), key->field);
+            report_notice("warning: '%s' does not inherit %s, because the tracker is older than 0.4.0; repeat that key "
+                          "in this policy",
+                          UTF8_SHORT_TEXT(stored->actor_type), key->field);
         }
     }
 }

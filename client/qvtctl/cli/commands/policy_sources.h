@@ -18,8 +18,8 @@ const policy_message *policy_find(const policy_list *list, const char *name);
 enum exit_code policy_show_sources(struct arena *memory, policy_message in_force, const policy_message *own,
                                    const policy_message *general, bool is_service);
 
-/* Prints a line for each key that `stored` inherits, unless `only_warns`. Warns of each key that only `asked` would inherit,
- * which happens with an old tracker. Prints nothing if `stored` is NULL or the cluster's default. */
+/* Prints a line for each key that `stored` inherits, unless `only_warns`. Warns of each key that only `asked` would
+ * inherit, which happens with an old tracker. Prints nothing if `stored` is NULL or the cluster's default. */
 void policy_show_inherited(struct arena *memory, bool only_warns, const policy_message *asked,
                            const policy_message *stored, const policy_message *general);
 

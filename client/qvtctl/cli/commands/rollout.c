@@ -45,12 +45,16 @@ static enum exit_code show_all(const void *message)
     if (kept == NULL) {
         command_end_without_memory();
     }
+
     enum exit_code code = session_open(&session, list_settings);
     if (code == EXIT_DONE) {
         code = ask_kept_shares(&session, list, kept);
         session_close(&session);
     }
-    code = code == EXIT_DONE ? rollout_show_list(list->rollouts, kept, list->n_rollouts) : code;
+
+    if (code == EXIT_DONE) {
+        code = rollout_show_list(list->rollouts, kept, list->n_rollouts);
+    }
     free(kept);
     return code;
 }
@@ -86,6 +90,7 @@ static enum exit_code read_steps(const struct invocation *invocation)
     if (options->steps == NULL && options->step_time == NULL) {
         return EXIT_DONE;
     }
+
     if (options->steps == NULL) {
         /* An old tracker would ignore step_time. The empty step makes it refuse the request. */
         rollout->step_time = options->step_time;
@@ -93,6 +98,7 @@ static enum exit_code read_steps(const struct invocation *invocation)
             request_new_message(invocation->memory, &quark__version__v1__rollout_step__descriptor);
         return EXIT_DONE;
     }
+
     if (steps_read(invocation->memory, options->steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
         return report(EXIT_USAGE, "--steps: %s", error.message);
     }
@@ -106,7 +112,9 @@ static void request_type(const struct invocation *invocation, char *actor_type)
     Quark__Version__V1__RolloutType *type = (Quark__Version__V1__RolloutType *)request_new_message(
         invocation->memory, &quark__version__v1__rollout_type__descriptor);
     type->actor_type = actor_type;
-    type->from_version = options->from != NULL ? options->from : type->from_version;
+    if (options->from != NULL) {
+        type->from_version = options->from;
+    }
     *(Quark__Version__V1__RolloutType **)request_field(invocation->memory, invocation->request, "rollout.actor_types")
          .member = type;
 }
@@ -123,11 +131,11 @@ static void check_comparison(struct session *session, const rollout_message *ask
         is_ignored = answer != NULL && answer->policy != NULL && answer->policy->rollout != NULL &&
                      answer->policy->rollout->require_comparison;
     }
+
     if (is_ignored) {
-        (void)report(EXIT_DONE,
-                     "warning: this rollout has requireComparison %s; a tracker older than 0.4.0 takes it from the "
-                     "policy only without --steps, and ignores false",
-                     started->require_comparison ? "true" : "false");
+        report_notice("warning: this rollout has requireComparison %s; a tracker older than 0.4.0 takes it from the "
+                      "policy only without --steps, and ignores false",
+                      started->require_comparison ? "true" : "false");
     }
 }
 
@@ -137,24 +145,27 @@ static enum exit_code send_start(struct session *session, const struct invocatio
     const rollout_message *asked = ((Quark__Version__V1__StartRolloutRequest *)invocation->request)->rollout;
     const Quark__Version__V1__StartRolloutResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
-        return asked->step_time != NULL && strcmp(session->error.field, "rollout.steps[0].basis_points") == 0
-                   ? report(EXIT_REFUSED, "--step-time needs --steps, because the tracker is older than 0.4.0")
-                   : ask_report(session);
+        if (asked->step_time != NULL && strcmp(session->error.field, "rollout.steps[0].basis_points") == 0) {
+            return report(EXIT_REFUSED, "--step-time needs --steps, because the tracker is older than 0.4.0");
+        }
+        return ask_report(session);
     }
+
     if (answer->rollout != NULL && !answer->unchanged) {
         check_comparison(session, asked, answer->rollout);
     }
     if (session->settings->json) {
         return ask_show(session, rpc, answer);
     }
+
     report_warnings(answer->warnings, answer->n_warnings);
     if (answer->rollout == NULL) {
         puts("nothing to do: no actor type needs a rollout to this version");
         return EXIT_DONE;
     }
     if (answer->unchanged) {
-        (void)report(EXIT_DONE, "nothing changed, because this rollout %s already",
-                     rollout_is_open(answer->rollout) ? "is open" : "has completed");
+        report_notice("nothing changed, because this rollout %s already",
+                      rollout_is_open(answer->rollout) ? "is open" : "has completed");
     }
     return rollout_show_written(answer->rollout, invocation->argument);
 }
@@ -165,14 +176,16 @@ static enum exit_code start(const struct invocation *invocation)
         return report(EXIT_USAGE,
                       "rollout start: give the actor types and the version that they get, or a service and its build");
     }
+
     size_t types = invocation->argument_count - 1;
     for (size_t i = 0; i < types; i++) {
         request_type(invocation, invocation->arguments[i]);
     }
     *(char **)request_field(invocation->memory, invocation->request, "rollout.target_version").member =
         invocation->arguments[types];
-    enum exit_code code = read_steps(invocation);
-    return code == EXIT_DONE ? session_run(invocation, send_start) : code;
+
+    EXIT_TRY(read_steps(invocation));
+    return session_run(invocation, send_start);
 }
 
 static const struct flag start_flags[] = {
@@ -188,7 +201,7 @@ static const struct flag start_flags[] = {
     {"--one-way", NULL, "start even if a rollback could strand actors whose states the old version cannot read",
      .field = "rollout.one_way"},
     {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
-     .field = "rollout.require_comparison", .notes_zero = true},
+     .field = "rollout.require_comparison", .records_zero = true},
     {"--on-bad-version", "freeze|roll_back",
      "what to do if the new version is bad (the policy's, or roll_back for a service, else freeze)",
      .field = "rollout.on_bad_version"},
@@ -242,15 +255,23 @@ static enum exit_code send_control(struct session *session, const struct invocat
     if (session->settings->json) {
         return ask_show(session, rpc, answer);
     }
+
     report_warnings(answer->warnings, answer->n_warnings);
-    return options->dry_run ? rollout_show_preview(answer) : rollout_show_controlled(answer, invocation->argument);
+    if (options->dry_run) {
+        return rollout_show_preview(answer);
+    }
+    return rollout_show_controlled(answer, invocation->argument);
 }
 
 static Quark__Version__V1__RolloutAction find_preview(Quark__Version__V1__RolloutAction action)
 {
-    return action == ACTION(ADVANCE)  ? ACTION(PREVIEW_ADVANCE)
-           : action == ACTION(FREEZE) ? ACTION(PREVIEW_FREEZE)
-                                      : ACTION(PREVIEW_ROLLBACK);
+    if (action == ACTION(ADVANCE)) {
+        return ACTION(PREVIEW_ADVANCE);
+    }
+    if (action == ACTION(FREEZE)) {
+        return ACTION(PREVIEW_FREEZE);
+    }
+    return ACTION(PREVIEW_ROLLBACK);
 }
 
 /* An empty --version is most likely a variable that is not set. The tracker would act on any rollout. */
@@ -260,12 +281,14 @@ static enum exit_code control(const struct invocation *invocation)
     control_request *request = (control_request *)invocation->request;
     const Quark__Version__V1__RolloutAction action = (Quark__Version__V1__RolloutAction)invocation->command->preset;
     request->action = options->dry_run ? find_preview(action) : action;
+
     if (options->version != NULL && options->version[0] == '\0') {
         return report(EXIT_USAGE, "--version is empty; name a version or a build, or leave the flag out");
     }
     if (request->action == ACTION(FREEZE) && request->why[0] == '\0') {
         return report(EXIT_USAGE, "rollout freeze needs --why: the status shows it as the reason");
     }
+
     request->version = command_or_empty(options->version);
     return session_run(invocation, send_control);
 }

@@ -25,6 +25,7 @@ static void add_votes(struct table *table, const rollout_message *rollout, const
         const struct finding_words words = finding_words(rollout);
         (void)utf8_format(text, sizeof text, "%" PRIu32 " %s", counts->votes,
                           counts->votes == 1 ? words.actor : words.actors);
+
         for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
             if (numbers[i] > 0) {
                 (void)utf8_append(text, sizeof text, ", %" PRIu32 " %s", numbers[i], names[i]);
@@ -45,13 +46,19 @@ void rollout_print_endpoints(const rollout_answer *answer)
     if (count == 0 || table_has_names_only()) {
         return;
     }
+
     table_add_header(&table, header);
     for (size_t i = 0; i < shown; i++) {
         table_add(&table, rows[i]->endpoint);
         add_votes(&table, answer->rollout, rows[i]->current);
         add_votes(&table, answer->rollout, rows[i]->target);
-        table_add(&table, rows[i]->tolerated ? "tolerated" : rows[i]->unseen ? "few votes" : "");
+        if (rows[i]->tolerated) {
+            table_add(&table, "tolerated");
+        } else {
+            table_add(&table, rows[i]->unseen ? "few votes" : "");
+        }
     }
+
     fputc('\n', output());
     table_print(&table, output());
     if (shown < count) {

@@ -1,11 +1,12 @@
 /* qvtctl rollout status and rollout wait: the commands that follow a rollout.
  *
- * On a terminal or with --follow, `status` asks each second until the rollouts that it began with have ended. If the tracker
- * goes away meanwhile, it tries again for a minute.
+ * On a terminal or with --follow, `status` asks each second until the rollouts that it began with have ended. If the
+ * tracker becomes unreachable meanwhile, it tries again for a minute.
  *
- * `wait` succeeds only if the version or build is current now. It looks for the rollout by its target, so the rollout may begin
- * later. A rollout that had ended before the wait began is no result, unless it has rejected its target: the pipeline may be
- * deploying the same target again. Once a tracker has answered, `wait` outlasts any outage until its own time is over. */
+ * `wait` succeeds only if the version or build is current now. It looks for the rollout by its target, so the rollout
+ * may begin later. A rollout that had ended before the wait began is no result, unless it has rejected its target: the
+ * pipeline may be deploying the same target again. Once a tracker has answered, `wait` outlasts any outage until its
+ * own time is over. */
 #include "client/qvtctl/cli/commands/rollout_follow.h"
 
 #include <errno.h>
@@ -42,7 +43,10 @@ static const rollout_answer *ask_rollout(struct session *session, get_request *r
 
 static enum exit_code show(const struct session *session, const rollout_answer *answer, const char *actor_type)
 {
-    return session->settings->json ? json_output(GET.answer, &answer->base) : rollout_show_status(answer, actor_type);
+    if (session->settings->json) {
+        return json_output(GET.answer, &answer->base);
+    }
+    return rollout_show_status(answer, actor_type);
 }
 
 static bool is_version(const char *text, const struct semver *wanted)
@@ -74,6 +78,7 @@ static void add_left_behind(struct table *table, struct session *session, const 
     if (homes == NULL || semver_parse(&target, qvt_slice_text(version), &why) != QVT_OK) {
         return;
     }
+
     uint32_t slots = 0, unsaved = 0;
     for (size_t i = 0; i < homes->n_silos; i++) {
         if (!homes->silos[i]->ended && is_version(homes->silos[i]->version, &target)) {
@@ -84,6 +89,7 @@ static void add_left_behind(struct table *table, struct session *session, const 
     if (slots == 0 || !is_last_rollout(session, rollout, type->actor_type)) {
         return;
     }
+
     table_add(table, "left behind");
     table_add_styled(table, STYLE_WARNING, "%" PRIu32 " slots of %s still run %s; see `qvtctl homes %s`", slots,
                      type->actor_type, version, type->actor_type);
@@ -139,12 +145,14 @@ static enum exit_code find_open(struct session *session, const struct invocation
     if (list == NULL) {
         return ask_report(session);
     }
+
     if (list->n_rollouts == 0 && session->settings->json) {
         return ask_show(session, rpc, list);
     }
     if (list->n_rollouts == 0) {
         puts("no rollout is open");
     }
+
     for (size_t i = 0; i < list->n_rollouts; i++) {
         const rollout_message *rollout = list->rollouts[i];
         const rollout_type_message *first = rollout->n_actor_types > 0 ? rollout->actor_types[0] : NULL;
@@ -161,7 +169,8 @@ static uint64_t read_number(const char *text)
     return errno == 0 && text[strspn(text, "0123456789")] == '\0' ? number : 0;
 }
 
-/* Gets the rollout, and lets the request stay with it. The name of a type may be a number too, so a type comes first. */
+/* Gets the rollout, and lets the request stay with it. The name of a type may be a number too, so a type comes
+ * first. */
 static const rollout_answer *ask_followed(struct session *session, get_request *request)
 {
     const rollout_answer *answer = ask_rollout(session, request);
@@ -171,6 +180,7 @@ static const rollout_answer *ask_followed(struct session *session, get_request *
         request->timeline = true;
         answer = ask_rollout(session, request);
     }
+
     if (answer != NULL) {
         request->number = answer->rollout->number;
     }
@@ -180,7 +190,7 @@ static const rollout_answer *ask_followed(struct session *session, get_request *
 /* What one view of all followed rollouts showed. */
 struct view {
     bool has_open;
-    bool has_failed; /* of a rollout that was open before */
+    bool has_failed; /* a rollout that was open before has failed */
 };
 
 static enum exit_code show_followed(struct session *session, const struct followed *followed, struct view *view)
@@ -194,8 +204,10 @@ static enum exit_code show_followed(struct session *session, const struct follow
         if (answer == NULL) {
             return ask_report(session);
         }
+
         view->has_open = view->has_open || rollout_is_open(answer->rollout);
         view->has_failed = view->has_failed || (was_open && rollout_has_failed(answer->rollout));
+
         code = show(session, answer, request->actor_type);
         if (answer->rollout->state == STATE(ROLLED_BACK) && !session->settings->json && !table_has_names_only()) {
             print_left_behind(session, answer->rollout);
@@ -215,6 +227,7 @@ static enum exit_code follow(struct session *session, const struct status_option
         if (is_live) {
             output_clear();
         }
+
         enum exit_code code = show_followed(session, followed, &view);
         if (code != EXIT_DONE) {
             return code;
@@ -222,6 +235,7 @@ static enum exit_code follow(struct session *session, const struct status_option
         if (!view.has_open || !(is_live || options->follow) || fflush(stdout) != 0 || output_is_unread()) {
             return options->follow && view.has_failed ? EXIT_ROLLED_BACK : EXIT_DONE;
         }
+
         arena_reset(&session->memory);
         session->is_patient = true;
         (void)nanosleep(&pause, NULL);
@@ -231,13 +245,16 @@ static enum exit_code follow(struct session *session, const struct status_option
 static enum exit_code show_status(struct session *session, const struct invocation *invocation)
 {
     struct followed followed = {.count = 0};
-    enum exit_code code = EXIT_DONE;
     if (invocation->argument != NULL) {
         add_followed(invocation, &followed, invocation->argument, 0);
     } else {
-        code = find_open(session, invocation, &followed);
+        EXIT_TRY(find_open(session, invocation, &followed));
     }
-    return code == EXIT_DONE && followed.count > 0 ? follow(session, invocation->options, &followed) : code;
+
+    if (followed.count == 0) {
+        return EXIT_DONE;
+    }
+    return follow(session, invocation->options, &followed);
 }
 
 static enum exit_code run_status(const struct invocation *invocation)
@@ -307,7 +324,8 @@ static qvt_status get_awaited(struct waiting *waiting, get_request *request, con
     return waiting->session->error.status == QVT_NOT_FOUND ? QVT_OK : waiting->session->error.status;
 }
 
-/* *out is NULL if no service has the name. An older tracker has no services, and a type may have a name that no service can have. */
+/* *out is NULL if no service has the name. An older tracker has no services, and a type may have a name that no service
+ * can have. */
 static qvt_status get_service(struct waiting *waiting, const service_message **out)
 {
     const struct rpc *rpc = &command_services.rpc;
@@ -315,15 +333,32 @@ static qvt_status get_service(struct waiting *waiting, const service_message **o
     request->name = waiting->request->actor_type;
     request->linearizable = true;
     const Quark__Version__V1__ListServicesResponse *list = ask_tracker(waiting->session, rpc, &request->base);
+
     const qvt_status status = waiting->session->error.status;
     *out = list != NULL && list->n_services > 0 ? list->services[0] : NULL;
     return status == QVT_UNIMPLEMENTED || status == QVT_INVALID_ARGUMENT ? QVT_OK : status;
 }
 
-/* Whether the name is the part of the build's id before QVT_BUILD. That part stays the same if only a setting changes. */
+/* Whether the name is the part of the build's id before QVT_BUILD. That part stays the same if only a setting
+ * changes. */
 static bool is_first_part(const char *name, const build_message *build)
 {
     return strncmp(build->build_id, name, strlen(name)) == 0 && build->build_id[strlen(name)] == BUILD_ID_SEPARATOR;
+}
+
+/* Says why the build's rollout has not begun. NULL: the build only lacks silos. */
+static const char *why_no_rollout(const service_message *service, const build_message *build)
+{
+    if (service->settling) {
+        return "the tracker does not know yet which build is current";
+    }
+    if (build->standing == STANDING(PROVEN)) {
+        return "the build is proven, and becomes current when the current one is gone";
+    }
+    if (build->silos > 0) {
+        return "silos have the build, but another rollout is in the way, or none of them is new";
+    }
+    return NULL;
 }
 
 /* One name may mean several builds. The current one counts only while no unproven one of them is being deployed. */
@@ -337,17 +372,15 @@ static void read_builds(const struct waiting *waiting, const service_message *se
             is_target |= service_has_target(service, build);
             has_rival |= build->standing != STANDING(PROVEN) && build->silos > 0;
             out->is_rejected |= build->standing == STANDING(REJECTED);
-            why_not = service->settling ? "the tracker does not know yet which build is current"
-                      : build->standing == STANDING(PROVEN)
-                          ? "the build is proven, and becomes current when the current one is gone"
-                      : build->silos > 0
-                          ? "silos have the build, but another rollout is in the way, or none of them is new"
-                          : NULL;
+            why_not = why_no_rollout(service, build);
         } else if (is_first_part(waiting->request->version, build)) {
             out->why_not = "this is only the first part of a build's id; give the whole id, or the value of QVT_BUILD";
         }
     }
-    out->why_not = why_not != NULL ? why_not : out->why_not;
+
+    if (why_not != NULL) {
+        out->why_not = why_not;
+    }
     out->is_current = is_awaited_build(waiting, service_current(service)) && !is_target && !has_rival;
     out->is_rejected = out->is_rejected && !is_target;
 }
@@ -363,10 +396,14 @@ static qvt_status look_at_service(struct waiting *waiting, struct sighting *out)
     if (service == NULL) {
         return QVT_OK;
     }
+
     read_builds(waiting, service, out);
     const bool has_just_ended = out->answer != NULL && rollout_is_open(out->answer->rollout) &&
                                 out->answer->rollout->number != service->rollout;
-    return has_just_ended ? get_awaited(waiting, waiting->request, &out->answer) : QVT_OK;
+    if (has_just_ended) {
+        return get_awaited(waiting, waiting->request, &out->answer);
+    }
+    return QVT_OK;
 }
 
 static qvt_status look_at_versions(struct waiting *waiting, struct sighting *out)
@@ -380,6 +417,7 @@ static qvt_status look_at_versions(struct waiting *waiting, struct sighting *out
     if (list == NULL) {
         return waiting->session->error.status;
     }
+
     for (size_t i = 0; i < list->n_versions; i++) {
         if (list->versions[i]->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT) {
             out->is_current = is_awaited(waiting, list->versions[i]->version);
@@ -387,21 +425,30 @@ static qvt_status look_at_versions(struct waiting *waiting, struct sighting *out
         }
         is_offered |= list->versions[i]->silos > 0 && is_awaited(waiting, list->versions[i]->version);
     }
+
     out->is_misnamed = has_current && waiting->why_no_version != NULL;
-    out->why_not = is_offered    ? "silos offer the version, but it was current before, the policy has no steps, or "
-                                   "another rollout is in the way"
-                   : has_current ? "no silo offers the version"
-                                 : "no silo of this cluster has the type or the service";
+    if (is_offered) {
+        out->why_not = "silos offer the version, but it was current before, the policy has no steps, or "
+                       "another rollout is in the way";
+    } else if (has_current) {
+        out->why_not = "no silo offers the version";
+    } else {
+        out->why_not = "no silo of this cluster has the type or the service";
+    }
     return QVT_OK;
 }
 
-/* If the type belongs to a service, the tracker takes the version for the name of a build. So this also asks for the last rollout. */
+/* If the type belongs to a service, the tracker takes the version for the name of a build. So this also asks for the
+ * last rollout. */
 static qvt_status get_awaited_of_type(struct waiting *waiting, const rollout_answer **out)
 {
     get_request last = *waiting->request;
     last.version = command_or_empty(NULL);
     QVT_TRY(get_awaited(waiting, waiting->request, out));
-    return *out == NULL ? get_awaited(waiting, &last, out) : QVT_OK;
+    if (*out != NULL) {
+        return QVT_OK;
+    }
+    return get_awaited(waiting, &last, out);
 }
 
 /* A version can be current without a rollout, for example after a first deployment. */
@@ -410,11 +457,17 @@ static qvt_status look_at_type(struct waiting *waiting, struct sighting *out)
     if (waiting->why_no_version == NULL) {
         QVT_TRY(get_awaited_of_type(waiting, &out->answer));
     }
-    const rollout_type_message *type = out->answer != NULL ? find_awaited(waiting, out->answer->rollout) : NULL;
-    out->answer = type != NULL ? out->answer : NULL;
-    if (type != NULL && rollout_is_open(out->answer->rollout)) {
+
+    const rollout_type_message *type = NULL;
+    if (out->answer != NULL) {
+        type = find_awaited(waiting, out->answer->rollout);
+    }
+    if (type == NULL) {
+        out->answer = NULL;
+    } else if (rollout_is_open(out->answer->rollout)) {
         return QVT_OK;
     }
+
     QVT_TRY(look_at_versions(waiting, out));
     /* A new type has no other version, so its silos still serve it after its rollout has failed. */
     if (type != NULL && rollout_has_failed(out->answer->rollout) && type->from_version[0] == '\0') {
@@ -423,31 +476,46 @@ static qvt_status look_at_type(struct waiting *waiting, struct sighting *out)
     return QVT_OK;
 }
 
-/* The service may come into being during the wait, also between two calls of one look. */
+/* Whether a rollout that has ended is the result of this wait. */
+static bool is_result(const struct waiting *waiting, const struct sighting *sighting, const rollout_message *rollout)
+{
+    if (sighting->is_current) {
+        return rollout->state == STATE(COMPLETED);
+    }
+    return sighting->is_rejected || rollout->number != waiting->ended_before;
+}
+
+/* The service may come into being during the wait, even between two calls of one look. */
 qvt_status waiting_look(struct waiting *waiting, struct sighting *out)
 {
     arena_reset(&waiting->session->memory);
     *out = (struct sighting){.answer = NULL};
+
     if (!waiting->is_service) {
         const service_message *service;
         QVT_TRY(look_at_type(waiting, out));
         QVT_TRY(get_service(waiting, &service));
         waiting->is_service = service != NULL;
     }
+
     if (waiting->is_service) {
         *out = (struct sighting){.answer = NULL};
         QVT_TRY(look_at_service(waiting, out));
     }
+
     const rollout_message *rollout = out->answer != NULL ? out->answer->rollout : NULL;
     if (rollout != NULL && !rollout_is_open(rollout)) {
-        waiting->ended_before = waiting->has_looked ? waiting->ended_before : rollout->number;
+        if (!waiting->has_looked) {
+            waiting->ended_before = rollout->number;
+        }
         out->is_rejected |= rollout->state == STATE(ROLLED_BACK) && !rollout->undone;
-        bool is_result = out->is_current ? rollout->state == STATE(COMPLETED)
-                                         : out->is_rejected || rollout->number != waiting->ended_before;
-        out->answer = is_result ? out->answer : NULL;
+        if (!is_result(waiting, out, rollout)) {
+            out->answer = NULL;
+        }
     }
+
     waiting->has_looked = true;
-    waiting->is_away = false;
+    waiting->is_unreachable = false;
     return QVT_OK;
 }
 
@@ -459,6 +527,7 @@ void waiting_show_progress(struct waiting *waiting, const struct sighting *sight
     const char *waits_for = answer != NULL && answer->progress != NULL ? answer->progress->waits_for : "the tracker";
     char progress_key[sizeof waiting->progress_key];
     struct table line = TABLE_INIT(1);
+
     if (rollout != NULL) {
         snprintf(progress_key, sizeof progress_key, "%" PRIu64 " %u %d", rollout->number, (unsigned)rollout->step,
                  answer->progress != NULL ? (int)answer->progress->wait : -1);
@@ -469,6 +538,7 @@ void waiting_show_progress(struct waiting *waiting, const struct sighting *sight
         return;
     }
     memcpy(waiting->progress_key, progress_key, sizeof progress_key);
+
     if (rollout != NULL) {
         table_add_format(&line, "rollout %" PRIu64 ", step %u/%zu: waits for %s", rollout->number,
                          (unsigned)rollout->step + 1, rollout->n_steps, waits_for);
@@ -482,31 +552,49 @@ void waiting_show_progress(struct waiting *waiting, const struct sighting *sight
 
 enum exit_code waiting_judge(const struct sighting *sighting)
 {
+    if (sighting->is_misnamed) {
+        return EXIT_USAGE;
+    }
+    if (sighting->is_current) {
+        return EXIT_DONE;
+    }
+    if (sighting->is_rejected) {
+        return EXIT_ROLLED_BACK;
+    }
+
     const rollout_message *rollout = sighting->answer != NULL ? sighting->answer->rollout : NULL;
-    return sighting->is_misnamed             ? EXIT_USAGE
-           : sighting->is_current            ? EXIT_DONE
-           : sighting->is_rejected           ? EXIT_ROLLED_BACK
-           : rollout == NULL                 ? EXIT_TIME_OVER
-           : rollout->state == STATE(FROZEN) ? EXIT_FROZEN
-           : rollout_is_open(rollout)        ? EXIT_TIME_OVER
-                                             : EXIT_ROLLED_BACK;
+    if (rollout == NULL) {
+        return EXIT_TIME_OVER;
+    }
+    if (rollout->state == STATE(FROZEN)) {
+        return EXIT_FROZEN;
+    }
+    return rollout_is_open(rollout) ? EXIT_TIME_OVER : EXIT_ROLLED_BACK;
 }
 
-static const char *say_failure(const struct sighting *sighting)
+static const char *describe_failure(const struct sighting *sighting)
 {
     const rollout_message *rollout = sighting->answer != NULL ? sighting->answer->rollout : NULL;
     if (rollout == NULL) {
         return sighting->is_rejected ? "does not begin, because the build was rejected" : "has not begun in time";
     }
-    return rollout->state == STATE(FROZEN)      ? "is frozen"
-           : rollout_is_open(rollout)           ? "has not ended in time, and stays open"
-           : rollout->state == STATE(COMPLETED) ? "has completed, but its target is not current any more"
-           : rollout->state == STATE(REPLACED)  ? "was replaced"
-           : rollout->undone                    ? "was undone, because its silos were gone"
-                                                : "was rolled back";
+
+    if (rollout->state == STATE(FROZEN)) {
+        return "is frozen";
+    }
+    if (rollout_is_open(rollout)) {
+        return "has not ended in time, and stays open";
+    }
+    if (rollout->state == STATE(COMPLETED)) {
+        return "has completed, but its target is not current any more";
+    }
+    if (rollout->state == STATE(REPLACED)) {
+        return "was replaced";
+    }
+    return rollout->undone ? "was undone, because its silos were gone" : "was rolled back";
 }
 
-static const char *say_why(const struct sighting *sighting)
+static const char *describe_cause(const struct sighting *sighting)
 {
     if (sighting->answer == NULL) {
         return sighting->is_rejected ? "" : sighting->why_not;
@@ -525,6 +613,7 @@ enum exit_code waiting_show_result(const struct waiting *waiting, const struct s
         return report(result, "'%s' is no version: %s; and %s is an actor type, not a service",
                       UTF8_SHORT_TEXT(request->version), waiting->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
     }
+
     if (sighting->answer != NULL) {
         (void)show(waiting->session, sighting->answer, request->actor_type);
     } else if (waiting->session->settings->json) {
@@ -533,13 +622,14 @@ enum exit_code waiting_show_result(const struct waiting *waiting, const struct s
         output_format("%s %s of %s is current\n", waiting->is_service ? "build" : "version", request->version,
                       UTF8_SHORT_TEXT(request->actor_type));
     }
+
     if (result == EXIT_DONE) {
         return EXIT_DONE;
     }
     (void)fflush(stdout);
-    const char *why = say_why(sighting);
+    const char *why = describe_cause(sighting);
     return report(result, "the rollout of %s to %s %s%s%s", UTF8_SHORT_TEXT(request->actor_type), request->version,
-                  say_failure(sighting), why[0] != '\0' ? ": " : "", why);
+                  describe_failure(sighting), why[0] != '\0' ? ": " : "", why);
 }
 
 void waiting_init(struct waiting *waiting, struct session *session, get_request *request,
@@ -552,6 +642,7 @@ void waiting_init(struct waiting *waiting, struct session *session, get_request 
         .end_ms = time == NULL ? INT64_MAX : session_now_ms() + command_milliseconds(time, 0),
         .give_up_ms = session_now_ms() + SESSION_PATIENCE_S * 1000,
     };
+
     if (semver_parse(&waiting->version, qvt_slice_text(request->version), &why) != QVT_OK) {
         waiting->why_no_version = why;
     }
@@ -569,17 +660,18 @@ enum exit_code waiting_handle_failure(struct waiting *waiting)
 {
     const qvt_error *error = &waiting->session->error;
     const bool is_over = waiting_is_over(waiting);
-    if (!session_is_away(error->status) ||
+    if (!session_is_unreachable(error->status) ||
         (!waiting->has_looked && (is_over || session_now_ms() >= waiting->give_up_ms))) {
         return report_error(error);
     }
     if (is_over) {
         return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
     }
-    if (!waiting->is_away) {
-        (void)report(EXIT_DONE, "warning: the tracker does not answer, so qvtctl tries again: %s", error->message);
+
+    if (!waiting->is_unreachable) {
+        report_notice("warning: the tracker does not answer, so qvtctl tries again: %s", error->message);
     }
-    waiting->is_away = true;
+    waiting->is_unreachable = true;
     return EXIT_DONE;
 }
 
@@ -590,6 +682,7 @@ static enum exit_code wait_for_rollout(struct session *session, const struct inv
     struct sighting sighting;
     request->version = invocation->arguments[1];
     waiting_init(&waiting, session, request, ((const struct wait_options *)invocation->options)->time);
+
     for (;; waiting_pause()) {
         if (waiting_look(&waiting, &sighting) != QVT_OK) {
             EXIT_TRY(waiting_handle_failure(&waiting));
@@ -607,8 +700,7 @@ static enum exit_code run_wait(const struct invocation *invocation)
         return report(EXIT_USAGE, "rollout wait: give one actor type and its version, or one service and its build");
     }
     if (invocation->settings->has_timeout && ((const struct wait_options *)invocation->options)->time == NULL) {
-        (void)report(EXIT_DONE,
-                     "warning: --timeout limits only each call of the tracker; to limit the wait, use --for");
+        report_notice("warning: --timeout limits only each call of the tracker; to limit the wait, use --for");
     }
     return session_run(invocation, wait_for_rollout);
 }

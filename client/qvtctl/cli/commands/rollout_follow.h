@@ -8,15 +8,15 @@
 
 struct waiting {
     struct session *session;
-    Quark__Version__V1__GetRolloutRequest
-        *request; /* has the name of the type or service, and the awaited version or build */
+    /* Has the name of the type or service, and the awaited version or build. */
+    Quark__Version__V1__GetRolloutRequest *request;
     struct semver version;
     const char *why_no_version; /* NULL: `version` is set */
     bool is_service;
     bool has_looked;
-    bool is_away;
+    bool is_unreachable;
     int64_t end_ms;
-    int64_t give_up_ms;     /* if no tracker has answered until then */
+    int64_t give_up_ms;     /* the wait ends at this time if no tracker has ever answered */
     uint64_t ended_before;  /* the number of the rollout that had ended at the first look; 0: none */
     char progress_key[128]; /* tells whether the last line of progress is still true */
 };

@@ -1,14 +1,16 @@
 /* Prints rollouts: their rows, the status of one, and its timeline.
  *
- * A rollout of a few named types has a row for each type, and scripts read these rows. A whole build, or a rollout of many
- * types, is summed up in one row with the same columns and the column TYPES. `--output wide` shows every type.
- * A rollout of a service always has one row, with the names of the service and its builds. If a rollout was undone, the last
- * column is NOTE, which says so. On a terminal and with `--output wide`, a list also says how long ago each rollout started and changed. */
+ * A rollout of a few named types has a row for each type, and scripts read these rows. A whole build, or a rollout of
+ * many types, is summed up in one row with the same columns and the column TYPES. `--output wide` shows every type. A
+ * rollout of a service always has one row, with the names of the service and its builds. If a rollout was undone, the
+ * last column is NOTE, which says so. On a terminal and with `--output wide`, a list also says how long ago each
+ * rollout started and changed. */
 #include "client/qvtctl/cli/commands/rollout_show.h"
 
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/commands/rollout_endpoints.h"
 #include "client/qvtctl/cli/output/show.h"
@@ -34,18 +36,24 @@ static bool is_summed_up(const rollout_message *rollout)
 
 const char *build_name(const build_message *build)
 {
-    return build == NULL                ? ""
-           : build->unnamed             ? "(no-service)"
-           : build->build_id[0] != '\0' ? build->build_id
-                                        : build->version;
+    if (build == NULL) {
+        return "";
+    }
+    if (build->unnamed) {
+        return "(no-service)";
+    }
+    return build->build_id[0] != '\0' ? build->build_id : build->version;
 }
 
 void build_add_standing(struct table *table, Quark__Version__V1__Standing standing)
 {
     char room[12];
-    enum style style = standing == STANDING(PROVEN)     ? STYLE_GOOD
-                       : standing == STANDING(REJECTED) ? STYLE_BAD
-                                                        : STYLE_PLAIN;
+    enum style style = STYLE_PLAIN;
+    if (standing == STANDING(PROVEN)) {
+        style = STYLE_GOOD;
+    } else if (standing == STANDING(REJECTED)) {
+        style = STYLE_BAD;
+    }
     table_add_styled(table, style, "%s", show_enum(&quark__version__v1__standing__descriptor, (int)standing, room));
 }
 
@@ -58,7 +66,7 @@ struct rollout_names rollout_names(const rollout_message *rollout, const rollout
     return (struct rollout_names){type->actor_type, type->from_version, rollout_target(rollout, type)};
 }
 
-/* The first type, if the rollout does not have this one. NULL: it is the rollout of a build without types. */
+/* Returns the rollout's type with this name, or else its first type. NULL: the rollout's build has no types. */
 static const rollout_type_message *find_type(const rollout_message *rollout, const char *actor_type)
 {
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -69,7 +77,7 @@ static const rollout_type_message *find_type(const rollout_message *rollout, con
     return rollout->n_actor_types > 0 ? rollout->actor_types[0] : NULL;
 }
 
-/* NULL: the rollout has none for the step that runs. */
+/* NULL: the rollout has no state for the step that runs. */
 static const Quark__Version__V1__StepState *step_state_of(const rollout_message *rollout)
 {
     return rollout->step_state != NULL && rollout->step_state->step == rollout->step ? rollout->step_state : NULL;
@@ -84,11 +92,13 @@ void rollout_add_targets(struct table *table, const rollout_message *rollout)
         table_add_format(table, "%s %s", rollout->service, build_name(rollout->target_build));
         return;
     }
+
     for (size_t i = 0; i < rollout->n_actor_types && i < NAMED; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
         len += (size_t)snprintf(text + len, sizeof text - len, "%s%s %s", i > 0 ? ", " : "",
                                 UTF8_SHORT_TEXT(type->actor_type), UTF8_SHORT_TEXT(rollout_target(rollout, type)));
     }
+
     const size_t count = rollout->n_actor_types + rollout->actor_types_left_out;
     if (count > NAMED) {
         table_add_format(table, "%s and %zu more", text, count - NAMED);
@@ -102,10 +112,15 @@ void rollout_add_targets(struct table *table, const rollout_message *rollout)
 static void add_state(struct table *table, const rollout_message *rollout)
 {
     char room[12];
-    enum style style = rollout->state == STATE(COMPLETED) ? STYLE_GOOD
-                       : rollout->state == STATE(FROZEN)  ? STYLE_BAD
-                       : rollout->state == STATE(PAUSED)  ? STYLE_WARNING
-                                                          : STYLE_PLAIN;
+    enum style style = STYLE_PLAIN;
+    if (rollout->state == STATE(COMPLETED)) {
+        style = STYLE_GOOD;
+    } else if (rollout->state == STATE(FROZEN)) {
+        style = STYLE_BAD;
+    } else if (rollout->state == STATE(PAUSED)) {
+        style = STYLE_WARNING;
+    }
+
     table_add_styled(table, style, "%s",
                      show_enum(&quark__version__v1__rollout_state__descriptor, (int)rollout->state, room));
 }
@@ -115,8 +130,8 @@ static void add_share(struct table *table, unsigned share)
     table_add_format(table, share % 100 == 0 ? "%u%%" : "%u.%02u%%", share / 100, share % 100);
 }
 
-/* Adds two cells: the step and the share. `steps` has the steps, which the rollouts of a timeline lack. A rollout that has failed,
- * or is frozen without a decision, gives the target only the share `kept`. */
+/* Adds two cells: the step and the share. `steps` has the steps, which the rollouts of a timeline lack. A rollout that
+ * has failed, or is frozen without a decision, gives the target only the share `kept`. */
 static void add_step(struct table *table, const rollout_message *rollout, const rollout_message *steps, unsigned kept)
 {
     if (rollout->step >= steps->n_steps) {
@@ -124,12 +139,14 @@ static void add_step(struct table *table, const rollout_message *rollout, const 
         table_add(table, "");
         return;
     }
+
     bool has_none = rollout_has_failed(rollout) || (rollout->state == STATE(FROZEN) && rollout->decision == NULL);
     unsigned planned = steps->steps[rollout->step]->basis_points;
     unsigned grown = step_state_of(rollout) == NULL ? 0 : rollout->step_state->basis_points;
     unsigned control = step_state_of(rollout) == NULL ? 0 : rollout->step_state->control_basis_points;
+
     table_add_format(table, "%u/%zu", (unsigned)rollout->step + 1, steps->n_steps);
-    add_share(table, has_none ? kept : (grown > planned ? grown : planned) - control);
+    add_share(table, has_none ? kept : max_u32(grown, planned) - control);
 }
 
 /* What only some rows have. */
@@ -149,6 +166,7 @@ static void add_row(struct table *table, struct extras extras, const rollout_mes
     table_add(table, rollout_names(rollout, type).target);
     add_state(table, rollout);
     add_step(table, rollout, rollout, *extras.kept);
+
     if (extras.has_types) {
         table_add_format(table, "%zu", rollout->n_actor_types);
     }
@@ -168,6 +186,7 @@ static enum exit_code show_rows(rollout_message *const *rollouts, size_t count, 
         extras.has_types = extras.has_types || (may_sum_up && is_summed_up(rollouts[i]));
         extras.has_note = extras.has_note || rollouts[i]->undone;
     }
+
     const char *header[TABLE_COLUMNS_MAX] = {"NUMBER", "TYPE", "FROM", "TO", "STATE", "STEP", "SHARE"};
     struct table table = TABLE_INIT(7);
     if (extras.has_types) {
@@ -182,6 +201,7 @@ static enum exit_code show_rows(rollout_message *const *rollouts, size_t count, 
     }
     table.name_column = 1;
     table_add_header(&table, header);
+
     for (size_t i = 0; i < count; i++, extras.kept++) {
         if (rollout_has_service(rollouts[i]) || (may_sum_up && is_summed_up(rollouts[i]))) {
             add_row(&table, extras, rollouts[i], find_type(rollouts[i], actor_type));
@@ -240,6 +260,7 @@ static enum exit_code show_loads(Quark__Version__V1__BuildLoad *const *loads, si
     const bool has_types = count > 0 && strcmp(loads[0]->actor_type, loads[count - 1]->actor_type) != 0;
     struct table table = TABLE_INIT(5u + has_types);
     table_add_header(&table, header);
+
     for (size_t i = 0; i < count; i++) {
         table_add(&table, loads[i]->name);
         build_add_standing(&table, loads[i]->standing);
@@ -296,6 +317,7 @@ static void add_comparison(struct table *table, const rollout_message *rollout, 
     } else {
         table_add_format(table, "not compared: each version needs 200 %s in this step", finding_words(rollout).calls);
     }
+
     if (!finding_counts_votes(comparison)) {
         add_side(table, rollout, "  new", names.target, comparison->target, comparison->slow_above_ms);
         add_side(table, rollout, "  old", names.from, comparison->current, comparison->slow_above_ms);
@@ -322,10 +344,14 @@ static void add_comparisons_in_short(struct table *table, const rollout_answer *
         sum_calls(&current, comparison->current);
         if (comparison->verdict == VERDICT(NOT_WORSE)) {
             good++;
-        } else if (comparison->verdict != VERDICT(UNSPECIFIED) && bad++ < FEW) {
-            add_comparison(table, answer->rollout, comparison);
+        } else if (comparison->verdict != VERDICT(UNSPECIFIED)) {
+            if (bad < FEW) {
+                add_comparison(table, answer->rollout, comparison);
+            }
+            bad++;
         }
     }
+
     table_add(table, "all types");
     table_add_format(table, "need attention: %zu, not worse: %zu, too few %s: %zu (-o wide shows each type)", bad, good,
                      finding_words(answer->rollout).calls, progress->n_comparisons - good - bad);
@@ -345,6 +371,7 @@ static void add_why(struct table *table, const Quark__Version__V1__AuditEntry *e
         table_add(table, entry->why);
         return;
     }
+
     const struct finding_kind *kind = finding_kind_of((int)finding->verdict);
     const calls_message *target = finding->target, *current = finding->current;
     if (finding_counts_votes(finding)) {
@@ -365,6 +392,7 @@ static enum exit_code show_timeline(const rollout_answer *answer)
     struct table table = TABLE_INIT(6);
     char room[12], time[SHOW_TIME_MAX];
     table_add_header(&table, header);
+
     for (size_t i = 0; i < answer->n_timeline; i++) {
         const Quark__Version__V1__AuditEntry *entry = answer->timeline[i];
         if (entry->after != NULL && entry->after->value_case == QUARK__VERSION__V1__AUDITED_RECORD__VALUE_ROLLOUT) {
@@ -375,6 +403,7 @@ static enum exit_code show_timeline(const rollout_answer *answer)
             add_why(&table, entry, entry->after->rollout);
         }
     }
+
     fputc('\n', output());
     return table_show(&table);
 }
@@ -396,17 +425,20 @@ static void add_progress(struct table *table, const rollout_answer *answer)
     const Quark__Version__V1__StepState *step = step_state_of(answer->rollout);
     const struct finding_words words = finding_words(answer->rollout);
     char room[24];
+
     if (progress->stalled) {
         table_add(table, "stalled");
         table_add_styled(table, STYLE_BAD, "yes: it has waited for longer than the tracker's --stalled-after");
     }
     table_add_pair(table, "waits for", progress->waits_for);
+
     if (progress->tester_link[0] != '\0') {
         table_add(table, "tester link");
         table_add_format(table, "%s (behind the address of your site)", progress->tester_link);
     }
     table_add_pair(table, "tester header", progress->tester_header);
     table_add_pair(table, "no testers", progress->no_testers_reason);
+
     bool says_time = progress->wait == QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_TIME;
     if (!says_time && progress->step_left != NULL && progress->step_left->seconds > 0) {
         table_add_pair(table, "time left", show_duration(progress->step_left, room));
@@ -417,6 +449,7 @@ static void add_progress(struct table *table, const rollout_answer *answer)
                          step->control_basis_points / 100.0, words.actors);
     }
     table_add_pair(table, "approved", step != NULL && step->approved ? "yes" : "");
+
     table_add(table, "new silos");
     if (progress->target_silos_needed == 0) {
         table_add_format(table, "%u", (unsigned)progress->target_silos);
@@ -424,6 +457,7 @@ static void add_progress(struct table *table, const rollout_answer *answer)
         table_add_format(table, "%u, and %s step needs %u", (unsigned)progress->target_silos,
                          step != NULL && step->passed ? "the next" : "this", (unsigned)progress->target_silos_needed);
     }
+
     if (progress->_newcomer_basis_points_case !=
         QUARK__VERSION__V1__ROLLOUT_PROGRESS___NEWCOMER_BASIS_POINTS__NOT_SET) {
         table_add(table, "share of newcomers");
@@ -435,6 +469,7 @@ static void add_progress(struct table *table, const rollout_answer *answer)
         table_add_format(table, "share of %s", words.calls);
         add_share(table, progress->called_basis_points);
     }
+
     if (answer->rollout->step == 0 && answer->rollout->n_steps > 0 && answer->rollout->steps[0]->basis_points == 0 &&
         (step == NULL || !step->passed)) {
         return; /* The guard compares nothing at 0 %. */
@@ -443,6 +478,7 @@ static void add_progress(struct table *table, const rollout_answer *answer)
         add_comparisons_in_short(table, answer);
         return;
     }
+
     if (!answer->rollout->require_comparison && has_few_calls(progress)) {
         table_add_format(table, "few %s", words.calls);
         table_add_format(table, "the step does not wait for a comparison; a few failed %s can still stop it",
@@ -480,7 +516,11 @@ static void add_crashes(struct table *table, const char *side, const Quark__Vers
 
 static void add_warnings(struct table *table, const rollout_answer *answer)
 {
-    size_t shown = is_summed_up(answer->rollout) && answer->n_warnings > FEW ? FEW : answer->n_warnings;
+    size_t shown = answer->n_warnings;
+    if (is_summed_up(answer->rollout)) {
+        shown = min_size(shown, FEW);
+    }
+
     show_add_warnings(table, answer->warnings, shown);
     if (shown < answer->n_warnings) {
         table_add(table, "warning");
@@ -494,6 +534,7 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
     struct table table = TABLE_INIT(2);
     const unsigned kept = rollout_kept_share(answer->loads, answer->n_loads);
     enum exit_code code = show_rows(&answer->rollout, 1, actor_type, true, (struct extras){.kept = &kept});
+
     const struct finding_words words = finding_words(rollout);
     table_add_pair(&table, words.actors, answer->effect);
     if (answer->progress != NULL) {
@@ -506,6 +547,7 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
                              words.calls);
         }
     }
+
     add_findings(&table, rollout);
     table_add_pair(&table, "undone",
                    rollout->undone ? "nothing was found against the target, so it may be deployed again" : "");
@@ -514,6 +556,7 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
         table_add(&table, "replaced by");
         table_add_format(&table, "rollout %" PRIu64, rollout->replaced_by);
     }
+
     add_crashes(&table, "new", rollout->crashes);
     add_crashes(&table, "old", rollout->current_crashes);
     if (rollout->nothing_compared) {
@@ -522,7 +565,13 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
     }
     rollout_add_unseen(&table, rollout);
     add_warnings(&table, answer);
-    code = table.cell_count > 0 ? table_show(&table) : code;
+
+    if (table.cell_count > 0) {
+        code = table_show(&table);
+    }
     rollout_print_endpoints(answer);
-    return answer->n_timeline > 0 ? show_timeline(answer) : code;
+    if (answer->n_timeline > 0) {
+        return show_timeline(answer);
+    }
+    return code;
 }

@@ -42,7 +42,7 @@ struct rollout_names {
     const char *owner, *from, *target;
 };
 
-/* type: one of the rollout's. It may be NULL for a service. */
+/* `type` is one of the rollout's types. It may be NULL for a service. */
 struct rollout_names rollout_names(const rollout_message *rollout, const rollout_type_message *type);
 
 static inline bool rollout_is_open(const rollout_message *rollout)
@@ -61,8 +61,8 @@ static inline const char *rollout_target(const rollout_message *rollout, const r
     return type->target_version[0] != '\0' ? type->target_version : rollout->target_version;
 }
 
-/* Prints a row for each actor type of each rollout, or one row for its service. On a terminal, a rollout with many types gets one row.
- * kept: for each rollout, as rollout_kept_share. */
+/* Prints a row for each actor type of each rollout, or one row for its service. On a terminal, a rollout with many
+ * types gets one row. kept: for each rollout, as rollout_kept_share. */
 enum exit_code rollout_show_list(rollout_message *const *rollouts, const unsigned *kept, size_t count);
 
 /* The largest share that the target of a rollback really has, because the other builds lack silos. */
@@ -71,11 +71,12 @@ unsigned rollout_kept_share(Quark__Version__V1__BuildLoad *const *loads, size_t 
 /* Prints the rollout that a write has answered with. A whole build gets one row, which names `actor_type`. */
 enum exit_code rollout_show_written(rollout_message *rollout, const char *actor_type);
 
-/* Prints the rollout, what it waits for, and its timeline if the answer has one. A rollout with many types gets one row, which
- * names `actor_type`. Only the types that need attention then get lines of their own. */
+/* Prints the rollout, what it waits for, and its timeline if the answer has one. A rollout with many types gets one
+ * row, which names `actor_type`. Only the types that need attention then get lines of their own. */
 enum exit_code rollout_show_status(const rollout_answer *answer, const char *actor_type);
 
-/* Adds a cell with the types and their targets: "Order 2.0.0, Cart 2.1.0 and 7 more". A service has its name and build there. */
+/* Adds a cell with the types and their targets: "Order 2.0.0, Cart 2.1.0 and 7 more". A service has its name and build
+ * there. */
 void rollout_add_targets(struct table *table, const rollout_message *rollout);
 
 /* As rollout_show_written. The share of a rejected target is the one that it really keeps. */

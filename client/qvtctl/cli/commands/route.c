@@ -125,6 +125,7 @@ static const char *find_fault(const struct options *options)
     const struct haproxy_config *config = &options->config;
     const char *socket = config->socket != NULL ? config->socket : "/", *path = config->check_path;
     const char *attributes = config->cookie_attributes != NULL ? config->cookie_attributes : "";
+
     const struct {
         bool is_there;
         const char *text;
@@ -156,6 +157,7 @@ static const char *find_fault(const struct options *options)
         {is_too_long(config->server_timeout), "--server-timeout is at most 24 days"},
         {is_too_long(config->connect_timeout), "--connect-timeout is at most 24 days"},
     };
+
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
         if (faults[i].is_there) {
             return faults[i].text;
@@ -172,11 +174,22 @@ static void set_defaults(struct haproxy_config *config, struct arena *memory)
                              config->by_client_address;
     config->pins_by_header = config->has_pins && config->header != NULL;
     config->pins_by_cookie = config->has_pins && (config->cookie != NULL || config->header == NULL);
-    config->header = names_place ? config->header : "qvt-actor";
-    config->backend = config->backend != NULL ? config->backend : default_backend(memory, config->actor_type);
-    config->socket = config->socket != NULL || config->is_run ? config->socket : "/run/haproxy/admin.sock";
-    config->listen = config->listen != NULL ? config->listen : "127.0.0.1:8000";
-    config->server_options = config->server_options != NULL ? config->server_options : "";
+
+    if (!names_place) {
+        config->header = "qvt-actor";
+    }
+    if (config->backend == NULL) {
+        config->backend = default_backend(memory, config->actor_type);
+    }
+    if (config->socket == NULL && !config->is_run) {
+        config->socket = "/run/haproxy/admin.sock";
+    }
+    if (config->listen == NULL) {
+        config->listen = "127.0.0.1:8000";
+    }
+    if (config->server_options == NULL) {
+        config->server_options = "";
+    }
 }
 
 static enum exit_code read_command_line(struct router_options *router, const struct invocation *invocation)
@@ -185,20 +198,26 @@ static enum exit_code read_command_line(struct router_options *router, const str
     const Quark__Version__V1__FindCompatibleSilosRequest *find = (const void *)invocation->request;
     const char *fault = find_fault(options);
     const struct placement_rules rules = placement_rules_in_force(NULL, NULL);
-    const struct placement_request rpc = {.actor_type = qvt_slice_text(find->actor_type),
-                                          .version = qvt_slice_text(find->version),
-                                          .range = qvt_slice_text(find->range)};
+    const struct placement_request request = {.actor_type = qvt_slice_text(find->actor_type),
+                                              .version = qvt_slice_text(find->version),
+                                              .range = qvt_slice_text(find->range)};
     struct placement_asked asked;
     qvt_error error;
+
     router->config = options->config;
     router->config.actor_type = router->request.actor_type = router->actor_type = find->actor_type;
     set_defaults(&router->config, invocation->memory);
-    if (fault != NULL || placement_request_read(&asked, &rpc, &rules, NULL, &error) != QVT_OK) {
-        return report(EXIT_USAGE, "%s", fault != NULL ? fault : error.message);
+
+    if (fault != NULL) {
+        return report(EXIT_USAGE, "%s", fault);
+    }
+    if (placement_request_read(&asked, &request, &rules, NULL, &error) != QVT_OK) {
+        return report(EXIT_USAGE, "%s", error.message);
     }
     if (!is_name(router->config.backend, ":")) {
         return report(EXIT_USAGE, "the actor type is too long for the name of a backend; give --backend");
     }
+
     router->state = options->state;
     router->stop_timeout_ms = command_milliseconds(options->stop_timeout, 30000);
     router->request.version = find->version;
@@ -207,29 +226,39 @@ static enum exit_code read_command_line(struct router_options *router, const str
     return EXIT_DONE;
 }
 
-/* People also print a configuration only to read it. So it is no error if the folder of the socket cannot be written. */
+/* People also print a configuration only to read it. So it is no error if the folder of the socket cannot be
+ * written. */
 static enum exit_code print_config(struct haproxy_config config)
 {
     const bool is_given = config.folder != NULL;
     char socket[HAPROXY_SOCKET_PATH_MAX + 1], absolute[PATH_MAX];
     snprintf(socket, sizeof socket, "%s", config.socket);
-    config.folder = is_given ? config.folder : dirname(socket);
+    if (!is_given) {
+        config.folder = dirname(socket);
+    }
     if (config.folder[0] != '/' && realpath(config.folder, absolute) != NULL) {
         config.folder = absolute;
     }
+
     if (config.folder[0] == '\0' || strlen(config.folder) > HAPROXY_OPTIONS_MAX ||
         strpbrk(config.folder, "'\"\\\r\n") != NULL) {
         return report(EXIT_USAGE, "--config-dir is a path of 1 to 1000 bytes, without ' \" \\ or a line end");
     }
+
     if (!files_print_config(output(), &config)) {
         return EXIT_REFUSED;
     }
     if (!files_write(&config)) {
-        return is_given ? EXIT_REFUSED : report(EXIT_DONE, "give --config-dir with a folder that you may write");
+        if (is_given) {
+            return EXIT_REFUSED;
+        }
+        report_notice("give --config-dir with a folder that you may write");
+        return EXIT_DONE;
     }
+
     if (strncmp(config.folder, "/run", 4) == 0 || strncmp(config.folder, "/var/run", 8) == 0) {
-        (void)report(EXIT_DONE, "warning: a reboot empties %s, and HAProxy then does not start; give --config-dir",
-                     config.folder);
+        report_notice("warning: a reboot empties %s, and HAProxy then does not start; give --config-dir",
+                      config.folder);
     }
     return EXIT_DONE;
 }
@@ -249,18 +278,24 @@ static enum exit_code run(const struct invocation *invocation)
     const struct options *options = invocation->options;
     struct router_options router = {.request = QVT_FIND_REQUEST_INIT};
     struct child child = {.started_ms = 0};
-    enum exit_code code = read_command_line(&router, invocation);
-    if (code != EXIT_DONE) {
-        return code;
-    }
+    EXIT_TRY(read_command_line(&router, invocation));
+
     if (!router.config.is_run) {
-        return options->print_config ? print_config(router.config) : router_run(&router, invocation);
+        if (options->print_config) {
+            return print_config(router.config);
+        }
+        return router_run(&router, invocation);
     }
+
     if (is_port_taken(router.config.listen)) {
         return report(EXIT_REFUSED, "--listen: another program listens at %s", router.config.listen);
     }
+
     router.child = &child;
-    code = child_init(&child, &router.config) ? router_run(&router, invocation) : EXIT_REFUSED;
+    enum exit_code code = EXIT_REFUSED;
+    if (child_init(&child, &router.config)) {
+        code = router_run(&router, invocation);
+    }
     child_deinit(&child);
     return code;
 }

@@ -42,12 +42,14 @@ static enum exit_code find_matching(struct session *session, const struct invoca
     if (list == NULL) {
         return ask_report(session);
     }
+
     for (size_t i = 0; i < list->n_silos; i++) {
         add_silo(invocation, out, list->silos[i]->silo_id);
     }
-    return out->count > 0
-               ? EXIT_DONE
-               : report(EXIT_NOT_FOUND, "no silo matches --zone and --label; `qvtctl silo list` takes the same flags");
+    if (out->count == 0) {
+        return report(EXIT_NOT_FOUND, "no silo matches --zone and --label; `qvtctl silo list` takes the same flags");
+    }
+    return EXIT_DONE;
 }
 
 static bool is_selected(const struct selection *selection, const char *silo_id)
@@ -83,13 +85,18 @@ enum exit_code selection_run(const struct invocation *invocation, selection_work
     if (fault != NULL) {
         return report(EXIT_USAGE, "%s", fault);
     }
-    enum exit_code code = session_open(&session, invocation->settings);
-    if (code != EXIT_DONE) {
-        return code;
+
+    EXIT_TRY(session_open(&session, invocation->settings));
+    enum exit_code code;
+    if (invocation->argument_count > 0) {
+        code = find_named(&session, invocation, &selection);
+    } else {
+        code = find_matching(&session, invocation, &selection);
     }
-    code = invocation->argument_count > 0 ? find_named(&session, invocation, &selection)
-                                          : find_matching(&session, invocation, &selection);
-    code = code == EXIT_DONE ? work(&session, invocation, &selection) : code;
+
+    if (code == EXIT_DONE) {
+        code = work(&session, invocation, &selection);
+    }
     session_close(&session);
     return code;
 }

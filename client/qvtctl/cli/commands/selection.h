@@ -45,9 +45,9 @@ struct selection {
 typedef enum exit_code selection_work(struct session *session, const struct invocation *invocation,
                                       const struct selection *selection);
 
-/* Checks the command line, opens a session, finds the silos, and returns the exit code of `work`. The selectors match DEAD silos
- * too, so that a command can be repeated after the silos have left.
- * `work` is not called if one of several ids is unknown, or if the selectors match nothing: EXIT_NOT_FOUND. */
+/* Checks the command line, opens a session, finds the silos, and returns the exit code of `work`. The selectors match
+ * DEAD silos too, so that a command can be repeated after the silos have left. `work` is not called if one of several
+ * ids is unknown, or if the selectors match nothing: EXIT_NOT_FOUND. */
 enum exit_code selection_run(const struct invocation *invocation, selection_work *work);
 
 #endif

@@ -11,7 +11,10 @@ static const char *role_of(const service_message *service, const build_message *
     if (service->settling) {
         return "settling";
     }
-    return build == service_current(service) ? "current" : service_has_target(service, build) ? "target" : "";
+    if (build == service_current(service)) {
+        return "current";
+    }
+    return service_has_target(service, build) ? "target" : "";
 }
 
 static void add_build(struct table *table, const service_message *service, const build_message *build)
@@ -36,6 +39,7 @@ static enum exit_code show_services(const void *message)
             add_build(&table, answer->services[i], answer->services[i]->builds[j]);
         }
     }
+
     const enum exit_code code = table_show(&table);
     show_add_warnings(&warnings, answer->warnings, table_has_names_only() ? 0 : answer->n_warnings);
     table_print(&warnings, output());
@@ -87,12 +91,13 @@ static enum exit_code show_controlled(const void *message)
     const Quark__Version__V1__ControlBuildResponse *answer = message;
     service_message *service = answer->service;
     if (answer->unchanged) {
-        (void)report(EXIT_DONE, "nothing was left to do");
+        report_notice("nothing was left to do");
     }
     if (answer->rollout != NULL && answer->rollout->state == STATE(PAUSED)) {
-        (void)report(EXIT_DONE, "the rollout of build %s is paused; `qvtctl rollout resume` lets it go on",
-                     build_name(answer->rollout->target_build));
+        report_notice("the rollout of build %s is paused; `qvtctl rollout resume` lets it go on",
+                      build_name(answer->rollout->target_build));
     }
+
     report_warnings(answer->warnings, answer->n_warnings);
     return show_services(
         &(Quark__Version__V1__ListServicesResponse){.services = &service, .n_services = service != NULL});
@@ -105,12 +110,14 @@ static enum exit_code control_build(const struct invocation *invocation)
     const struct control_options *options = invocation->options;
     Quark__Version__V1__ControlBuildRequest *request = (Quark__Version__V1__ControlBuildRequest *)invocation->request;
     request->action = options->withdraw ? ACTION(WITHDRAW_SKIP) : (Quark__Version__V1__BuildAction)command->preset;
+
     if (invocation->argument_count > 1 || request->action == ACTION(REJECT)) {
         if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0') {
             return report(EXIT_USAGE, "%s: give a service and one build; `qvtctl services` lists them", command->words);
         }
         request->build = invocation->arguments[1];
     }
+
     if (request->why[0] == '\0' && !options->withdraw) {
         return report(EXIT_USAGE, "%s needs --why: the audit log keeps it", command->words);
     }

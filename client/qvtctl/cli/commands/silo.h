@@ -34,17 +34,18 @@ bool silo_read_address(struct host_port *out, const char *text);
 /* If --address has a port, moves it into the silo's port. Any result but EXIT_DONE was reported. */
 enum exit_code silo_split_address(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo);
 
-/* Completes what SILO_FLAGS have set: the service from QVT_SERVICE, and with a service, a missing type and missing versions. It does
- * not append QVT_BUILD, because libqvt does that. Any result but EXIT_DONE was reported. */
+/* Completes what SILO_FLAGS have set: the service from QVT_SERVICE, and with a service, a missing type and missing
+ * versions. It does not append QVT_BUILD, because libqvt does that. Any result but EXIT_DONE was reported. */
 enum exit_code silo_complete_types(const struct invocation *invocation, Quark__Version__V1__SiloInfo *silo);
 
 /* Asks for one silo, as ask_tracker does. */
 Quark__Version__V1__GetSiloResponse *silo_ask(struct session *session, char *silo_id);
 
-/* Prints names and values; NULL: nothing, EXIT_NOT_FOUND. */
+/* Prints the silo as names and values. For NULL, prints nothing and returns EXIT_NOT_FOUND. */
 enum exit_code silo_show(const Quark__Version__V1__SiloInfo *silo);
 
-/* Gives the silos the scheduling that is the command's preset, and prints them. It is no failure to drain a DEAD silo. */
+/* Gives the silos the scheduling that is the command's preset, and prints them. It is no failure to drain a DEAD
+ * silo. */
 selection_work silo_schedule;
 
 /* Whether a write that named no incarnation was refused because the silo is DEAD. */

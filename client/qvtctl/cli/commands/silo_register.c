@@ -23,6 +23,7 @@ bool silo_read_address(struct host_port *out, const char *text)
     if (!has_port) {
         return true;
     }
+
     errno = 0;
     unsigned long port = strtoul(colon + 1, NULL, 10);
     out->host.len = (size_t)(colon - text);
@@ -38,12 +39,14 @@ enum exit_code silo_split_address(const struct invocation *invocation, const Qua
     if (strchr(silo->address, '/') != NULL || is_bracketed || trim_blanks(address).len < address.len) {
         return EXIT_DONE; /* no port can be cut off, and the tracker says what is wrong */
     }
+
     if (!silo_read_address(&typed, silo->address)) {
         return report(EXIT_USAGE, "--address: the port must be a number from 1 to 65535");
     }
     if (typed.port != 0 && silo->port != 0 && silo->port != typed.port) {
         return report(EXIT_USAGE, "--address says port %u, and --port %u", (unsigned)typed.port, (unsigned)silo->port);
     }
+
     if (typed.port != 0) {
         silo->address[typed.host.len] = '\0';
         *(uint32_t *)request_field(invocation->memory, invocation->request, "silo.port").member = typed.port;
@@ -73,9 +76,11 @@ enum exit_code silo_complete_types(const struct invocation *invocation, Quark__V
     const char *service = silo->service;
     end_unless_ok(environment_read_service(invocation->memory, &service));
     silo->service = (char *)(uintptr_t)service;
+
     if (service[0] != '\0' && silo->n_actor_type_versions == 0) {
         add_type_of_service(invocation->memory, silo);
     }
+
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
         Quark__Version__V1__AssemblyVersionInfo *type = silo->actor_type_versions[i]->value;
         if (type->version == NULL && service[0] == '\0') {
@@ -110,7 +115,10 @@ static enum exit_code run_register(const struct invocation *invocation)
 {
     const Quark__Version__V1__RegisterSiloRequest *request = (const void *)invocation->request;
     enum exit_code code = silo_split_address(invocation, request->silo);
-    code = code == EXIT_DONE ? silo_complete_types(invocation, request->silo) : code;
+    if (code == EXIT_DONE) {
+        code = silo_complete_types(invocation, request->silo);
+    }
+
     if (request->silo->service[0] != '\0') {
         report_odd_service(request->silo->service);
 
@@ -118,7 +126,11 @@ static enum exit_code run_register(const struct invocation *invocation)
         end_unless_ok(environment_append_build(invocation->memory, &build_id, BUILD_ID_SEPARATOR));
         request->silo->build_id = (char *)(uintptr_t)build_id;
     }
-    return code == EXIT_DONE ? ask(invocation->settings, &invocation->command->rpc, invocation->request) : code;
+
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 const struct command command_silo_register = {

@@ -1,4 +1,5 @@
-/* qvtctl silo run: checks the flags, and hands over to the wrapper (wrapper/wrapper.h). With wrong flags, no program starts. */
+/* qvtctl silo run: checks the flags, and hands over to the wrapper (wrapper/wrapper.h). With wrong flags, no program
+ * starts. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -78,19 +79,37 @@ static bool is_blank(const char *value)
 /* NULL: the flags are complete, and go together. */
 static const char *find_fault(const silo_info *silo, const struct run_options *given)
 {
-    return silo->address[0] == '\0' && silo->port == 0 ? "--port is missing: where the program listens"
-           : silo->n_actor_type_versions == 0
-               ? "--service or --type is missing: what the program serves, such as --service orders"
-           : (given->give == NULL) != (given->take == NULL) ? "--give and --take need each other"
-           : given->give != NULL && !given->homed           ? "--give and --take need --homed"
-           : given->peer_listen != NULL && given->take == NULL && !(given->homed && given->on_drain != NULL)
-               ? "--peer-listen needs --give and --take, or --homed and --on-drain"
-           : given->stop_signal != NULL && signals_find(given->stop_signal) == 0
-               ? "--stop-signal is TERM, INT, QUIT, HUP, USR1, USR2, WINCH or KILL"
-           : is_blank(given->slots_file)                ? "--slots-file is empty"
-           : given->slots_file != NULL && !given->homed ? "--slots-file needs --homed"
-           : given->lock_file != NULL && !given->homed  ? "--lock-file needs --homed"
-                                                        : NULL;
+    if (silo->address[0] == '\0' && silo->port == 0) {
+        return "--port is missing: where the program listens";
+    }
+    if (silo->n_actor_type_versions == 0) {
+        return "--service or --type is missing: what the program serves, such as --service orders";
+    }
+
+    if ((given->give == NULL) != (given->take == NULL)) {
+        return "--give and --take need each other";
+    }
+    if (given->give != NULL && !given->homed) {
+        return "--give and --take need --homed";
+    }
+    if (given->peer_listen != NULL && given->take == NULL && !(given->homed && given->on_drain != NULL)) {
+        return "--peer-listen needs --give and --take, or --homed and --on-drain";
+    }
+
+    if (given->stop_signal != NULL && signals_find(given->stop_signal) == 0) {
+        return "--stop-signal is TERM, INT, QUIT, HUP, USR1, USR2, WINCH or KILL";
+    }
+
+    if (is_blank(given->slots_file)) {
+        return "--slots-file is empty";
+    }
+    if (given->slots_file != NULL && !given->homed) {
+        return "--slots-file needs --homed";
+    }
+    if (given->lock_file != NULL && !given->homed) {
+        return "--lock-file needs --homed";
+    }
+    return NULL;
 }
 
 static qvt_silo_options describe_silo(struct arena *memory, const silo_info *info, const struct run_options *given)
@@ -98,6 +117,7 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
     qvt_silo_options silo = QVT_SILO_OPTIONS_INIT;
     qvt_actor_version *versions = command_alloc(memory, info->n_actor_type_versions * sizeof *versions);
     qvt_label *labels = command_alloc(memory, (info->n_labels + 2) * sizeof *labels);
+
     for (size_t i = 0; i < info->n_actor_type_versions; i++) {
         versions[i].actor_type = info->actor_type_versions[i]->key;
         versions[i].version = info->actor_type_versions[i]->value->typed_version;
@@ -105,6 +125,7 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
     for (size_t i = 0; i < info->n_labels; i++) {
         labels[i] = (qvt_label){info->labels[i]->key, info->labels[i]->value};
     }
+
     silo.silo_id = info->silo_id;
     silo.address = info->address;
     silo.port = info->port;
@@ -112,6 +133,7 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
     silo.version_count = info->n_actor_type_versions;
     silo.labels = labels;
     silo.label_count = info->n_labels;
+
     if (!given->homed) {
         labels[silo.label_count++] = (qvt_label){DRAIN_LABEL_HOLD_PINS, "true"};
     }
@@ -121,6 +143,7 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
     if (given->homed && given->on_drain != NULL) {
         labels[silo.label_count++] = (qvt_label){HOME_LABEL_HOLD_DRAIN, "true"};
     }
+
     silo.lease_ttl_ms = command_milliseconds(info->lease_ttl, 0);
     silo.region_id = info->region_id;
     silo.zone_id = info->zone_id;
@@ -135,6 +158,7 @@ static qvt_status check_options(const struct member_options *options, qvt_error 
     const qvt_silo_options *silo = &options->silo;
     const qvt_slice cluster = qvt_slice_text(options->client.cluster);
     qvt_client *client;
+
     QVT_TRY(validate_silo_id(qvt_slice_text(silo->silo_id), "SILO-ID", error));
     QVT_TRY(validate_bare(qvt_slice_text(silo->silo_id), "SILO-ID", error));
     if (cluster.len > 0) {
@@ -142,27 +166,29 @@ static qvt_status check_options(const struct member_options *options, qvt_error 
     }
     if (silo->service[0] != '\0') {
         QVT_TRY(validate_service(qvt_slice_text(silo->service), "--service", error));
-    }
-    if (silo->service[0] != '\0') {
         QVT_TRY(validate_build_id(qvt_slice_text(silo->build_id), "--build", error));
     }
+
     if (silo->address[0] != '\0') {
         QVT_TRY(validate_address(qvt_slice_text(silo->address), "--address", error));
     }
     if (silo->port == 0) {
         return qvt_error_field(error, "--address", "the port is missing: give --address ADDR:PORT");
     }
+
     for (size_t i = 0; i < silo->version_count; i++) {
         const qvt_actor_version *type = &silo->versions[i];
         QVT_TRY(validate_actor_type(qvt_slice_text(type->actor_type), "--type", error));
         QVT_TRY(validate_type_version(type->actor_type, qvt_slice_text(type->version), "--type", error));
     }
+
     QVT_TRY(qvt_client_new(&client, &options->client, error));
     qvt_client_free(client);
     return QVT_OK;
 }
 
-/* The settings have copies. A value is overwritten too, because the program can read /proc/PID/environ of its parent. */
+/* The settings have copies. A value is overwritten too, because the program can read /proc/PID/environ of its
+ * parent. */
 static void hide_credentials(void)
 {
     static const char *const names[] = {"QVT_TOKEN", "QVT_TOKEN_FILE", "QVT_CLIENT_TLS_CERT", "QVT_CLIENT_TLS_KEY"};
@@ -175,16 +201,24 @@ static void hide_credentials(void)
     }
 }
 
-/* Checks a flag that takes a URL or a command. `slot` is an example, or NULL if the flag has none. False: a fault was reported. */
+/* Checks a flag that takes a URL or a command. `slot` is an example, or NULL if the flag has none. False: a fault was
+ * reported. */
 static bool can_run(const char *flag, const char *text, const char *slot)
 {
+    if (text == NULL) {
+        return true;
+    }
+
     struct url url;
-    const char *fault = text == NULL           ? NULL
-                        : is_blank(text)       ? "is empty"
-                        : url_has_scheme(text) ? url_read(&url, text, slot, slot)
-                        : access("/bin/sh", X_OK) != 0
-                            ? "is a command, but there is no /bin/sh to run it; give a URL that begins with http://"
-                            : NULL;
+    const char *fault = NULL;
+    if (is_blank(text)) {
+        fault = "is empty";
+    } else if (url_has_scheme(text)) {
+        fault = url_read(&url, text, slot, slot);
+    } else if (access("/bin/sh", X_OK) != 0) {
+        fault = "is a command, but there is no /bin/sh to run it; give a URL that begins with http://";
+    }
+
     if (fault != NULL) {
         (void)report(EXIT_USAGE, "%s %s", flag, fault);
     }
@@ -200,10 +234,12 @@ static bool read_member(struct member_options *member, const struct invocation *
         library_options(&member->client, invocation) != EXIT_DONE) {
         return false;
     }
+
     if (invocation->argument == NULL) {
         silo->silo_id = identity_find_id(invocation->memory, silo->port);
     }
     member->silo = describe_silo(invocation->memory, silo, invocation->options);
+
     const char *fault = find_fault(silo, invocation->options);
     if (fault != NULL) {
         (void)report(EXIT_USAGE, "%s", fault);
@@ -221,8 +257,7 @@ static void warn_without_build(struct arena *memory, const qvt_silo_options *sil
     const char *build_id = silo->build_id;
     if (silo->service[0] != '\0' && environment_append_build(memory, &build_id, BUILD_ID_SEPARATOR) == QVT_OK &&
         build_id[0] == '\0') {
-        (void)report(
-            EXIT_DONE,
+        report_notice(
             "warning: the service %s has no build id, so qvt may not notice its next release; set QVT_BUILD or --build",
             silo->service);
     }
@@ -250,26 +285,35 @@ static enum exit_code run(const struct invocation *invocation)
         .pin_idle_ms = command_milliseconds(given->pin_idle, 5 * 60000),
     };
     struct member_options *member = &options.member;
+
     if (!read_member(member, invocation) || !can_run("--check", given->check, NULL) ||
         !can_run("--calls", given->calls, NULL) || !can_run("--on-drain", given->on_drain, NULL) ||
-        !can_run("--give", given->give, "0") || !can_run("--take", given->take, "0") ||
-        (given->slots_file != NULL &&
-         !slots_file_init(&slots_file, invocation->memory, given->slots_file, &member->silo))) {
+        !can_run("--give", given->give, "0") || !can_run("--take", given->take, "0")) {
         return EXIT_USAGE;
     }
+    if (given->slots_file != NULL &&
+        !slots_file_init(&slots_file, invocation->memory, given->slots_file, &member->silo)) {
+        return EXIT_USAGE;
+    }
+
     if (member->silo.address[0] == '\0') {
         member->silo.address = options.found_address = command_alloc(invocation->memory, NET_ADDRESS_TEXT_MAX);
     }
     warn_without_build(invocation->memory, &member->silo);
+
     lookout_init(&lookout, invocation, &member->silo);
     handover_init(&handover, invocation->memory, &member->silo, given->give, given->take, options.check_timeout_ms);
     struct homed homed = {member->slots_file, options.handover};
     qvt_homes_options homes = homed_options(invocation->memory, &member->silo, &homed);
-    homes.peer_listen = given->peer_listen != NULL ? given->peer_listen : homes.peer_listen;
+    if (given->peer_listen != NULL) {
+        homes.peer_listen = given->peer_listen;
+    }
     homes.lock_file = given->lock_file;
     member->homes = given->homed ? &homes : NULL;
+
     hide_credentials();
     const int exit_code = wrapper_run(&options);
+
     handover_deinit(&handover);
     async_call_deinit(&lookout.call);
     return (enum exit_code)exit_code;

@@ -57,6 +57,7 @@ static void add_lease(struct table *table, const silo_info *silo)
     if (silo->lease_ttl == NULL) {
         return;
     }
+
     table_add(table, "lease");
     if (silo->_lease_remaining_ms_case != QUARK__VERSION__V1__SILO_INFO___LEASE_REMAINING_MS__NOT_SET) {
         table_add_format(table, "%s, %s left", show_duration(silo->lease_ttl, total),
@@ -95,10 +96,12 @@ static void add_head(struct table *table, const silo_info *silo)
     add_status(table, silo, ", ");
     table_add(table, "scheduling");
     add_scheduling(table, silo);
+
     table_add(table, "address");
     add_address(table, silo);
     table_add_pair(table, "displaced by", silo->displaced_by);
     table_add_pair(table, "shares address with", silo->shares_address_with);
+
     table_add(table, "incarnation");
     table_add_format(table, "%" PRIu64, silo->incarnation);
     table_add_pair(table, "last crash", show_time(silo->crashed_at, crashed_at));
@@ -111,11 +114,13 @@ enum exit_code silo_show(const silo_info *silo)
     if (silo == NULL) {
         return EXIT_NOT_FOUND;
     }
+
     add_head(&table, silo);
     table_add_pair(&table, "region", silo->region_id);
     table_add_pair(&table, "zone", silo->zone_id);
     table_add_pair(&table, "service", silo->service);
     table_add_pair(&table, "build", silo->build_id);
+
     for (size_t i = 0; i < silo->n_labels; i++) {
         table_add(&table, "label");
         table_add_format(&table, "%s=%s", silo->labels[i]->key, silo->labels[i]->value);
@@ -123,6 +128,7 @@ enum exit_code silo_show(const silo_info *silo)
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
         add_type(&table, silo->actor_type_versions[i]->key, silo->actor_type_versions[i]->value);
     }
+
     add_health(&table, silo->health);
     table_add_pair(&table, "etag", silo->etag);
     return table_show(&table);
@@ -177,6 +183,7 @@ static void add_versions(struct table *table, const void *row)
     if (out == NULL) {
         command_end_without_memory();
     }
+
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
         const Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *entry = silo->actor_type_versions[i];
         fprintf(out, "%s%s=%s", i > 0 ? "," : "", entry->key, show_type_version(entry->value));
@@ -184,6 +191,7 @@ static void add_versions(struct table *table, const void *row)
     if (fclose(out) != 0) {
         command_end_without_memory();
     }
+
     table_add(table, text);
     free(text);
 }
@@ -201,6 +209,7 @@ static void add_standing(struct table *table, const void *row)
         build_key_add(&key, qvt_slice_text(entry->key),
                       qvt_slice_text(entry->value != NULL ? entry->value->version : ""));
     }
+
     for (size_t i = 0; services != NULL && i < services->n_services; i++) {
         for (size_t j = 0; j < services->services[i]->n_builds; j++) {
             if (services->services[i]->builds[j]->key == key.value) {
@@ -220,6 +229,7 @@ static enum exit_code show_rows(const silo_info **rows, size_t count)
     for (size_t i = 0; i < count; i++) {
         has_services = has_services || rows[i]->service[0] != '\0';
     }
+
     const struct column columns[] = {
         {"SILO", .field = "silo_id"},
         {"STATUS", .cell = add_short_status},
@@ -236,6 +246,7 @@ static enum exit_code show_rows(const silo_info **rows, size_t count)
         {"STANDING", .cell = add_standing, .views = has_services ? IN_WIDE : NOWHERE},
         {.header = NULL},
     };
+
     if (has_services && table_columns() != TABLE_PLAIN) {
         if (list_session.settings->watch) {
             arena_reset(&list_session.memory); /* a watch keeps the silos in a session of its own */
@@ -256,6 +267,7 @@ static enum exit_code show_silos(const void *message)
     if (rows == NULL) {
         command_end_without_memory();
     }
+
     for (int takes_last = 0; takes_last <= 1; takes_last++) {
         for (size_t i = 0; i < answer->n_silos; i++) {
             bool is_last = sorts && answer->silos[i]->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
@@ -264,6 +276,7 @@ static enum exit_code show_silos(const void *message)
             }
         }
     }
+
     enum exit_code code = show_rows(rows, count);
     free(rows);
     return code;
@@ -277,16 +290,18 @@ static enum exit_code run_list(const struct invocation *invocation)
         const char *label = request->labels[i], *comma = strchr(label, ',');
         if (strstr(label, "!=") != NULL || strstr(label, "==") != NULL ||
             (comma != NULL && strchr(comma, '=') != NULL)) {
-            (void)report(EXIT_DONE,
-                         "warning: --label takes one KEY or KEY=VALUE, and no selector; repeat it for several");
+            report_notice("warning: --label takes one KEY or KEY=VALUE, and no selector; repeat it for several");
         }
     }
-    enum exit_code code = session_open(&list_session, invocation->settings);
-    if (code == EXIT_DONE) {
-        code = invocation->settings->watch ? ask(invocation->settings, &invocation->command->rpc, invocation->request)
-                                           : ask_on(&list_session, &invocation->command->rpc, invocation->request);
-        session_close(&list_session);
+
+    EXIT_TRY(session_open(&list_session, invocation->settings));
+    enum exit_code code;
+    if (invocation->settings->watch) {
+        code = ask(invocation->settings, &invocation->command->rpc, invocation->request);
+    } else {
+        code = ask_on(&list_session, &invocation->command->rpc, invocation->request);
     }
+    session_close(&list_session);
     return code;
 }
 

@@ -1,7 +1,7 @@
 /* qvtctl silo unregister.
  *
- * With filters, it lists the silos, asks the user, and then unregisters each one with the etag from the list. If a silo changes in
- * between, the tracker refuses that write, and the exit code is 1. */
+ * With filters, it lists the silos, asks the user, and then unregisters each one with the etag from the list. If a silo
+ * changes in between, the tracker refuses that write, and the exit code is 1. */
 #include <stdio.h>
 #include <strings.h>
 #include <unistd.h>
@@ -78,11 +78,13 @@ static enum exit_code unregister_one(struct session *session, const struct invoc
     if (!request->homes_ended) {
         return ask_on(session, &UNREGISTER, &request->base);
     }
+
     /* The tracker takes --ended only for one incarnation. */
     const Quark__Version__V1__GetSiloResponse *got = silo_ask(session, request->silo_id);
     if (got == NULL && session->error.status != QVT_NOT_FOUND) {
         return ask_report(session);
     }
+
     const silo_info *silo = got != NULL ? got->silo : NULL;
     request->homes_ended = silo != NULL;
     request->incarnation = silo != NULL ? silo->incarnation : 0;
@@ -123,8 +125,8 @@ static bool is_confirmed(size_t count)
            (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
 }
 
-/* Unregisters each silo as it was listed. A silo that has changed is left out. Any other failure ends the command, because it would
- * come again. */
+/* Unregisters each silo as it was listed. A silo that has changed is left out. Any other failure ends the command,
+ * because it would come again. */
 static enum exit_code unregister_all(struct session *session, const struct invocation *invocation, silo_list *list)
 {
     enum exit_code worst = EXIT_DONE;
@@ -134,6 +136,7 @@ static enum exit_code unregister_all(struct session *session, const struct invoc
         unregister_request *request = make_request(session, invocation->options, silo->silo_id);
         request->incarnation = silo->incarnation;
         request->if_match = silo->etag;
+
         const unregister_answer *answer = ask_tracker(session, &UNREGISTER, &request->base);
         if (answer != NULL) {
             list->silos[count++] = answer->silo != NULL ? answer->silo : silo;
@@ -143,6 +146,7 @@ static enum exit_code unregister_all(struct session *session, const struct invoc
             worst = ask_report(session);
         }
     }
+
     list->n_silos = count;
     if (session->settings->json) {
         (void)show_list(session, list);
@@ -159,9 +163,11 @@ static enum exit_code unregister_matching(struct session *session, const struct 
     if (list == NULL) {
         return ask_report(session);
     }
+
     if (options->address != NULL) {
         keep_those_at(list, &options->target);
     }
+
     if (list->n_silos == 0 && !session->settings->json) {
         puts("nothing to do: no living silo matches");
         return EXIT_DONE;
@@ -169,6 +175,7 @@ static enum exit_code unregister_matching(struct session *session, const struct 
     if (list->n_silos == 0) {
         return show_list(session, list);
     }
+
     bool asks = !options->yes && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
     if (!session->settings->json || !options->yes) {
         (void)show_list(session, list);
@@ -179,6 +186,7 @@ static enum exit_code unregister_matching(struct session *session, const struct 
     if (asks && !is_confirmed(list->n_silos)) {
         return report(EXIT_REFUSED, "nothing was unregistered");
     }
+
     return unregister_all(session, invocation, list);
 }
 
@@ -191,6 +199,7 @@ static const char *find_fault(const struct invocation *invocation)
     if (invocation->argument != NULL) {
         return has_filter ? "give either SILO-ID or --address, --zone and --label" : NULL;
     }
+
     if (!has_filter) {
         return "which silos? Give SILO-ID, --address, --zone or --label";
     }
@@ -218,9 +227,11 @@ static enum exit_code run_unregister(const struct invocation *invocation)
     if (fault != NULL) {
         return report(EXIT_USAGE, "%s", fault);
     }
+
     if (invocation->argument != NULL) {
         return session_run(invocation, unregister_one);
     }
+
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
     request->zone_id = command_or_empty(options->selection.zone);

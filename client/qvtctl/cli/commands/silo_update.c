@@ -1,7 +1,8 @@
 /* qvtctl silo update, cordon, stage and uncordon.
  *
- * An update of labels reads the silo first, and then writes with the etag that it read. If the silo changes in between, the tracker
- * refuses the write, and the exit code is 1. Cordon, stage and uncordon send one request for each selected silo. */
+ * An update of labels reads the silo first, and then writes with the etag that it read. If the silo changes in between,
+ * the tracker refuses the write, and the exit code is 1. Cordon, stage and uncordon send one request for each selected
+ * silo. */
 #include <string.h>
 
 #include "client/qvtctl/cli/ask.h"
@@ -49,6 +50,7 @@ static void merge_labels(struct arena *memory, update_request *request, const si
             merged[count++] = label;
         }
     }
+
     flags->labels = merged;
     flags->n_labels = count;
     if (request->if_match[0] == '\0') {
@@ -68,8 +70,8 @@ bool silo_is_gone(const qvt_error *refusal)
     return refusal->reason != NULL && strcmp(refusal->reason, "LEASE_EXPIRED") == 0;
 }
 
-/* Sends the update, as ask_tracker does. The tracker refuses to drain or to end a DEAD silo. But such a silo has nothing left to drain
- * or to end, so the answer then has its record as it is. */
+/* Sends the update, as ask_tracker does. The tracker refuses to drain or to end a DEAD silo. But such a silo has
+ * nothing left to drain or to end, so the answer then has its record as it is. */
 static update_answer *send_update(struct session *session, update_request *request)
 {
     bool only_ends_it = request->update_mask->n_paths == 1 &&
@@ -79,6 +81,7 @@ static update_answer *send_update(struct session *session, update_request *reque
     if (answer != NULL || !only_ends_it || !silo_is_gone(&session->error)) {
         return answer;
     }
+
     const Quark__Version__V1__GetSiloResponse *got = silo_ask(session, request->silo_id);
     if (got != NULL) {
         answer = (update_answer *)request_new_message(&session->memory, UPDATE.answer->descriptor);
@@ -98,8 +101,12 @@ static enum exit_code update_silo(struct session *session, const struct invocati
         }
         merge_labels(invocation->memory, request, before->silo);
     }
+
     const update_answer *answer = send_update(session, request);
-    return answer != NULL ? ask_show(session, &UPDATE, answer) : ask_report(session);
+    if (answer == NULL) {
+        return ask_report(session);
+    }
+    return ask_show(session, &UPDATE, answer);
 }
 
 static enum exit_code run_update(const struct invocation *invocation)
@@ -108,8 +115,9 @@ static enum exit_code run_update(const struct invocation *invocation)
     if (silo == NULL) {
         return report(EXIT_USAGE, "nothing to update: give --scheduling, --status, --label, --address or --port");
     }
-    enum exit_code code = silo_split_address(invocation, silo);
-    return code == EXIT_DONE ? session_run(invocation, update_silo) : code;
+
+    EXIT_TRY(silo_split_address(invocation, silo));
+    return session_run(invocation, update_silo);
 }
 
 static update_answer *schedule_one(struct session *session, const struct invocation *invocation, char *silo_id)
@@ -133,6 +141,7 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
     enum exit_code code = EXIT_DONE;
     quark__version__v1__list_silos_response__init(&list);
     list.silos = command_alloc(&session->memory, selection->count * sizeof *list.silos);
+
     for (size_t i = 0; i < selection->count && code == EXIT_DONE; i++) {
         const update_answer *answer = schedule_one(session, invocation, selection->silo_ids[i]);
         if (answer == NULL) {
@@ -143,7 +152,11 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
             list.silos[list.n_silos++] = answer->silo;
         }
     }
-    enum exit_code shown = list.n_silos > 0 ? ask_show(session, &command_silo_list.rpc, &list) : code;
+
+    if (list.n_silos == 0) {
+        return code;
+    }
+    enum exit_code shown = ask_show(session, &command_silo_list.rpc, &list);
     return code == EXIT_DONE ? shown : code;
 }
 
@@ -168,7 +181,7 @@ const struct command command_silo_update = {
 
 static const struct flag schedule_flags[] = {SELECTION_FLAGS, SELECTION_AUDIT_FLAGS, {.name = NULL}};
 
-/* What the commands by name have in common. */
+/* What cordon, stage and uncordon have in common. */
 #define SCHEDULES(value)                                                                                               \
     .argument = "[SILO-ID...]", .takes_more = true, .flags = schedule_flags,                                           \
     .options_size = sizeof(struct selection_options), .rpc = SELECTION_RPC,                                            \

@@ -38,6 +38,7 @@ static Quark__Version__V1__Record *add_record(struct session *session, snapshot_
     item->record = (void *)request_new_message(memory, &quark__version__v1__record__descriptor);
     item->record->kind = kind;
     item->record->key = key;
+
     *(void **)request_append(memory, &items, &snapshot->n_records, sizeof(void *)) = item;
     snapshot->records = items;
     return item->record;
@@ -50,6 +51,7 @@ static qvt_status add_policies(struct session *session, snapshot_message *snapsh
     request->cluster = snapshot->cluster;
     request->linearizable = true;
     const Quark__Version__V1__ListPoliciesResponse *list = ask_tracker(session, rpc, &request->base);
+
     for (size_t i = 0; list != NULL && i < list->n_policies; i++) {
         Quark__Version__V1__Record *record = add_record(
             session, snapshot, QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY, list->policies[i]->actor_type);
@@ -68,6 +70,7 @@ static void add_silo(struct session *session, snapshot_message *snapshot, const 
     if (silo->scheduling <= QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE || (drains && is_dead)) {
         return;
     }
+
     Quark__Version__V1__Record *record =
         add_record(session, snapshot, QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SILO, silo->silo_id);
     record->value_case = QUARK__VERSION__V1__RECORD__VALUE_SILO;
@@ -91,8 +94,8 @@ static qvt_status add_silos(struct session *session, snapshot_message *snapshot)
     return session->error.status;
 }
 
-/* Makes the snapshot from the cluster's lists of policies and silos. It has no settings, and does not say who set the records.
- * It lives in the session's memory. */
+/* Makes the snapshot from the cluster's lists of policies and silos. It has no settings, and does not say who set the
+ * records. It lives in the session's memory. */
 static qvt_status snapshot_from_lists(struct session *session, char *cluster, snapshot_message **out)
 {
     snapshot_message *snapshot =
@@ -100,6 +103,7 @@ static qvt_status snapshot_from_lists(struct session *session, char *cluster, sn
     snapshot->cluster = cluster;
     snapshot->time = (void *)request_new_message(&session->memory, &google__protobuf__timestamp__descriptor);
     snapshot->time->seconds = (int64_t)time(NULL);
+
     QVT_TRY(add_silos(session, snapshot));
     *out = snapshot;
     return add_policies(session, snapshot);
@@ -121,6 +125,7 @@ static qvt_status add_cluster(struct session *session, file_message *file, char 
     if (session->error.status == QVT_UNIMPLEMENTED) {
         QVT_TRY(snapshot_from_lists(session, cluster, &snapshot));
     }
+
     if (snapshot != NULL && snapshot->position != NULL && snapshot->position->revision > 0) {
         *(void **)request_append(&session->memory, (void **)&file->snapshots, &file->n_snapshots, sizeof(void *)) =
             snapshot;
@@ -147,6 +152,7 @@ static enum exit_code show_saved(const struct invocation *invocation, const file
     for (size_t i = 0; i < file->n_snapshots; i++) {
         record_count += file->snapshots[i]->n_records;
     }
+
     (void)snprintf(records, sizeof records, "%zu", record_count);
     (void)snprintf(clusters, sizeof clusters, "%zu", file->n_snapshots);
     if (invocation->settings->json) {
@@ -161,8 +167,15 @@ static enum exit_code save_snapshots(struct session *session, const struct invoc
 {
     file_message file = QUARK__VERSION__V1__SNAPSHOT_FILE__INIT;
     char *cluster = invocation->settings->cluster;
-    session->has_checked_cluster = true; /* a missing one is an error here */
-    qvt_status status = cluster[0] != '\0' ? add_cluster(session, &file, cluster) : add_all_clusters(session, &file);
+    session->has_checked_cluster = true; /* a missing cluster is an error here */
+
+    qvt_status status;
+    if (cluster[0] != '\0') {
+        status = add_cluster(session, &file, cluster);
+    } else {
+        status = add_all_clusters(session, &file);
+    }
+
     if (status == QVT_UNIMPLEMENTED) {
         return report(EXIT_REFUSED, "this tracker cannot list its clusters: name each one with --cluster");
     }
@@ -173,8 +186,12 @@ static enum exit_code save_snapshots(struct session *session, const struct invoc
         return report(EXIT_NOT_FOUND, "nothing is saved: there is no cluster%s%s", cluster[0] != '\0' ? " " : "",
                       cluster);
     }
-    enum exit_code code = snapshot_file_write(invocation->argument, &file);
-    return code != EXIT_DONE || strcmp(invocation->argument, "-") == 0 ? code : show_saved(invocation, &file);
+
+    EXIT_TRY(snapshot_file_write(invocation->argument, &file));
+    if (strcmp(invocation->argument, "-") == 0) {
+        return EXIT_DONE;
+    }
+    return show_saved(invocation, &file);
 }
 
 static enum exit_code run_save(const struct invocation *invocation)
@@ -202,6 +219,7 @@ static void snapshot_show_name(struct table *table, Quark__Version__V1__RecordKi
         table_add(table, "default policy");
         return;
     }
+
     switch (kind) {
     case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_SILO: table_add_format(table, "silo %s", key); break;
     case QUARK__VERSION__V1__RECORD_KIND__RECORD_KIND_POLICY: table_add_format(table, "policy %s", key); break;
@@ -228,13 +246,16 @@ static void add_service(struct table *table, const Quark__Version__V1__Service *
     const Quark__Version__V1__Build *current = service->n_builds == 0 ? NULL : service->builds[0];
     size_t rejected = 0;
     for (size_t i = 0; i < service->n_builds; i++) {
-        rejected += service->builds[i]->standing == QUARK__VERSION__V1__STANDING__STANDING_REJECTED;
+        if (service->builds[i]->standing == QUARK__VERSION__V1__STANDING__STANDING_REJECTED) {
+            rejected++;
+        }
     }
-    table_add_format(table, "current %s, %zu rejected",
-                     current == NULL                ? "-"
-                     : current->build_id[0] != '\0' ? current->build_id
-                                                    : current->version,
-                     rejected);
+
+    const char *name = "-";
+    if (current != NULL) {
+        name = current->build_id[0] != '\0' ? current->build_id : current->version;
+    }
+    table_add_format(table, "current %s, %zu rejected", name, rejected);
 }
 
 static void add_value(struct table *table, const Quark__Version__V1__Record *record)
@@ -262,6 +283,7 @@ static enum exit_code show_snapshot(const Quark__Version__V1__Snapshot *snapshot
     struct table table = TABLE_INIT(5);
     char time[SHOW_TIME_MAX];
     table_add_header(&table, header);
+
     for (size_t i = 0; i < snapshot->n_records; i++) {
         const Quark__Version__V1__SnapshotRecord *item = snapshot->records[i];
         if (item->record != NULL) {
@@ -272,6 +294,7 @@ static enum exit_code show_snapshot(const Quark__Version__V1__Snapshot *snapshot
             table_add(&table, item->why);
         }
     }
+
     output_format("cluster %s at revision %" PRIu64 ", saved %s\n", snapshot->cluster,
                   snapshot->position != NULL ? snapshot->position->revision : 0, show_time(snapshot->time, time));
     return table_show(&table);
@@ -284,6 +307,7 @@ static enum exit_code run_show(const struct invocation *invocation)
     if (code == EXIT_DONE && invocation->settings->json) {
         return json_output(&quark_version_v1_snapshot_file_json_type, &file->base);
     }
+
     for (size_t i = 0; code == EXIT_DONE && i < file->n_snapshots; i++) {
         if (i > 0) {
             putchar('\n');
@@ -328,10 +352,13 @@ static const restore_response *ask_restore(struct session *session, const struct
     restore_request request = *(const restore_request *)(const void *)invocation->request;
     char time[SHOW_TIME_MAX], why[96];
     (void)snprintf(why, sizeof why, "snapshot of %s", show_time(snapshot->time, time));
+
     request.cluster = snapshot->cluster;
     request.snapshot = snapshot;
     request.dry_run = dry_run;
-    request.why = request.why[0] != '\0' ? request.why : why;
+    if (request.why[0] == '\0') {
+        request.why = why;
+    }
     return ask_tracker(session, &RESTORE, &request.base);
 }
 
@@ -353,7 +380,9 @@ static size_t count(const Quark__Version__V1__RestoreReport *report, Quark__Vers
 {
     size_t found = 0;
     for (size_t i = 0; i < report->n_records; i++) {
-        found += report->records[i]->outcome == outcome ? 1 : 0;
+        if (report->records[i]->outcome == outcome) {
+            found++;
+        }
     }
     return found;
 }
@@ -369,6 +398,7 @@ static enum exit_code show_report(const restore_response *answer)
             table_add(&table, describe(record->outcome));
         }
     }
+
     output_format("cluster %s: %zu of %zu records are as in the snapshot\n", report->cluster,
                   count(report, QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_UNCHANGED), report->n_records);
     return table_show(&table);
@@ -378,17 +408,20 @@ static enum exit_code show_report(const restore_response *answer)
 static enum exit_code preview_clusters(struct session *session, const struct invocation *invocation, size_t *newer)
 {
     const struct restore_options *chosen = invocation->options;
-    bool is_all = ((const restore_request *)(const void *)invocation->request)->dry_run;
+    bool is_dry_run = ((const restore_request *)(const void *)invocation->request)->dry_run;
     enum exit_code code = EXIT_DONE;
     for (size_t i = 0; code == EXIT_DONE && i < chosen->count; i++) {
         const restore_response *answer = ask_restore(session, invocation, chosen->snapshots[i], true);
         if (answer == NULL) {
             return ask_report(session);
         }
+
         *newer += count(answer->report, QUARK__VERSION__V1__RESTORE_OUTCOME__RESTORE_OUTCOME_NEWER);
-        code = !session->settings->json ? show_report(answer)
-               : is_all                 ? ask_show(session, &RESTORE, answer)
-                                        : EXIT_DONE;
+        if (!session->settings->json) {
+            code = show_report(answer);
+        } else if (is_dry_run) {
+            code = ask_show(session, &RESTORE, answer);
+        }
     }
     return code;
 }
@@ -405,6 +438,7 @@ static enum exit_code restore_clusters(struct session *session, const struct inv
                           "%zu of %zu clusters are restored; %s and the remaining clusters are not restored", i,
                           chosen->count, chosen->snapshots[i]->cluster);
         }
+
         if (session->settings->json) {
             (void)ask_show(session, &RESTORE, answer);
         } else {
@@ -423,6 +457,7 @@ static enum exit_code preview_and_restore(struct session *session, const struct 
     if (code != EXIT_DONE || request->dry_run) {
         return code;
     }
+
     if (newer > 0) {
         return report(EXIT_REFUSED,
                       "nothing is restored: %zu records were set after the snapshot was saved; --force replaces them",
@@ -443,16 +478,19 @@ static enum exit_code choose_snapshots(const struct invocation *invocation, cons
             return EXIT_DONE;
         }
     }
-    return cluster[0] == '\0' ? EXIT_DONE
-                              : report(EXIT_NOT_FOUND, "%s has no cluster %s", invocation->argument, cluster);
+
+    if (cluster[0] != '\0') {
+        return report(EXIT_NOT_FOUND, "%s has no cluster %s", invocation->argument, cluster);
+    }
+    return EXIT_DONE;
 }
 
 static enum exit_code run_restore(const struct invocation *invocation)
 {
     file_message *file;
-    enum exit_code code = snapshot_file_read(invocation->argument, invocation->memory, &file);
-    code = code == EXIT_DONE ? choose_snapshots(invocation, file) : code;
-    return code == EXIT_DONE ? session_run(invocation, preview_and_restore) : code;
+    EXIT_TRY(snapshot_file_read(invocation->argument, invocation->memory, &file));
+    EXIT_TRY(choose_snapshots(invocation, file));
+    return session_run(invocation, preview_and_restore);
 }
 
 const struct command command_snapshot_restore = {

@@ -52,6 +52,7 @@ static bool sync_folder(char *path)
         *slash = '\0';
         name = path;
     }
+
     FILE *folder = fopen(name, "re");
     bool synced = folder != NULL && fsync(fileno(folder)) == 0;
     if (folder != NULL) {
@@ -64,10 +65,14 @@ static bool sync_folder(char *path)
 static bool replace(char *path, char *temporary, const void *bytes, size_t len)
 {
     int descriptor = mkstemp(temporary);
-    FILE *file = descriptor < 0 ? NULL : fdopen(descriptor, "w");
+    if (descriptor < 0) {
+        return false;
+    }
+    FILE *file = fdopen(descriptor, "w");
     if (file == NULL) {
         return false;
     }
+
     bool written = write_content(file, bytes, len) && fsync(descriptor) == 0;
     written = fclose(file) == 0 && written;
     if (!written || rename(temporary, path) != 0) {
@@ -88,6 +93,7 @@ static enum exit_code write_file(struct arena *memory, const char *path, const v
         free(known);
         return report(EXIT_USAGE, "%s is no file; - writes to stdout", path);
     }
+
     const char *target = known != NULL ? known : path;
     size_t room = strlen(target) + sizeof ".XXXXXX";
     char *own = command_alloc(memory, room);
@@ -95,7 +101,11 @@ static enum exit_code write_file(struct arena *memory, const char *path, const v
     (void)snprintf(own, room, "%s", target);
     (void)snprintf(temporary, room, "%s.XXXXXX", target);
     free(known);
-    return replace(own, temporary, bytes, len) ? EXIT_DONE : report(EXIT_REFUSED, "%s: %s", path, strerror(errno));
+
+    if (!replace(own, temporary, bytes, len)) {
+        return report(EXIT_REFUSED, "%s: %s", path, strerror(errno));
+    }
+    return EXIT_DONE;
 }
 
 enum exit_code snapshot_file_write(const char *path, const Quark__Version__V1__SnapshotFile *content)
@@ -104,6 +114,7 @@ enum exit_code snapshot_file_write(const char *path, const Quark__Version__V1__S
     arena_init(&memory, SIZE_MAX);
     uint8_t *bytes = command_alloc(&memory, protobuf_c_message_get_packed_size(&content->base) + 1);
     size_t len = protobuf_c_message_pack(&content->base, bytes);
+
     enum exit_code code = EXIT_DONE;
     if (strcmp(path, "-") != 0) {
         code = write_file(&memory, path, bytes, len);
@@ -130,16 +141,19 @@ static enum exit_code read_head(FILE *file, const char *path, struct head *head)
         *at > '9') {
         return report(EXIT_REFUSED, "%s is no snapshot", path);
     }
+
     unsigned long format = strtoul(at, &at, 10);
     if (format != FORMAT) {
         return report(EXIT_REFUSED, "%s has format %lu, and this qvtctl reads format %u only: use a newer qvtctl", path,
                       format, FORMAT);
     }
+
     head->bytes = strtoull(at, &at, 10);
     if (*at != ' ' || strspn(at + 1, "0123456789abcdef") != SHA256_TEXT - 1 || strcmp(at + SHA256_TEXT, "\n") != 0 ||
         head->bytes > BYTES_MAX) {
         return report(EXIT_REFUSED, "%s is damaged in its first line", path);
     }
+
     memcpy(head->digest, at + 1, SHA256_TEXT - 1);
     head->digest[SHA256_TEXT - 1] = '\0';
     return EXIT_DONE;
@@ -169,20 +183,20 @@ static enum exit_code read_content(FILE *file, const char *path, struct arena *m
 {
     struct head head = {.bytes = 0};
     char digest[SHA256_TEXT];
-    enum exit_code code = read_head(file, path, &head);
-    if (code != EXIT_DONE) {
-        return code;
-    }
+    EXIT_TRY(read_head(file, path, &head));
+
     uint8_t *bytes = command_alloc(memory, (size_t)head.bytes + 1);
     size_t len = fread(bytes, 1, (size_t)head.bytes + 1, file);
     if (ferror(file) != 0) {
         return report(EXIT_REFUSED, "%s: %s", path, strerror(errno));
     }
-    if (len != head.bytes) {
-        return len < head.bytes
-                   ? report(EXIT_REFUSED, "%s is cut: it has %zu of %" PRIu64 " bytes", path, len, head.bytes)
-                   : report(EXIT_REFUSED, "%s is damaged: it goes on behind its end", path);
+    if (len < head.bytes) {
+        return report(EXIT_REFUSED, "%s is cut: it has %zu of %" PRIu64 " bytes", path, len, head.bytes);
     }
+    if (len > head.bytes) {
+        return report(EXIT_REFUSED, "%s is damaged: it goes on behind its end", path);
+    }
+
     format_digest(bytes, len, digest);
     if (strcmp(digest, head.digest) != 0) {
         return report(EXIT_REFUSED, "%s is damaged: its checksum is another one", path);
@@ -193,10 +207,14 @@ static enum exit_code read_content(FILE *file, const char *path, struct arena *m
 enum exit_code snapshot_file_read(const char *path, struct arena *memory, Quark__Version__V1__SnapshotFile **out)
 {
     bool is_stdin = strcmp(path, "-") == 0;
-    FILE *file = is_stdin ? stdin : fopen(path, "re");
+    FILE *file = stdin;
+    if (!is_stdin) {
+        file = fopen(path, "re");
+    }
     if (file == NULL) {
         return report(errno == ENOENT ? EXIT_NOT_FOUND : EXIT_REFUSED, "%s: %s", path, strerror(errno));
     }
+
     enum exit_code code = read_content(file, is_stdin ? "stdin" : path, memory, out);
     if (!is_stdin) {
         (void)fclose(file);

@@ -26,7 +26,7 @@
 #include "client/qvtctl/wrapper/identity.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
-/* As typed, with commas between the entries; NULL: not given. */
+/* Each text is as the user typed it, with commas between the entries. NULL: the flag was not given. */
 struct what_if {
     struct selection_options selection;
     char *added;                                  /* TYPE=VERSION */
@@ -93,18 +93,24 @@ static bool set_share(struct flag_parse *parse, const struct flag *flag, char *e
     uint32_t *basis_points = request_field(parse->memory, assumed, "basis_points").member;
     *(ProtobufCMessage **)field.member = assumed;
     *(char **)request_field(parse->memory, assumed, "actor_type").member = entry;
+
     if (share == NULL) {
         return false;
     }
-    return amount_read_share(share, basis_points) ||
-           flags_fail(parse, "%s: '%s' is not %s", flag->name, UTF8_SHORT_TEXT(share), AMOUNT_SHARE);
+    if (!amount_read_share(share, basis_points)) {
+        return flags_fail(parse, "%s: '%s' is not %s", flag->name, UTF8_SHORT_TEXT(share), AMOUNT_SHARE);
+    }
+    return true;
 }
 
 static bool read_list(struct flag_parse *parse, const struct flag *flag, char *list, read_entry *read)
 {
+    if (list == NULL) {
+        return true;
+    }
+
     char *rest = NULL;
-    for (char *entry = list != NULL ? strtok_r(list, ",", &rest) : NULL; entry != NULL;
-         entry = strtok_r(NULL, ",", &rest)) {
+    for (char *entry = strtok_r(list, ",", &rest); entry != NULL; entry = strtok_r(NULL, ",", &rest)) {
         if (!read(parse, flag, trim_value(entry))) {
             return false;
         }
@@ -120,16 +126,21 @@ static enum exit_code what_if_read(const struct invocation *invocation, Protobuf
     bool is_read = read_list(&parse, &what_if_flags[0], options->added, add_silo) &&
                    read_list(&parse, &what_if_flags[1], options->modes, set_mode) &&
                    read_list(&parse, &what_if_flags[2], options->shares, set_share);
-    return is_read ? EXIT_DONE : report(EXIT_USAGE, "%s", parse.error);
+    if (!is_read) {
+        return report(EXIT_USAGE, "%s", parse.error);
+    }
+    return EXIT_DONE;
 }
 
 /* ---- silo can-stop ---- */
 
 static enum style style_of(int result)
 {
-    return result == QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_SAFE       ? STYLE_GOOD
-           : result == QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_DEGRADED ? STYLE_WARNING
-                                                                             : STYLE_BAD;
+    switch (result) {
+    case QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_SAFE: return STYLE_GOOD;
+    case QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_DEGRADED: return STYLE_WARNING;
+    default: return STYLE_BAD;
+    }
 }
 
 typedef Quark__Version__V1__StopCheckRow stop_row;
@@ -186,8 +197,10 @@ void stop_show(const stop_answer *answer)
     if (answer->n_rows == 0) {
         return;
     }
+
     struct table table = columns_make_table(stop_columns, answer->rows, answer->n_rows);
     table_print(&table, stdout);
+
     for (size_t i = 0; i < answer->n_rows; i++) {
         if (answer->rows[i]->why[0] != '\0') {
             table_add(&reasons, answer->rows[i]->why);
@@ -199,9 +212,11 @@ void stop_show(const stop_answer *answer)
 /* The exit code of `silo can-stop`. */
 static enum exit_code stop_code(int result)
 {
-    return result == QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_SAFE       ? EXIT_DONE
-           : result == QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_DEGRADED ? EXIT_DEGRADED
-                                                                             : EXIT_BLOCKED;
+    switch (result) {
+    case QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_SAFE: return EXIT_DONE;
+    case QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_DEGRADED: return EXIT_DEGRADED;
+    default: return EXIT_BLOCKED;
+    }
 }
 
 static const struct rpc CAN_STOP = {RPC(CHECK_STOP, check_stop), NULL, NULL};
@@ -209,14 +224,17 @@ static const struct rpc CAN_STOP = {RPC(CHECK_STOP, check_stop), NULL, NULL};
 const stop_answer *stop_ask(struct session *session, const struct selection *selection,
                             Quark__Version__V1__CheckStopRequest *assumptions)
 {
-    Quark__Version__V1__CheckStopRequest *request =
-        assumptions != NULL ? assumptions : ask_new_request(session, &CAN_STOP);
+    Quark__Version__V1__CheckStopRequest *request = assumptions;
+    if (request == NULL) {
+        request = ask_new_request(session, &CAN_STOP);
+    }
+
     request->silo_ids = selection->silo_ids;
     request->n_silo_ids = selection->count;
     return ask_tracker(session, &CAN_STOP, &request->base);
 }
 
-/* The exit code is the result, also for JSON. */
+/* The exit code is the result, even with JSON output. */
 static enum exit_code ask_can_stop(struct session *session, const struct invocation *invocation,
                                    const struct selection *selection)
 {
@@ -225,12 +243,13 @@ static enum exit_code ask_can_stop(struct session *session, const struct invocat
     if (answer == NULL) {
         return ask_report(session);
     }
+
     if (session->settings->json) {
-        enum exit_code code = ask_show(session, &CAN_STOP, answer);
-        return code == EXIT_DONE ? stop_code((int)answer->result) : code;
+        EXIT_TRY(ask_show(session, &CAN_STOP, answer));
+    } else {
+        report_warnings(answer->warnings, answer->n_warnings);
+        stop_show(answer);
     }
-    report_warnings(answer->warnings, answer->n_warnings);
-    stop_show(answer);
     return stop_code((int)answer->result);
 }
 
@@ -238,8 +257,8 @@ static enum exit_code can_stop(const struct invocation *invocation)
 {
     struct what_if *options = invocation->options;
     quark__version__v1__check_stop_request__init(&options->request);
-    enum exit_code code = what_if_read(invocation, &options->request.base);
-    return code == EXIT_DONE ? selection_run(invocation, ask_can_stop) : code;
+    EXIT_TRY(what_if_read(invocation, &options->request.base));
+    return selection_run(invocation, ask_can_stop);
 }
 
 const struct command command_silo_can_stop = {
@@ -267,7 +286,8 @@ const struct command command_silo_can_stop = {
 
 /* ---- silo ready ---- */
 
-/* After an outage, a tracker may say that the silo is unknown or dead. The silo then needs some time to register again. */
+/* After an outage, a tracker may say that the silo is unknown or dead. The silo then needs some time to register
+ * again. */
 enum { REFUSALS_MAX = 12 };
 
 struct ready_options {
@@ -287,10 +307,13 @@ static enum exit_code report_file(const char *file)
     return report(EXIT_REFUSED, "--remember: cannot change %s: %s", file, strerror(errno));
 }
 
-static enum exit_code note_success(const char *file)
+static enum exit_code record_success(const char *file)
 {
     FILE *stream = fopen(file, "w");
-    return stream != NULL && fclose(stream) == 0 ? EXIT_DONE : report_file(file);
+    if (stream == NULL || fclose(stream) != 0) {
+        return report_file(file);
+    }
+    return EXIT_DONE;
 }
 
 static bool was_rolled_back(const qvt_error *error)
@@ -304,38 +327,50 @@ static bool was_rolled_back(const qvt_error *error)
 }
 
 /* Decides about a silo that was ready, and whose check has failed now. */
-static enum exit_code note_failure(const char *file, off_t refusals, const qvt_error *error)
+static enum exit_code record_failure(const char *file, off_t refusals, const qvt_error *error)
 {
     enum exit_code code = report_error(error);
     if (code == EXIT_UNREACHABLE) {
-        return report(EXIT_DONE, "the silo was ready before, and stays ready while no tracker answers");
+        report_notice("the silo was ready before, and stays ready while no tracker answers");
+        return EXIT_DONE;
     }
+
     if (was_rolled_back(error) || refusals == REFUSALS_MAX) {
-        return unlink(file) == 0 ? code : report_file(file);
+        if (unlink(file) != 0) {
+            return report_file(file);
+        }
+        return code;
     }
+
     if (truncate(file, refusals + 1) != 0) {
         return report_file(file);
     }
-    return report(EXIT_DONE, "the silo was ready before, and stays ready: this is refusal %d of %d", (int)refusals + 1,
+    report_notice("the silo was ready before, and stays ready: this is refusal %d of %d", (int)refusals + 1,
                   REFUSALS_MAX);
+    return EXIT_DONE;
 }
 
 static enum exit_code ask_and_remember(struct session *session, const struct invocation *invocation)
 {
     const struct rpc *rpc = &invocation->command->rpc;
     const char *file = ((const struct ready_options *)invocation->options)->file;
-    struct stat memory;
-    bool was_ready = stat(file, &memory) == 0;
-    if (was_ready && (!S_ISREG(memory.st_mode) || memory.st_size > REFUSALS_MAX)) {
+    struct stat found;
+    bool was_ready = stat(file, &found) == 0;
+    if (was_ready && (!S_ISREG(found.st_mode) || found.st_size > REFUSALS_MAX)) {
         return report(EXIT_USAGE, "--remember: %s exists, and qvtctl has not written it; name a new file", file);
     }
+
     const void *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         /* An orderly end waits for a name server that hangs. The probe would then run out of time, and fail. */
-        _Exit((int)(was_ready ? note_failure(file, memory.st_size, &session->error) : ask_report(session)));
+        if (was_ready) {
+            _Exit((int)record_failure(file, found.st_size, &session->error));
+        }
+        _Exit((int)ask_report(session));
     }
-    enum exit_code code = note_success(file);
-    return code == EXIT_DONE ? ask_show(session, rpc, answer) : code;
+
+    EXIT_TRY(record_success(file));
+    return ask_show(session, rpc, answer);
 }
 
 static enum exit_code check_ready(const struct invocation *invocation)
@@ -344,12 +379,16 @@ static enum exit_code check_ready(const struct invocation *invocation)
     if (invocation->argument != NULL && options->port != 0) {
         return report(EXIT_USAGE, "give either SILO-ID or --port");
     }
+
     if (invocation->argument == NULL) {
         *(char **)request_field(invocation->memory, invocation->request, "silo_id").member =
             identity_find_id(invocation->memory, options->port);
     }
-    return options->file != NULL ? session_run(invocation, ask_and_remember)
-                                 : ask(invocation->settings, &invocation->command->rpc, invocation->request);
+
+    if (options->file != NULL) {
+        return session_run(invocation, ask_and_remember);
+    }
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
 static const struct flag ready_flags[] = {

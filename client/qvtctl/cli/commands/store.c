@@ -30,12 +30,12 @@ struct store_redis {
     char *user;
     char *password_file;
     uint32_t database;
-    protobuf_c_boolean tls; /* also when one of the next is not NULL */
+    protobuf_c_boolean tls; /* TLS is used too if one of the next four is not NULL */
     char *tls_ca;
     char *tls_cert;
     char *tls_key;
     char *tls_server_name;
-    protobuf_c_boolean yes; /* of commands that change something */
+    protobuf_c_boolean yes; /* only the commands that change something have --yes */
 };
 
 #define STORE_REDIS_FLAGS                                                                                              \
@@ -70,16 +70,19 @@ static void store_redis_key(const struct settings *settings, const char *part, c
                    settings->cluster[0] == '\0' ? "default" : settings->cluster, part);
 }
 
-/* Reports why there is no reply, or that it is an error; EXIT_DONE: it is a good one. NULL is fine. */
+/* Reports a reply that is NULL or an error. Returns EXIT_DONE for any other reply. */
 static enum exit_code store_redis_check(const struct redis_link *link, const redisReply *reply)
 {
     if (reply == NULL) {
         return report(EXIT_UNREACHABLE, "Redis: %s", redis_link_fault(link));
     }
-    return reply->type == REDIS_REPLY_ERROR ? report(EXIT_REFUSED, "Redis: %s", reply->str) : EXIT_DONE;
+    if (reply->type == REDIS_REPLY_ERROR) {
+        return report(EXIT_REFUSED, "Redis: %s", reply->str);
+    }
+    return EXIT_DONE;
 }
 
-static enum exit_code finish(const struct redis_link *link, redisReply *reply)
+static enum exit_code check_and_free(const struct redis_link *link, redisReply *reply)
 {
     enum exit_code code = store_redis_check(link, reply);
     freeReplyObject(reply);
@@ -98,19 +101,28 @@ static enum exit_code log_in(const struct store_redis *redis, struct redis_link 
                       "--redis-password-file: the file cannot be read, or its first line is not 1 to %u bytes",
                       SECRET_FILE_CAP - 1);
     }
-    redisReply *reply = redis->user == NULL ? redis_link_ask(link, "AUTH %s", password)
-                                            : redis_link_ask(link, "AUTH %s %s", redis->user, password);
+
+    redisReply *reply;
+    if (redis->user == NULL) {
+        reply = redis_link_ask(link, "AUTH %s", password);
+    } else {
+        reply = redis_link_ask(link, "AUTH %s %s", redis->user, password);
+    }
     const char *doubt = redis->password_file == NULL ? NULL : secret_file_doubt(password);
     secrets_wipe(password, sizeof password);
+
     if (doubt != NULL && reply != NULL && reply->type == REDIS_REPLY_ERROR) {
         (void)report(EXIT_REFUSED, "the first line of --redis-password-file %s", doubt);
     }
-    return finish(link, reply);
+    return check_and_free(link, reply);
 }
 
 static enum exit_code select_database(const struct store_redis *redis, struct redis_link *link)
 {
-    return redis->database == 0 ? EXIT_DONE : finish(link, redis_link_ask(link, "SELECT %u", redis->database));
+    if (redis->database == 0) {
+        return EXIT_DONE;
+    }
+    return check_and_free(link, redis_link_ask(link, "SELECT %u", redis->database));
 }
 
 struct server {
@@ -125,12 +137,16 @@ static bool read_server(struct server *out, const char *text)
     char *end = NULL;
     size_t len = colon == NULL ? 0 : (size_t)(colon - text);
     bool bracketed = len > 2 && text[0] == '[' && text[len - 1] == ']';
-    text += bracketed ? 1 : 0;
-    len -= bracketed ? 2 : 0;
+    if (bracketed) {
+        text++;
+        len -= 2;
+    }
+
     out->port = colon == NULL ? 0 : strtol(colon + 1, &end, 10);
     if (len == 0 || len >= sizeof out->host || out->port < 1 || out->port > 65535 || *end != '\0') {
         return false;
     }
+
     memcpy(out->host, text, len);
     out->host[len] = '\0';
     return true;
@@ -147,43 +163,54 @@ static enum exit_code read_tls(qvt_rpc_tls **out, const struct store_redis *redi
     if ((redis->tls_cert == NULL) != (redis->tls_key == NULL)) {
         return report(EXIT_USAGE, "--redis-tls-cert and --redis-tls-key need each other");
     }
+
     options.authority_file = redis->tls_ca;
     options.certificate_file = redis->tls_cert;
     options.key_file = redis->tls_key;
     options.server_name = redis->tls_server_name;
-    return qvt_rpc_tls_new_client(out, &options, &error) == QVT_OK ? EXIT_DONE
-                                                                   : report(EXIT_USAGE, "%s", error.message);
+    if (qvt_rpc_tls_new_client(out, &options, &error) != QVT_OK) {
+        return report(EXIT_USAGE, "%s", error.message);
+    }
+    return EXIT_DONE;
 }
 
-static enum exit_code reach(const struct store_redis *redis, const struct settings *settings,
-                            const struct server *server, struct redis_link **out)
+static enum exit_code open_link(const struct store_redis *redis, const struct settings *settings,
+                                const struct server *server, struct redis_link **out)
 {
     struct timeval timeout = {settings->timeout->seconds, settings->timeout->nanos / 1000};
     struct redis_link *link = NULL;
     qvt_rpc_tls *tls = NULL;
     qvt_error error;
+
     enum exit_code code = read_tls(&tls, redis);
     if (code == EXIT_DONE && redis_link_new(&link, server->host, (int)server->port, timeout, tls, &error) != QVT_OK) {
         code = report(EXIT_UNREACHABLE, "Redis at %s:%ld: %s", server->host, server->port, error.message);
     }
     qvt_rpc_tls_unref(tls);
-    code = code == EXIT_DONE ? log_in(redis, link) : code;
-    code = code == EXIT_DONE ? select_database(redis, link) : code;
+
+    if (code == EXIT_DONE) {
+        code = log_in(redis, link);
+    }
+    if (code == EXIT_DONE) {
+        code = select_database(redis, link);
+    }
     if (code != EXIT_DONE) {
         redis_link_free(link);
         return code;
     }
+
     *out = link;
     return EXIT_DONE;
 }
 
-/* Whether another node of a Redis Cluster has the cluster's keys: `MOVED 3999 host:port`. The host is ? or left out if the
- * node does not know it: then it is the one that was asked. */
+/* Whether another node of a Redis Cluster has the cluster's keys: `MOVED 3999 host:port`. The host is ? or left out if
+ * the node does not know it: then it is the one that was asked. */
 static bool is_elsewhere(struct redis_link *link, const char *key, struct server *server)
 {
     redisReply *reply = redis_link_ask(link, "EXISTS %s", key);
     bool moved = reply != NULL && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "MOVED ", 6) == 0;
     const char *where = moved ? strchr(reply->str + 6, ' ') : NULL;
+
     struct server next;
     if (where != NULL && (where[1] == ':' || strncmp(where, " ?:", 3) == 0)) {
         next = *server;
@@ -191,6 +218,7 @@ static bool is_elsewhere(struct redis_link *link, const char *key, struct server
     } else {
         moved = where != NULL && read_server(&next, where + 1);
     }
+
     if (moved) {
         *server = next;
     }
@@ -213,17 +241,18 @@ static enum exit_code connect_to_owner(const struct invocation *invocation, stru
     if (strlen(invocation->settings->cluster) > CLUSTER_MAX) {
         return report(EXIT_USAGE, "--cluster: longer than %d characters", CLUSTER_MAX);
     }
+
     store_redis_key(invocation->settings, "records", key);
-    enum exit_code code = reach(redis, invocation->settings, &server, out);
+    enum exit_code code = open_link(redis, invocation->settings, &server, out);
     for (int moves = 0; code == EXIT_DONE && moves < MOVES_MOST && is_elsewhere(*out, key, &server); moves++) {
         redis_link_free(*out);
-        code = reach(redis, invocation->settings, &server, out);
+        code = open_link(redis, invocation->settings, &server, out);
     }
     return code;
 }
 
-/* Runs the command on a connection that is logged in, in a Redis Cluster to the node that has the cluster's keys. What
- * fails before that is reported. */
+/* Runs the command on a connection that is logged in. In a Redis Cluster, the connection goes to the node that has the
+ * cluster's keys. Reports a failure to connect or to log in. */
 static enum exit_code store_redis_run(const struct invocation *invocation,
                                       enum exit_code (*command)(const struct invocation *invocation,
                                                                 struct redis_link *link))
@@ -252,6 +281,7 @@ static enum exit_code show_record(const redisReply *reply, const char *field)
     if (record == NULL) {
         return report(EXIT_REFUSED, "record %s cannot be decoded", field);
     }
+
     enum exit_code code = json_output(&quark_version_v1_record_json_type, &record->base);
     quark__version__v1__record__free_unpacked(record, NULL);
     return code;
@@ -280,6 +310,7 @@ static enum exit_code show_log(const struct settings *settings, const redisReply
     if (settings->json) {
         return show_log_json(reply->element);
     }
+
     add_row(&table, "head (store_id revision token)", reply->element[0]);
     add_row(&table, "format", reply->element[1]);
     add_row(&table, "last tick, microseconds", reply->element[2]);
@@ -292,11 +323,21 @@ static enum exit_code inspect(const struct invocation *invocation, struct redis_
     const char *field = invocation->argument;
     char key[STORE_REDIS_KEY_MAX];
     store_redis_key(invocation->settings, "records", key);
-    redisReply *reply = field == NULL ? redis_link_ask(link, "HMGET %s head format tick hold", key)
-                                      : redis_link_ask(link, "HGET %s %s", key, field);
+
+    redisReply *reply;
+    if (field == NULL) {
+        reply = redis_link_ask(link, "HMGET %s head format tick hold", key);
+    } else {
+        reply = redis_link_ask(link, "HGET %s %s", key, field);
+    }
+
     enum exit_code code = store_redis_check(link, reply);
     if (code == EXIT_DONE) {
-        code = field == NULL ? show_log(invocation->settings, reply, key) : show_record(reply, field);
+        if (field == NULL) {
+            code = show_log(invocation->settings, reply, key);
+        } else {
+            code = show_record(reply, field);
+        }
     }
     freeReplyObject(reply);
     return code;
@@ -327,8 +368,8 @@ static const struct flag reset_flags[] = {
     {.name = NULL},
 };
 
-/* If the keys were only deleted, replicas would write back what they know. The new store id makes the empty cluster another
- * one. It keeps its format, because older trackers may use it. */
+/* If the keys were only deleted, replicas would write back what they know. The new store id makes the empty cluster
+ * another one. It keeps its format, because older trackers may use it. */
 static const char RESET_SCRIPT[] =
     "if redis.call('EXISTS', KEYS[1]) == 0 then return 0 end\n"
     "local format = tonumber(redis.call('HGET', KEYS[1], 'format') or '') or " STORE_REDIS_FORMAT "\n"
@@ -356,22 +397,26 @@ static enum exit_code reset(const struct invocation *invocation, struct redis_li
     Quark__Version__V1__Position position;
     Google__Protobuf__Timestamp now;
     char store_id[STORE_ID_LEN + 1], head[80], keys[4][STORE_REDIS_KEY_MAX];
+
     quark__version__v1__position__init(&position);
     position_make_store_id(store_id, entropy);
     position.store_id = store_id;
     position.revision = 1;
     position.token = entropy_u64(entropy);
     (void)snprintf(head, sizeof head, "%s 1 %016" PRIx64, store_id, position.token);
+
     make_first(&change, &position, &now);
     size_t len = quark__version__v1__change__get_packed_size(&change);
     uint8_t *bytes = command_alloc(invocation->memory, len);
     (void)quark__version__v1__change__pack(&change, bytes);
+
     store_redis_key(invocation->settings, "records", keys[0]);
     store_redis_key(invocation->settings, "changes", keys[1]);
     store_redis_key(invocation->settings, "leases", keys[2]);
     store_redis_key(invocation->settings, "ttls", keys[3]);
     redisReply *reply = redis_link_ask(link, "EVAL %s 4 %s %s %s %s %s %b", RESET_SCRIPT, keys[0], keys[1], keys[2],
                                        keys[3], head, bytes, len);
+
     enum exit_code code = store_redis_check(link, reply);
     if (code == EXIT_DONE && reply->integer == 0) {
         code = report(EXIT_NOT_FOUND, "there is no %s", keys[0]);
@@ -381,6 +426,7 @@ static enum exit_code reset(const struct invocation *invocation, struct redis_li
     } else if (code == EXIT_DONE) {
         output_format("emptied %s, store_id %s\n", keys[0], store_id);
     }
+
     freeReplyObject(reply);
     return code;
 }
@@ -388,8 +434,10 @@ static enum exit_code reset(const struct invocation *invocation, struct redis_li
 static enum exit_code run_reset(const struct invocation *invocation)
 {
     const struct store_redis *options = invocation->options;
-    return options->yes ? store_redis_run(invocation, reset)
-                        : report(EXIT_USAGE, "this forgets every silo and policy of the cluster: say so with --yes");
+    if (!options->yes) {
+        return report(EXIT_USAGE, "this forgets every silo and policy of the cluster: say so with --yes");
+    }
+    return store_redis_run(invocation, reset);
 }
 
 const struct command command_store_reset = {
@@ -425,11 +473,12 @@ static const char UPGRADE_SCRIPT[] = "local found = redis.call('HMGET', KEYS[1],
                                      "redis.call('HSET', KEYS[1], 'format', ARGV[1])\n"
                                      "return {'raised', format}";
 
-static enum exit_code tell(const struct settings *settings, const redisReply *reply, const char *key)
+static enum exit_code show_upgrade(const struct settings *settings, const redisReply *reply, const char *key)
 {
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2) {
         return report(EXIT_REFUSED, "Redis gave another answer than expected");
     }
+
     const char *outcome = reply->element[0]->str;
     const char *format = reply->element[1]->str;
     if (strcmp(outcome, "nothing") == 0) {
@@ -445,6 +494,7 @@ static enum exit_code tell(const struct settings *settings, const redisReply *re
                       " for good, and a qvtd that cannot write it is refused: say so with --yes",
                       format);
     }
+
     if (settings->json) {
         const char *pairs[] = {"format", STORE_REDIS_FORMAT, "formatBefore", format, NULL};
         return json_output_texts(pairs);
@@ -462,11 +512,12 @@ static enum exit_code upgrade(const struct invocation *invocation, struct redis_
     const struct store_redis *options = invocation->options;
     char key[STORE_REDIS_KEY_MAX];
     store_redis_key(invocation->settings, "records", key);
+
     redisReply *reply =
         redis_link_ask(link, "EVAL %s 1 %s " STORE_REDIS_FORMAT " %d", UPGRADE_SCRIPT, key, options->yes ? 1 : 0);
     enum exit_code code = store_redis_check(link, reply);
     if (code == EXIT_DONE) {
-        code = tell(invocation->settings, reply, key);
+        code = show_upgrade(invocation->settings, reply, key);
     }
     freeReplyObject(reply);
     return code;

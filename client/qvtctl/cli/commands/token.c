@@ -38,6 +38,7 @@ static bool write_line(char out[LINE_MAX_BYTES], const struct settings *settings
 {
     char text[TOKEN_RECORD_LEN + 1];
     token_record_format(text, record);
+
     const char *cluster = settings->cluster[0] == '\0' ? "default" : settings->cluster;
     const char *silos = options->silos;
     const char *types = options->types;
@@ -61,6 +62,7 @@ static qvt_status check_line(const char *line, const struct options *options, qv
         free(text);
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "names and lists are without blanks, # and line ends");
     }
+
     QVT_TRY(credentials_parse(&credentials, "the line", text, error));
     credentials_free(credentials);
     return QVT_OK;
@@ -71,6 +73,7 @@ static enum exit_code print(const struct settings *settings, const struct token 
     char text[TOKEN_TEXT_LEN + 1];
     enum exit_code code = EXIT_DONE;
     token_format(text, token);
+
     if (settings->json) {
         const char *pairs[] = {"token", text, "line", line, NULL};
         code = json_output_texts(pairs);
@@ -88,22 +91,26 @@ static enum exit_code run(const struct invocation *invocation)
     struct token_record record;
     char line[LINE_MAX_BYTES];
     qvt_error error;
+
     if (options->name == NULL || options->role == NULL) {
         return report(EXIT_USAGE, "--name and --role are needed (qvtctl token new --help)");
     }
     if (strcmp(options->role, "silo") == 0 && options->silos == NULL) {
         return report(EXIT_USAGE, "the role silo needs --silos with patterns of silo ids, such as 'orders-*'");
     }
+
     token_make(&token, entropy_system());
     if (token_record_make(&record, &token, entropy_system()) != QVT_OK) {
         return report(EXIT_REFUSED, "the token cannot be hashed");
     }
+
     if (!write_line(line, invocation->settings, options, &record)) {
         return report(EXIT_USAGE, "the line is too long");
     }
     if (check_line(line, options, &error) != QVT_OK) {
         return report(EXIT_USAGE, "%s", error.message);
     }
+
     enum exit_code code = print(invocation->settings, &token, line);
     token_wipe(&token);
     return code;

@@ -10,6 +10,7 @@
 
 #include <uv.h>
 
+#include "base/minmax.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/output.h"
@@ -84,6 +85,7 @@ static void print_homes(const Quark__Version__V1__Record *record)
     if (!home_key_read(qvt_slice_text(record->key), &actor_type, &block)) {
         return;
     }
+
     for (size_t i = 0; i < record->homes->n_groups; i++) {
         const Quark__Version__V1__SlotGroup *group = record->homes->groups[i];
         print_slots(block, group->slots);
@@ -101,6 +103,7 @@ static void print_record(const char *before, const Quark__Version__V1__Record *r
     char room[12];
     printf("%s%s", before, kind_name((int)record->kind, room));
     print_text(" ", record->key[0] != '\0' ? record->key : "(default)");
+
     if (record->value_case == QUARK__VERSION__V1__RECORD__VALUE_SILO) {
         print_silo(record->silo);
     } else if (record->value_case == QUARK__VERSION__V1__RECORD__VALUE_POLICY) {
@@ -137,6 +140,7 @@ static void print_change(const Quark__Version__V1__Change *change)
     if (table_columns() != TABLE_PLAIN) {
         printf("%s ", show_time(change->time, time));
     }
+
     printf("change");
     print_position(" ", change->position);
     printf(" %s", show_enum(&quark__version__v1__change_event__descriptor, (int)change->event, room));
@@ -147,6 +151,7 @@ static void print_change(const Quark__Version__V1__Change *change)
         print_text(": ", change->why);
     }
     putchar('\n');
+
     for (size_t i = 0; i < change->n_puts; i++) {
         print_record("  put ", change->puts[i]);
     }
@@ -198,8 +203,8 @@ static const struct flag flags[] = {
     {.name = NULL},
 };
 
-/* How long the watch stays at a tracker: before its first message, after a message, and after it said that it is cut from its
- * store. A tracker sends a message at least every 4 s. */
+/* How long the watch stays at a tracker: before its first message, after a message, and after it said that it is cut
+ * from its store. A tracker sends a message at least every 4 s. */
 enum { FIRST_MESSAGE_MS = 2000, SILENCE_MS = 6000, CUT_MS = 1000 };
 
 /* After this time, a channel knows whether its look-up is slow. */
@@ -208,15 +213,16 @@ enum { LOOKUP_MS = NET_LOOKUP_SLOW_MS + 100 };
 struct watch {
     struct session session;
     const struct options *options;
-    qvt_rpc_client_call *call; /* NULL: it has ended */
+    qvt_rpc_client_call *call; /* NULL: the call has ended */
     uv_signal_t signals[2];
     Quark__Version__V1__WatchRequest *request;
     Quark__Version__V1__Position position; /* the last one that came */
     char store_id[QVT_STORE_ID_MAX + 1];
     uv_timer_t leave;
-    bool is_cut, is_left; /* the tracker of this call */
-    bool has_received;    /* from any tracker */
-    size_t failures;      /* of calls, in a row */
+    bool is_cut;       /* the tracker of this call is cut from its store */
+    bool is_left;      /* the watch has left the tracker of this call */
+    bool has_received; /* some tracker has sent a message */
+    size_t failures;   /* how many calls in a row have failed */
     uint32_t shown;
     bool is_stopped;
     enum exit_code code;
@@ -244,7 +250,7 @@ static void on_leave(uv_timer_t *timer)
     qvt_rpc_client_call_cancel(watch->call);
 
     if (!watch->is_cut && !channel_awaits_lookup(channel)) {
-        (void)report(EXIT_DONE, "warning: %s is silent; trying the next tracker", qvt_rpc_channel_endpoint(channel));
+        report_notice("warning: %s is silent; trying the next tracker", qvt_rpc_channel_endpoint(channel));
     }
 }
 
@@ -266,10 +272,11 @@ static void on_lookup_due(uv_timer_t *timer)
     }
 }
 
-static void note_message(struct watch *watch, const Quark__Version__V1__WatchResponse *message)
+static void record_progress(struct watch *watch, const Quark__Version__V1__WatchResponse *message)
 {
     watch->failures = 0;
     watch->has_received = true;
+
     if (message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET) {
         watch->request->resume_after = NULL;
     } else if (message->position != NULL) {
@@ -280,6 +287,7 @@ static void note_message(struct watch *watch, const Quark__Version__V1__WatchRes
         watch->position.token = message->position->token;
         watch->request->resume_after = &watch->position;
     }
+
     if (!watch->is_cut) {
         watch->is_cut =
             message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_PROGRESS && message->progress->age != NULL;
@@ -292,18 +300,21 @@ static void show_message(struct watch *watch, const Quark__Version__V1__WatchRes
     if (message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_PROGRESS && !watch->options->progress) {
         return;
     }
+
     const struct settings *settings = watch->session.settings;
     const bool is_reset = message->event_case == QUARK__VERSION__V1__WATCH_RESPONSE__EVENT_RESET;
     const Quark__Version__V1__Position *start = is_reset ? message->reset->position : NULL;
     if (start != NULL && start->revision == 0 && settings->cluster[0] != '\0') {
         ask_warn_of_cluster(settings);
     }
+
     if (settings->json) {
         watch->code = json_output(&quark_version_v1_watch_response_json_type, &message->base);
     } else {
         watch_show(message);
     }
     fflush(stdout);
+
     watch->shown++;
     if (watch->shown == watch->options->count || ferror(stdout) != 0) {
         stop(watch);
@@ -319,19 +330,23 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice wire, void *data)
     if (watch->is_stopped) {
         return;
     }
-    /* Without changes nothing is written, so that no write can fail. But the tracker sends a message every few seconds. */
+
+    /* Without changes nothing is written, so that no write can fail. But the tracker sends a message every few
+     * seconds. */
     if (output_is_unread()) {
         stop(watch);
         return;
     }
+
     if (session_decode(&watch->session, &quark__version__v1__watch_response__descriptor, wire, &message, &error) !=
         QVT_OK) {
         watch->code = report_error(&error);
         stop(watch);
         return;
     }
+
     show_message(watch, (const Quark__Version__V1__WatchResponse *)message);
-    note_message(watch, (const Quark__Version__V1__WatchResponse *)message);
+    record_progress(watch, (const Quark__Version__V1__WatchResponse *)message);
     arena_reset(&watch->session.memory);
 }
 
@@ -370,7 +385,9 @@ static void on_end(qvt_rpc_client_call *call, const qvt_rpc_result *result, void
         watch->is_left || (session_may_ask_another(result->error) && watch->failures <= failures_max(watch));
     if (!watch->is_stopped && !goes_on) {
         watch->is_stopped = true;
-        watch->code = result->error->status != QVT_OK ? report_error(result->error) : watch->code;
+        if (result->error->status != QVT_OK) {
+            watch->code = report_error(result->error);
+        }
     }
     qvt_rpc_runtime_stop(watch->session.runtime);
 }
@@ -391,6 +408,7 @@ static void watch_current_tracker(struct watch *watch)
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_message, .on_end = on_end};
     qvt_rpc_channel *channel = watch->session.channels[watch->session.current];
     watch->is_cut = watch->is_left = false;
+
     qvt_rpc_channel_connect(channel);
     qvt_status status = qvt_rpc_client_call_start(&watch->call, channel, METHOD(WATCH), NULL, &callbacks, watch);
     if (status != QVT_OK) {
@@ -399,6 +417,7 @@ static void watch_current_tracker(struct watch *watch)
         watch->is_stopped = true;
         return;
     }
+
     /* The request stream stays open. */
     if (qvt_rpc_client_call_send(watch->call, session_encode(&watch->session, &watch->request->base)) != QVT_OK) {
         qvt_rpc_client_call_cancel(watch->call);
@@ -417,6 +436,7 @@ static enum exit_code watch_until_end(const struct invocation *invocation)
     if (code != EXIT_DONE) {
         return code;
     }
+
     catch_signals(&watch);
     (void)uv_timer_init(qvt_rpc_runtime_loop(watch.session.runtime), &watch.leave);
     watch.leave.data = &watch;
@@ -443,6 +463,7 @@ static bool read_position(char *text, Quark__Version__V1__Position *out)
     if (position_parse(&position, qvt_slice_text(slash == NULL ? text : slash + 1)) != QVT_OK) {
         return false;
     }
+
     if (slash != NULL) {
         *slash = '\0';
         out->store_id = text;

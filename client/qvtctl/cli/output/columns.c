@@ -26,6 +26,7 @@ static void add_cell(struct table *table, const struct column *column, const Pro
         column->cell(table, row);
         return;
     }
+
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(row->descriptor, column->field);
     QVT_ASSERT(field != NULL);
@@ -54,6 +55,7 @@ struct table columns_make_table(const struct column *columns, const void *rows, 
             shown[width++] = columns;
         }
     }
+
     struct table table = TABLE_INIT(width);
     table_add_header(&table, header);
     for (size_t row = 0; row < count; row++) {

@@ -8,8 +8,9 @@ enum { IN_PLAIN = 1 << TABLE_PLAIN, IN_TERMINAL = 1 << TABLE_TERMINAL, IN_WIDE =
 
 struct column {
     const char *header; /* NULL ends the columns */
-    const char *field;  /* of the row's message; NULL: `cell` gets the whole row */
-    /* Adds the cell for the field's value. NULL: a text, a number, an enum or a time shows as it is, and a bool as "yes". */
+    const char *field;  /* a field of the row's message; NULL: `cell` gets the whole row */
+    /* Adds the cell for the field's value. NULL: a text, a number, an enum or a time shows as it is, and a bool as
+     * "yes". */
     void (*cell)(struct table *table, const void *value);
     unsigned views; /* which of the IN_ views have the column; 0: all */
 };

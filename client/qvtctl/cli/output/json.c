@@ -14,8 +14,8 @@
 #include "json/message.h"
 #include "qvt/slice.h"
 
-/* JSON allows some characters in a text that YAML forbids, and that a terminal obeys, such as the control characters from
- * U+0080 on. Prints these as \uNNNN. */
+/* JSON allows some characters in a text that YAML forbids, and that a terminal obeys, such as the control characters
+ * from U+0080 on. Prints these as \uNNNN. */
 static void print_tokens(qvt_slice json, FILE *out)
 {
     for (size_t at = 0, len; at < json.len; at += len) {
@@ -49,14 +49,20 @@ static void print_token(struct reader *reader)
     bool is_text = *reader->at == '"';
     const char *at = reader->at;
     do {
-        at += *at == '\\' ? 2 : 1;
+        if (*at == '\\') {
+            at++;
+        }
+        at++;
     } while (is_text ? *at != '"' : strchr(",]}", *at) == NULL);
-    at += is_text ? 1 : 0;
+    if (is_text) {
+        at++;
+    }
+
     print_tokens(qvt_slice_make(reader->at, (size_t)(at - reader->at)), reader->out);
     reader->at = at;
 }
 
-/* Whether YAML reads the word as a text also without quotes. "on" and "y" are truth values in YAML 1.1. */
+/* Whether YAML reads the word as a text even without quotes. "on" and "y" are truth values in YAML 1.1. */
 static bool is_plain(const char *word, size_t len)
 {
     static const char *const others[] = {"true", "false", "yes", "no", "on", "off", "null", "y", "n"};
@@ -65,6 +71,7 @@ static bool is_plain(const char *word, size_t len)
             return false;
         }
     }
+
     size_t letters = 0;
     while (letters < len && isalnum((unsigned char)word[letters]) != 0) {
         letters++;
@@ -78,6 +85,7 @@ static void print_key(struct reader *reader)
     while (reader->at[1 + len] != '"') { /* the text has no NUL at its end */
         len++;
     }
+
     if (is_plain(reader->at + 1, len)) {
         fwrite(reader->at + 1, 1, len, reader->out);
         reader->at += len + 2;
@@ -88,7 +96,7 @@ static void print_key(struct reader *reader)
     fputc(':', reader->out);
 }
 
-/* The members of an object, the first where the output stands. Stops behind the brace. */
+/* Prints the members of an object. The first one continues the current line. Stops after the closing brace. */
 static void print_members(struct reader *reader, int indent)
 {
     for (bool is_first = true; *reader->at != '}'; is_first = false) {
@@ -105,7 +113,10 @@ static void print_members(struct reader *reader, int indent)
 static void print_items(struct reader *reader, int indent)
 {
     while (*reader->at != ']') {
-        reader->at += *reader->at == ',' ? 1 : 0;
+        if (*reader->at == ',') {
+            reader->at++;
+        }
+
         fprintf(reader->out, "%*s-", indent, "");
         if (reader->at[0] == '{' && reader->at[1] != '}') {
             reader->at++;
@@ -118,7 +129,7 @@ static void print_items(struct reader *reader, int indent)
     reader->at++;
 }
 
-/* What stands behind a key or a dash, up to the end of the line. indent: that of the key */
+/* Prints what follows a key or a dash, and ends the line. `indent` is the key's indentation. */
 static void print_value(struct reader *reader, int indent)
 {
     char opening = reader->at[0], next = reader->at[1];
@@ -162,11 +173,11 @@ void json_output_as_yaml(void)
 
 static void print_text(qvt_slice json)
 {
-    static bool follows;
+    static bool has_printed;
     if (is_yaml) {
-        fputs(follows ? "---\n" : "", stdout);
+        fputs(has_printed ? "---\n" : "", stdout);
         yaml_print(json, stdout);
-        follows = true;
+        has_printed = true;
     } else {
         print_tokens(json, stdout);
         fputc('\n', stdout);
@@ -204,6 +215,7 @@ enum exit_code json_output_texts(const char *const *pairs)
     struct buf text = BUF_INIT;
     json_writer_init(&writer, &text);
     json_writer_begin_object(&writer);
+
     for (; *pairs != NULL; pairs += 2) {
         if (pairs[1] != NULL) {
             json_writer_key_string(&writer, pairs[0]);

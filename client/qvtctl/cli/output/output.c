@@ -36,10 +36,14 @@ char *output_make_text(const char *format, va_list arguments)
     va_list again;
     va_copy(again, arguments);
     int len = vsnprintf(NULL, 0, format, arguments);
-    char *text = len < 0 ? NULL : malloc((size_t)len + 1);
+    char *text = NULL;
+    if (len >= 0) {
+        text = malloc((size_t)len + 1);
+    }
     if (text == NULL) {
         command_end_without_memory();
     }
+
     vsnprintf(text, (size_t)len + 1, format, again);
     va_end(again);
     return text;
@@ -113,6 +117,7 @@ enum exit_code output_end(enum exit_code code)
         (void)signal(SIGPIPE, SIG_DFL);
         (void)raise(SIGPIPE);
     }
+
     /* Some file systems report errors only at the close. EBADF: stdout was closed from the start, and nothing was
      * printed. */
     if (is_written && (fclose(stdout) == 0 || errno == EBADF)) {

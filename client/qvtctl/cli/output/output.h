@@ -9,7 +9,8 @@
 #include "client/qvtctl/cli/command.h"
 #include "qvt/slice.h"
 
-/* Lets a write to a closed pipe or connection fail, instead of ending the process. Before anything is printed. */
+/* Lets a write to a closed pipe or connection fail, instead of ending the process. Call it before anything is
+ * printed. */
 void output_begin(void);
 
 /* What lists are printed on: stdout, or a view that has begun. */
@@ -38,7 +39,8 @@ struct output_view {
     size_t len;
 };
 
-/* Catches what is printed between the two. Returns whether it differs from the view before. */
+/* The view catches what is printed between these two calls. output_view_end returns whether that differs from the view
+ * before. */
 void output_view_begin(struct output_view *view);
 bool output_view_end(struct output_view *view);
 void output_view_free(struct output_view *view);
@@ -46,8 +48,8 @@ void output_view_free(struct output_view *view);
 /* Whether the reader of stdout has gone, as after `qvtctl watch | head -1`. */
 bool output_is_unread(void);
 
-/* Closes stdout and returns the exit code of a command that ended with this one. A full disk is reported. When nobody reads
- * any more, the process ends by SIGPIPE, without a word, as programs do in a pipe. */
+/* Closes stdout and returns the exit code of a command that ended with this one. A full disk is reported. When nobody
+ * reads any more, the process ends by SIGPIPE, without a word, as programs do in a pipe. */
 enum exit_code output_end(enum exit_code code);
 
 /* ---- colours of a terminal ---- */
@@ -57,7 +59,7 @@ enum style { STYLE_PLAIN, STYLE_HEADER, STYLE_GOOD, STYLE_WARNING, STYLE_BAD };
 /* Whether what is written there may be coloured: a terminal that is not dumb, and $NO_COLOR is unset or empty. */
 bool style_is_on(FILE *out);
 
-/* What begins the style, and what ends every one; static, "" for PLAIN. */
+/* The escape sequences that begin and end a style. They are static, and "" for PLAIN. */
 const char *style_begin(enum style style);
 const char *style_end(enum style style);
 

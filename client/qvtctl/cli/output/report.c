@@ -49,6 +49,7 @@ enum exit_code report_error(const qvt_error *error)
         print_escaped(" ", error->reason, "");
     }
     print_escaped(": ", error->message[0] != '\0' ? error->message : qvt_status_text(error->status), "");
+
     if (error->field[0] != '\0') {
         print_escaped(" (field ", error->field, ")");
     }
@@ -56,27 +57,43 @@ enum exit_code report_error(const qvt_error *error)
         print_escaped("; ", error->facts[i].name, "=");
         print_escaped("", error->facts[i].value, "");
     }
+
     fprintf(stderr, "%s\n", advice_for(error));
     return code_of(error->status);
+}
+
+static void print_line(const char *format, va_list list) QVT_PRINTF(1, 0);
+
+static void print_line(const char *format, va_list list)
+{
+    char *line = output_make_text(format, list);
+    secrets_mask(line);
+    print_escaped("qvtctl: ", line, "\n");
+    free(line);
 }
 
 enum exit_code report(enum exit_code code, const char *format, ...)
 {
     va_list list;
     va_start(list, format);
-    char *line = output_make_text(format, list);
+    print_line(format, list);
     va_end(list);
-    secrets_mask(line);
-    print_escaped("qvtctl: ", line, "\n");
-    free(line);
     return code;
+}
+
+void report_notice(const char *format, ...)
+{
+    va_list list;
+    va_start(list, format);
+    print_line(format, list);
+    va_end(list);
 }
 
 void report_hint(const char *text)
 {
     if (output_is_terminal()) {
         fflush(stdout);
-        (void)report(EXIT_DONE, "%s", text);
+        report_notice("%s", text);
     }
 }
 
@@ -84,13 +101,13 @@ void report_odd_service(const char *service)
 {
     qvt_error doubt;
     if (validate_doubts_service(qvt_slice_text(service), &doubt)) {
-        (void)report(EXIT_DONE, "warning: %s", doubt.message);
+        report_notice("warning: %s", doubt.message);
     }
 }
 
 void report_warnings(char *const *warnings, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        (void)report(EXIT_DONE, "warning: %s", warnings[i]);
+        report_notice("warning: %s", warnings[i]);
     }
 }

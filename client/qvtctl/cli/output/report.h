@@ -1,4 +1,4 @@
-/* What a command says when it cannot do what it should. */
+/* The errors, warnings and notices that a command prints on stderr. */
 #ifndef QVT_CLIENT_QVTCTL_CLI_OUTPUT_REPORT_H
 #define QVT_CLIENT_QVTCTL_CLI_OUTPUT_REPORT_H
 
@@ -8,6 +8,9 @@
 /* Prints one line on stderr, without the secrets that somebody may have typed, and returns the code. This and the
  * functions below show control characters as \xNN. */
 enum exit_code report(enum exit_code code, const char *format, ...) QVT_PRINTF(2, 3);
+
+/* Prints a line as `report` does, for a warning or other news that decides no exit code. */
+void report_notice(const char *format, ...) QVT_PRINTF(1, 2);
 
 /* Prints one line on stderr, code, reason, message and field, and returns the exit code for it. */
 enum exit_code report_error(const qvt_error *error);

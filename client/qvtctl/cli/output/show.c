@@ -54,7 +54,9 @@ const char *show_selector(const Quark__Version__V1__Policy *policy, char *room)
     if (selector == SELECTOR_UNSPECIFIED && policy->actor_type[0] != '\0') {
         return SHOW_DEFAULT;
     }
-    selector = selector != SELECTOR_UNSPECIFIED ? selector : SELECTOR_ALL;
+    if (selector == SELECTOR_UNSPECIFIED) {
+        selector = SELECTOR_ALL;
+    }
     return show_enum(&quark__version__v1__selector__descriptor, selector, room);
 }
 
@@ -97,8 +99,11 @@ const char *show_time(const Google__Protobuf__Timestamp *time, char *room)
 {
     struct tm parts;
     time_t seconds = time != NULL ? (time_t)time->seconds : 0;
-    bool is_known = time != NULL && gmtime_r(&seconds, &parts) != NULL;
-    room[is_known ? strftime(room, SHOW_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &parts) : 0] = '\0';
+    size_t len = 0;
+    if (time != NULL && gmtime_r(&seconds, &parts) != NULL) {
+        len = strftime(room, SHOW_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &parts);
+    }
+    room[len] = '\0';
     return room;
 }
 
@@ -109,6 +114,7 @@ void show_callers(struct table *table, Quark__Version__V1__Caller *const *caller
     char text[CALLERS_SHOWN * (sizeof(struct utf8_short) + 80)] = "";
     char room[12];
     size_t len = 0;
+
     for (size_t i = 0; i < count && i < CALLERS_SHOWN; i++) {
         const char *name = callers[i]->name[0] != '\0' ? callers[i]->name : "unnamed";
         bool is_served = callers[i]->unserved == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED;
@@ -118,6 +124,7 @@ void show_callers(struct table *table, Quark__Version__V1__Caller *const *caller
             is_served ? "" : show_enum(&quark__version__v1__empty_reason__descriptor, (int)callers[i]->unserved, room));
         len += (size_t)added;
     }
+
     if (count > CALLERS_SHOWN) {
         (void)snprintf(text + len, sizeof text - len, " and %zu more", count - CALLERS_SHOWN);
     }

@@ -10,7 +10,8 @@
 #include "protobuf-c/quark/version/v1/silo.pb-c.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
-/* The value's name without the prefix of its type ("ACTIVE"); "7" for one without a name, in room of at least 12 bytes. */
+/* The value's name without the prefix of its type ("ACTIVE"); "7" for one without a name, in room of at least 12
+ * bytes. */
 const char *show_enum(const ProtobufCEnumDescriptor *type, int value, char *room);
 
 const char *show_silo_status(int status, char *room);

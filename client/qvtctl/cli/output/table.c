@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
@@ -31,6 +32,7 @@ static void add(struct table *table, enum style style, const char *text, const c
     if (buf_reserve(cells, room + 2 + sorted_size) != QVT_OK) {
         command_end_without_memory();
     }
+
     cells->data[cells->len++] = (uint8_t)style;
     cells->len += utf8_escape(qvt_slice_text(shown), (char *)cells->data + cells->len, room);
     cells->data[cells->len++] = '\0';
@@ -87,11 +89,13 @@ void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time)
         table_add(table, "");
         return;
     }
+
     int64_t seconds = clock_wall_us(clock_system()) / 1000000 - time->seconds;
-    seconds = seconds > 0 ? seconds : 0; /* the tracker's clock may be ahead */
+    seconds = longer_of(seconds, 0); /* the tracker's clock may be ahead */
     while (seconds >= units[i].below) {
         i++;
     }
+
     snprintf(text, sizeof text, "%lld%c", (long long)(seconds / units[i].unit), units[i].name);
     snprintf(sorted_by, sizeof sorted_by, "%lld", (long long)seconds);
     table_add_sorted(table, text, sorted_by);
@@ -129,7 +133,10 @@ struct table_view table_set_view(struct table_view wanted)
 
 enum table_columns table_columns(void)
 {
-    return view.is_wide ? TABLE_WIDE : output_is_terminal() && !view.has_names_only ? TABLE_TERMINAL : TABLE_PLAIN;
+    if (view.is_wide) {
+        return TABLE_WIDE;
+    }
+    return output_is_terminal() && !view.has_names_only ? TABLE_TERMINAL : TABLE_PLAIN;
 }
 
 bool table_has_names_only(void)
@@ -145,7 +152,7 @@ struct cell {
     const char *sorted_by;
 };
 
-/* In the order of the table; freed by the caller. */
+/* Returns the cells in the order of the table. The caller frees them. */
 static struct cell *list_cells(const struct table *table)
 {
     struct cell *cells = calloc(table->cell_count + 1, sizeof *cells);
@@ -153,6 +160,7 @@ static struct cell *list_cells(const struct table *table)
     if (cells == NULL) {
         command_end_without_memory();
     }
+
     for (size_t i = 0; i < table->cell_count; i++) {
         const char *text = at + 1, *sorted_by = text + strlen(text) + 1;
         cells[i] = (struct cell){(enum style)(unsigned char)at[0], text, sorted_by[0] != '\0' ? sorted_by : text};
@@ -161,20 +169,25 @@ static struct cell *list_cells(const struct table *table)
     return cells;
 }
 
-/* How many bytes of the text fit into so many columns of a terminal. A character such as 漢 needs two, and one that is combined
- * with the one before needs none. *width: what these bytes need. The locale must be UTF-8. */
+/* How many bytes of the text fit into so many columns of a terminal. A character such as 漢 needs two, and one that is
+ * combined with the one before needs none. *width: what these bytes need. The locale must be UTF-8. */
 static size_t fit(const char *text, size_t columns, size_t *width)
 {
     size_t all = strlen(text), taken = 0;
     mbstate_t state = {0};
     *width = 0;
+
     while (taken < all) {
         wchar_t character = 0;
         size_t len = mbrtowc(&character, text + taken, all - taken, &state);
         int needs = len > 0 && len <= all - taken ? wcwidth(character) : -1;
-        len = needs >= 0 ? len : 1;
-        state = needs >= 0 ? state : (mbstate_t){0};
-        size_t wider = *width + (needs >= 0 ? (size_t)needs : 1);
+        if (needs < 0) {
+            len = 1;
+            needs = 1;
+            state = (mbstate_t){0};
+        }
+
+        size_t wider = *width + (size_t)needs;
         if (wider > columns) {
             break;
         }
@@ -198,7 +211,7 @@ static void measure(const struct table *table, const struct cell *cells, size_t 
     for (size_t i = 0; i < table->cell_count; i++) {
         size_t width = width_of(cells[i].text);
         size_t *widest = &widths[i % table->columns];
-        *widest = width > *widest ? width : *widest;
+        *widest = max_size(*widest, width);
     }
 }
 
@@ -207,9 +220,10 @@ static size_t columns_of(FILE *out)
 {
     struct winsize size = {0};
     int descriptor = fileno(out);
-    return !view.is_wide && descriptor >= 0 && ioctl(descriptor, TIOCGWINSZ, &size) == 0 && size.ws_col > 0
-               ? size.ws_col
-               : SIZE_MAX;
+    if (!view.is_wide && descriptor >= 0 && ioctl(descriptor, TIOCGWINSZ, &size) == 0 && size.ws_col > 0) {
+        return size.ws_col;
+    }
+    return SIZE_MAX;
 }
 
 /* Returns the widest column that may shrink, or SIZE_MAX. A column may shrink if it is not `spared`, and is wider than
@@ -220,13 +234,15 @@ static size_t find_widest(const struct table *table, const struct cell *header, 
     size_t widest = SIZE_MAX;
     for (size_t i = 0; i < table->columns; i++) {
         bool may_shrink = i != spared && widths[i] > least && widths[i] > width_of(header[i].text);
-        widest = may_shrink && (widest == SIZE_MAX || widths[i] >= widths[widest]) ? i : widest;
+        if (may_shrink && (widest == SIZE_MAX || widths[i] >= widths[widest])) {
+            widest = i;
+        }
     }
     return widest;
 }
 
-/* Takes from the widest column until the lines fit. The names of what is listed come last, because people copy them. Returns
- * whether a text is cut. */
+/* Takes from the widest column until the lines fit. The names of what is listed come last, because people copy them.
+ * Returns whether a text is cut. */
 static bool narrow(const struct table *table, const struct cell *header, size_t widths[TABLE_COLUMNS_MAX],
                    size_t columns)
 {
@@ -234,11 +250,16 @@ static bool narrow(const struct table *table, const struct cell *header, size_t 
     for (size_t i = 0; i < table->columns; i++) {
         all += widths[i];
     }
+
     const size_t whole = all;
     for (; all > columns; all--) {
         size_t widest = find_widest(table, header, widths, NARROWEST, table->name_column);
-        widest = widest != SIZE_MAX ? widest : find_widest(table, header, widths, NARROWEST, SIZE_MAX);
-        widest = widest != SIZE_MAX ? widest : find_widest(table, header, widths, 0, table->name_column);
+        if (widest == SIZE_MAX) {
+            widest = find_widest(table, header, widths, NARROWEST, SIZE_MAX);
+        }
+        if (widest == SIZE_MAX) {
+            widest = find_widest(table, header, widths, 0, table->name_column);
+        }
         if (widest == SIZE_MAX) {
             break;
         }
@@ -259,10 +280,13 @@ static int compare(const void *a, const void *b)
 {
     const struct row *left = a, *right = b;
     int order = left->sorted_by != NULL ? strverscmp(left->sorted_by, right->sorted_by) : 0;
-    return order != 0 ? order : left->cells < right->cells ? -1 : 1;
+    if (order != 0) {
+        return order;
+    }
+    return left->cells < right->cells ? -1 : 1;
 }
 
-/* Freed by the caller. column: what to sort by; SIZE_MAX: nothing */
+/* Returns the rows, sorted by `column` unless that is SIZE_MAX. The caller frees them. */
 static struct row *list_rows(const struct table *table, const struct cell *cells, size_t column, size_t *count)
 {
     *count = table->cell_count / table->columns;
@@ -270,10 +294,12 @@ static struct row *list_rows(const struct table *table, const struct cell *cells
     if (rows == NULL) {
         command_end_without_memory();
     }
+
     for (size_t i = 0; i < *count; i++) {
         const struct cell *first = cells + i * table->columns;
         rows[i] = (struct row){first, column != SIZE_MAX ? first[column].sorted_by : NULL};
     }
+
     size_t header = table->is_list ? 1 : 0;
     if (column != SIZE_MAX && *count > header) {
         qsort(rows + header, *count - header, sizeof *rows, compare);
@@ -292,6 +318,7 @@ static void print_cell(const struct cell *cell, size_t columns, bool is_last, bo
         len = fit(cell->text, columns - 1, &width);
         width++;
     }
+
     fprintf(out, "%s%.*s%s%s%*s", style_begin(style), (int)len, cell->text, is_cut ? "…" : "", style_end(style),
             is_last ? 0 : (int)(columns - width + BETWEEN), "");
 }
@@ -315,12 +342,14 @@ static void print_rows(const struct table *table, const struct cell *cells, cons
     bool has_colours = style_is_on(out);
     measure(table, cells, widths);
     bool is_cut = table->is_list && narrow(table, cells, widths, columns_of(out));
+
     for (size_t i = 0; i < count; i++) {
         for (size_t column = 0; column < table->columns; column++) {
             print_cell(&rows[i].cells[column], widths[column], column + 1 == table->columns, has_colours, out);
         }
         fputc('\n', out);
     }
+
     if (is_cut) {
         report_hint("texts that end with … are cut; -o wide shows them whole");
     }
@@ -334,6 +363,7 @@ static void print(struct table *table, size_t sorted_column, bool has_names_only
     QVT_ASSERT(table->columns > 0 && table->columns <= TABLE_COLUMNS_MAX);
     locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
     locale_t before = uselocale(utf8);
+
     size_t count;
     struct cell *cells = list_cells(table);
     struct row *rows = list_rows(table, cells, sorted_column, &count);
@@ -342,6 +372,7 @@ static void print(struct table *table, size_t sorted_column, bool has_names_only
     } else {
         print_rows(table, cells, rows, count, out);
     }
+
     free(rows);
     free(cells);
     buf_deinit(&table->cells);
@@ -365,6 +396,7 @@ static bool find_column(const struct table *table, const char *name, size_t *col
         utf8_append(names, sizeof names, " %s", cells[*column].text);
     }
     free(cells);
+
     if (*column == table->columns) {
         (void)report(EXIT_USAGE, "--sort-by: there is no column '%s'; there are:%s%s", name, names,
                      table_columns() == TABLE_WIDE ? "" : ", and more with -o wide");

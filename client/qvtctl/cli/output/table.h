@@ -18,7 +18,7 @@ struct table {
     size_t columns;
     struct buf cells; /* row after row, the header first; each is a style, a text and what it is sorted by */
     size_t cell_count;
-    bool is_list;       /* it has a header */
+    bool is_list;       /* the table has a header */
     size_t name_column; /* which column has the names of what is listed */
 };
 
@@ -60,14 +60,14 @@ void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time)
 /* Adds the header: as many names as there are columns. */
 void table_add_header(struct table *table, const char *const *names);
 
-/* Adds a row of two: a name, and a text that is left out with it when it is empty. */
+/* Adds a row with a name and a text, unless the text is empty. */
 void table_add_pair(struct table *table, const char *name, const char *text);
 
 /* Prints and frees. */
 void table_print(struct table *table, FILE *out);
 
-/* Prints where commands print, as the view says, and frees. A terminal gets no lines that are too long: texts that are cut
- * end with "…". USAGE: there is no column to sort by. */
+/* Prints where commands print, as the view says, and frees. A terminal gets no lines that are too long: texts that are
+ * cut end with "…". USAGE: there is no column to sort by. */
 enum exit_code table_show(struct table *table);
 
 #endif

@@ -1,9 +1,9 @@
-/* A pin is TAG.ROLLOUT.TIME, and in a cookie TAG.ROLLOUT.TIME.SLOT. The tag stands for a silo. TIME is the second in which the user
- * was placed, and ROLLOUT is plan.rollout at that time. The slot serves for requests without an id. The client carries all of this,
- * so proxies share no state.
+/* A pin is TAG.ROLLOUT.TIME, and in a cookie TAG.ROLLOUT.TIME.SLOT. The tag stands for a silo. TIME is the second in
+ * which the user was placed, and ROLLOUT is plan.rollout at that time. The slot serves for requests without an id. The
+ * client carries all of this, so proxies share no state.
  *
- * A request that a silo has refused passes these rules again, and has its pin in the header qvt-pin then. Only the pass that
- * has reached a silo writes a pin into the answer. */
+ * A request that a silo has refused passes these rules again, and has its pin in the header qvt-pin then. Only the pass
+ * that has reached a silo writes a pin into the answer. */
 #define _GNU_SOURCE /* strcasestr */
 #include "client/qvtctl/proxy/haproxy/affinity.h"
 
@@ -33,6 +33,7 @@ static void print_pin_reading(FILE *out, const struct haproxy_config *config)
                 "$' }\n",
                 cookie_suffix(config));
     }
+
     if (config->pins_by_header) {
         fprintf(out,
                 "    http-request set-var(txn.qvt_pin) req.fhdr(%s,1),field(1,~) "
@@ -55,6 +56,7 @@ static void print_room_rules(FILE *out, const struct haproxy_config *config)
         fprintf(out, "%s urlp(%s),url_dec(1),base64 unless has_id\n", set, config->query);
         fprintf(out, "%s urlp(%s),base64 unless has_id || room\n", set, config->query);
     }
+
     fputs(SET_ID " var(txn.qvt_room)\n", out);
     if (config->has_pins) {
         fputs("    http-request unset-var(txn.qvt_pin) if room\n", out);
@@ -68,6 +70,7 @@ static void print_id_rules(FILE *out, const struct haproxy_config *config)
     if (config->header != NULL) {
         fprintf(out, SET_ID " req.fhdr(%s,1),base64\n", config->header);
     }
+
     if (haproxy_config_has_rooms(config)) {
         print_room_rules(out, config);
     }
@@ -77,14 +80,15 @@ static void print_id_rules(FILE *out, const struct haproxy_config *config)
     if (config->by_client_address) {
         fputs(SET_ID " src,lower,base64\n", out);
     }
+
     if (config->cookie != NULL) {
         fputs("    http-request set-var(txn.qvt_new) uuid unless has_id || again\n" SET_ID " var(txn.qvt_new),base64\n",
               out);
     }
 }
 
-/* The hash is of the type, a zero byte and the id. HAProxy's texts cannot have a zero byte, so both parts are joined in base64.
- * Bytes in front make the first part a multiple of three bytes long. */
+/* The hash is of the type, a zero byte and the id. HAProxy's texts cannot have a zero byte, so both parts are joined in
+ * base64. Bytes in front make the first part a multiple of three bytes long. */
 static void print_hash_rule(FILE *out, const char *actor_type)
 {
     const size_t filler = 2 - strlen(actor_type) % 3;
@@ -93,6 +97,7 @@ static void print_hash_rule(FILE *out, const char *actor_type)
         base64_encode_padded(&encoded, buf_slice(&head)) != QVT_OK) {
         command_end_without_memory();
     }
+
     fprintf(out,
             "    http-request set-var(txn.qvt_slot,ifnotset) str(%.*s),concat(,txn.qvt_id),b64dec,bytes(%zu),xxh64,"
             "and(1023) if has_id\n",
@@ -107,17 +112,20 @@ void affinity_print_slot_rules(FILE *out, const struct haproxy_config *config)
     if (config->has_pins) {
         print_pin_reading(out, config);
     }
+
     print_id_rules(out, config);
     print_hash_rule(out, config->actor_type);
     if (config->pins_by_cookie) {
         fputs("    http-request set-var(txn.qvt_slot,ifnotset) var(txn.qvt_pin),field(4,.),and(1023)\n", out);
     }
+
     fputs("    http-request set-var(txn.qvt_slot,ifnotset) rand(1024)\n"
           "    http-request set-header qvt-slot %[var(txn.qvt_slot)]\n",
           out);
 }
 
-/* If the pinned silo refuses the second try too, the pin counts as broken, and the tries begin with the slot's first server. */
+/* If the pinned silo refuses the second try too, the pin counts as broken, and the tries begin with the slot's first
+ * server. */
 static void print_pin_lookup(FILE *out, const char *map, const char *lua)
 {
     fprintf(out,
@@ -174,25 +182,27 @@ static void print_issue_rule(FILE *out, const char *fetch, const char *name)
 
 static void print_pin_writing(FILE *out, const struct haproxy_config *config, const char *map)
 {
-    static const char *const note =
+    static const char *const mark_new =
         "    http-response set-var(txn.qvt_user,ifnotset) str(" HAPROXY_USER_NEW ") if gets_pin";
     fprintf(out,
             "    acl gets_pin var(txn.qvt_new_pin) -m found\n"
             "    http-response set-var(txn.qvt_new_pin) 'srv_name,%s)' unless pinned%s\n",
             map, haproxy_config_has_rooms(config) ? " || room" : "");
+
     if (config->pins_by_header) {
         fprintf(out,
                 "    http-response replace-header %s (.+) %%[var(txn.qvt_new_pin)].%%[date]~\\1 if gets_pin\n"
                 "    http-response replace-header %s (.+) %%[var(txn.qvt_pin)]~\\1 if { "
                 "srv_name,strcmp(txn.qvt_pinned) eq 0 }\n"
                 "%s { res.fhdr(%s) -m found }\n",
-                config->header, config->header, note, config->header);
+                config->header, config->header, mark_new, config->header);
     }
+
     if (config->pins_by_cookie) {
         fprintf(out,
                 "%s\n    http-response add-header set-cookie "
                 "\"qvt-pin-%06x=%%[var(txn.qvt_new_pin)].%%[date].%%[var(txn.qvt_slot)]",
-                note, cookie_suffix(config));
+                mark_new, cookie_suffix(config));
         print_cookie_end(out, config, "gets_pin");
         fputs("    http-response set-var(txn.qvt_private) bool(1) if gets_pin\n", out);
     }
@@ -219,6 +229,7 @@ void affinity_print_answer_rules(FILE *out, const struct haproxy_config *config,
         print_issue_rule(out, "res.fhdr", config->header);
         print_issue_rule(out, "res.cook", config->cookie);
     }
+
     if (config->cookie != NULL) {
         fprintf(out,
                 "    # A visitor without an id gets a cookie, unless the silo sets it.\n"
@@ -229,9 +240,11 @@ void affinity_print_answer_rules(FILE *out, const struct haproxy_config *config,
                 config->cookie, config->cookie);
         print_cookie_end(out, config, "gets_id");
     }
+
     if (config->has_pins) {
         print_pin_writing(out, config, map);
     }
+
     fprintf(out, "    http-response add-header set-cookie \"qvt-tester-%06x=%%[var(txn.qvt_link)]",
             cookie_suffix(config));
     print_cookie_end(out, config, "{ var(txn.qvt_link) -m found }");

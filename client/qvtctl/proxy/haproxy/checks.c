@@ -1,6 +1,6 @@
-/* The kernel takes connections for a program that hangs, so a check by connection passes. A long poll looks like a hang too. So
- * a request that hangs only starts a probe: the silo gets a second server, in a backend whose check is an HTTP request. A
- * configuration with --check-path has no such backend. */
+/* The kernel takes connections for a program that hangs, so a check by connection passes. A long poll looks like a hang
+ * too. So a request that hangs only starts a probe: the silo gets a second server, in a backend whose check is an HTTP
+ * request. A configuration with --check-path has no such backend. */
 #include "client/qvtctl/proxy/haproxy/checks.h"
 
 #include <string.h>
@@ -38,8 +38,8 @@ static bool needs_probe(const struct roster_entry *entry, int64_t now_ms)
     return entry != NULL && (entry->fails_probe || (entry->hung_ms != 0 && now_ms - entry->hung_ms < PROBE_MS));
 }
 
-/* Only silence fails a probe, because a gRPC server may answer it with a reset. Results that begin with L4 are about the
- * connection, which the other check judges. One call removes one needless probe. */
+/* Only silence fails a probe, because a gRPC server may answer it with a reset. Results that begin with L4 are about
+ * the connection, which the other check judges. One call removes one needless probe. */
 static qvt_status read_probes(struct worker *worker, struct roster *roster, int64_t now_ms, qvt_error *error)
 {
     const char *backend = worker->config->backend;
@@ -55,6 +55,7 @@ static qvt_status read_probes(struct worker *worker, struct roster *roster, int6
             entry->has_probe = true;
         }
     }
+
     if (needless[0] == '\0') {
         return QVT_OK;
     }
@@ -62,8 +63,8 @@ static qvt_status read_probes(struct worker *worker, struct roster *roster, int6
     return haproxy_ask(&worker->socket, error, "del server %s" HAPROXY_PROBES "/%s", backend, needless);
 }
 
-static qvt_status follow_probes(struct worker *worker, const struct plan *plan, struct roster *roster, int64_t now_ms,
-                                qvt_error *error)
+static qvt_status update_probes(struct worker *worker, const struct proxy_plan *plan, struct roster *roster,
+                                int64_t now_ms, qvt_error *error)
 {
     QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s" HAPROXY_PROBES " 4 -1", worker->config->backend));
     const bool may_probe = worker->socket.answer[0] == '#' && !plan->has_homes;
@@ -71,6 +72,7 @@ static qvt_status follow_probes(struct worker *worker, const struct plan *plan, 
         roster->entries[i]->has_probe = false;
         roster->entries[i]->fails_probe &= may_probe;
     }
+
     QVT_TRY(read_probes(worker, roster, now_ms, error));
     for (size_t i = 0; may_probe && i < plan->server_count; i++) {
         const struct roster_entry *entry = roster_find(roster, plan->servers[i].name);
@@ -89,23 +91,26 @@ static enum health health_of(const struct roster_entry *entry, char *const row[C
     return strstr(row[LAST_CHECK], "OK") != NULL && strcmp(row[STATUS], "MAINT") != 0 ? HEALTH_PASSING : entry->health;
 }
 
-qvt_status checks_follow(struct worker *worker, const struct plan *plan, struct roster *roster, bool *is_changed,
-                         qvt_error *error)
+qvt_status checks_update_health(struct worker *worker, const struct proxy_plan *plan, struct roster *roster,
+                                bool *is_changed, qvt_error *error)
 {
     const int64_t now_ms = session_now_ms();
     char *row[COLUMNS];
-    QVT_TRY(follow_probes(worker, plan, roster, now_ms, error));
+    QVT_TRY(update_probes(worker, plan, roster, now_ms, error));
+
     QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s 4 -1", worker->config->backend));
     for (char *text = worker->socket.answer; next_row(&text, row);) {
         struct roster_entry *entry = roster_find(roster, row[NAME]);
         if (entry == NULL) {
             continue;
         }
+
         if (strcmp(row[OPEN_REQUESTS], "0") == 0 || entry->answered_ms == 0) {
             entry->answered_ms = now_ms;
         } else if (now_ms - entry->answered_ms >= SILENCE_MS) {
             entry->hung_ms = now_ms;
         }
+
         *is_changed |= entry->health != health_of(entry, row);
         entry->health = health_of(entry, row);
     }
@@ -113,19 +118,22 @@ qvt_status checks_follow(struct worker *worker, const struct plan *plan, struct 
 }
 
 /* With pins by header, and with rooms, a connection does not show that the silo has ever had a pin. */
-qvt_status checks_note_connections(struct worker *newest, struct roster *roster, qvt_error *error)
+qvt_status checks_record_connections(struct worker *newest, struct roster *roster, qvt_error *error)
 {
     char *row[COLUMNS];
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->is_connected = false;
     }
+
     for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
         QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s 4 -1", worker->config->backend));
         for (char *text = worker->socket.answer; next_row(&text, row);) {
             struct roster_entry *entry = roster_find(roster, row[NAME]);
             if (entry != NULL && strcmp(row[OPEN_REQUESTS], "0") != 0) {
                 entry->is_connected = true;
-                entry->pinned_ms = worker->pins_everybody || entry->pinned_ms != 0 ? session_now_ms() : 0;
+                if (worker->pins_everybody || entry->pinned_ms != 0) {
+                    entry->pinned_ms = session_now_ms();
+                }
             }
         }
     }

@@ -4,12 +4,12 @@
 
 #include "client/qvtctl/proxy/haproxy/worker.h"
 
-/* Sets the health of the roster's entries, and sets *is_changed if one of them changes. An entry keeps its health until this
- * process has checked its server. The errors are those of socket.h. */
-QVT_MUST_CHECK qvt_status checks_follow(struct worker *worker, const struct plan *plan, struct roster *roster,
-                                        bool *is_changed, qvt_error *error);
+/* Sets the health of the roster's entries, and sets *is_changed if one of them changes. An entry keeps its health until
+ * this process has checked its server. The errors are those of socket.h. */
+QVT_MUST_CHECK qvt_status checks_update_health(struct worker *worker, const struct proxy_plan *plan,
+                                               struct roster *roster, bool *is_changed, qvt_error *error);
 
 /* Sets is_connected in the roster, from this process and all older ones. */
-QVT_MUST_CHECK qvt_status checks_note_connections(struct worker *newest, struct roster *roster, qvt_error *error);
+QVT_MUST_CHECK qvt_status checks_record_connections(struct worker *newest, struct roster *roster, qvt_error *error);
 
 #endif

@@ -21,18 +21,21 @@ bool child_init(struct child *child, struct haproxy_config *config)
         strlen(parent) + sizeof "/qvt-XXXXXX" > sizeof child->folder) {
         parent = "/tmp";
     }
+
     snprintf(child->folder, sizeof child->folder, "%s/qvt-XXXXXX", parent);
     if (mkdtemp(child->folder) == NULL) {
         (void)report(EXIT_REFUSED, "--run: cannot make a folder in %s: %s", parent, strerror(errno));
         child->folder[0] = '\0';
         return false;
     }
+
     if (config->socket != NULL) {
         snprintf(child->socket, sizeof child->socket, "%s", config->socket);
     } else {
         snprintf(child->socket, sizeof child->socket, "%s/admin.sock", child->folder);
     }
     snprintf(child->file, sizeof child->file, "%s/haproxy.cfg", child->folder);
+
     config->folder = child->folder;
     config->socket = child->socket;
     child->config = config;
@@ -49,6 +52,7 @@ static bool run_haproxy(struct process *process, char **argv, int output)
         argv[0] = programs[i];
         failure = process_start(process, argv, streams);
     }
+
     if (failure != 0) {
         (void)report(EXIT_REFUSED, "--run: cannot run haproxy: %s; install HAProxy 2.6 or later", strerror(failure));
     }
@@ -63,12 +67,18 @@ static bool open_log(struct child *child)
     if (path == NULL) {
         return true;
     }
-    const int log = strcmp(path, "-") == 0 ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)
-                                           : open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0640);
+
+    int log;
+    if (strcmp(path, "-") == 0) {
+        log = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    } else {
+        log = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0640);
+    }
     if (log < 0) {
         (void)report(EXIT_REFUSED, "--access-log: cannot write %s: %s", path, strerror(errno));
         return false;
     }
+
     if (child->log != 0) {
         (void)close(child->log);
     }
@@ -95,6 +105,7 @@ static bool check_config(char *path)
     if (!run_haproxy(&process, argv, STDERR_FILENO)) {
         return false;
     }
+
     (void)waitpid(process.pid, &status, 0);
     process_end(&process);
     if (status != 0) {
@@ -116,7 +127,9 @@ bool child_prepare(struct child *child)
 static void end_process(struct child *child, size_t index)
 {
     struct process *process = &child->processes[index];
-    child->last_pid = process->pid == child->last_pid ? 0 : child->last_pid;
+    if (process->pid == child->last_pid) {
+        child->last_pid = 0;
+    }
     process_end(process);
     memmove(process, process + 1, (--child->count - index) * sizeof *process);
 }
@@ -127,15 +140,18 @@ void child_start(struct child *child, bool takes_over)
     char pids[CHILD_PROCESSES_MAX][24];
     char *argv[WORDS + CHILD_PROCESSES_MAX] = {NULL,           (char[]){"-db"}, (char[]){"-f"}, child->file,
                                                (char[]){"-x"}, child->socket,   (char[]){"-sf"}};
+
     if (child->count == CHILD_PROCESSES_MAX) {
-        (void)report(EXIT_DONE, "warning: HAProxy has %d processes, so the oldest one is killed", CHILD_PROCESSES_MAX);
+        report_notice("warning: HAProxy has %d processes, so the oldest one is killed", CHILD_PROCESSES_MAX);
         end_process(child, 0);
     }
+
     for (size_t i = 0; i < child->count; i++) {
         snprintf(pids[i], sizeof pids[i], "%ld", (long)child->processes[i].pid);
         argv[WORDS + i] = pids[i];
     }
     argv[takes_over ? WORDS + child->count : PLAIN_WORDS] = NULL;
+
     child->started_ms = session_now_ms();
     if (run_haproxy(&child->processes[child->count], argv, child->log != 0 ? child->log : STDERR_FILENO)) {
         child->last_pid = child->processes[child->count++].pid;
@@ -148,9 +164,9 @@ void child_reap(struct child *child)
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
         for (size_t i = 0; i < child->count; i++) {
             if (child->processes[i].pid == pid) {
-                (void)report(EXIT_DONE, "%s has ended with exit code %d",
-                             pid == child->last_pid ? "HAProxy" : "an earlier process of HAProxy",
-                             process_exit_code(status));
+                report_notice("%s has ended with exit code %d",
+                              pid == child->last_pid ? "HAProxy" : "an earlier process of HAProxy",
+                              process_exit_code(status));
                 end_process(child, i);
             }
         }
@@ -171,9 +187,11 @@ void child_deinit(struct child *child)
         end_process(child, 0);
         (void)waitpid(pid, NULL, 0);
     }
+
     if (child->log != 0) {
         (void)close(child->log);
     }
+
     DIR *folder = opendir(child->folder);
     if (folder != NULL) {
         for (const struct dirent *file; (file = readdir(folder)) != NULL;) {

@@ -16,16 +16,16 @@ struct child {
     char file[HAPROXY_SOCKET_PATH_MAX + 2];        /* the last configuration that HAProxy has accepted */
     struct process processes[CHILD_PROCESSES_MAX]; /* the oldest first */
     size_t count;
-    pid_t last_pid;     /* of the process that was started last, while it runs; otherwise 0 */
-    int64_t started_ms; /* when that was; 0 before the first start */
+    pid_t last_pid;     /* the process that was started last, while it runs; otherwise 0 */
+    int64_t started_ms; /* when that process started; 0 before the first start */
     int log;            /* the descriptor of the access log, or 0 */
 };
 
 /* Makes the folder, and sets it in the configuration, and the socket too if that is NULL. Then calls child_prepare. */
 bool child_init(struct child *child, struct haproxy_config *config);
 
-/* Opens the access log, writes the configuration, and lets HAProxy check it. If this returns false, it has reported why, and the
- * last configuration stays. */
+/* Opens the access log, writes the configuration, and lets HAProxy check it. If this returns false, it has reported
+ * why, and the last configuration stays. */
 bool child_prepare(struct child *child);
 
 /* Starts a process. With takes_over, it gets the ports of the running one, which ends with its last request. */

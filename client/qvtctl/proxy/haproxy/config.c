@@ -1,8 +1,9 @@
 /* Prints HAProxy's configuration.
  *
- * The backend hashes the actor's id to a slot, and looks the slot's server up in a map. HAProxy cannot choose a certain server
- * for a retry. So the backend passes a failed request to a second frontend of the same HAProxy, which hands it to the backend
- * again. The second try goes to the same silo on a new connection, and each further one to the next silo of the route.
+ * The backend hashes the actor's id to a slot, and looks the slot's server up in a map. HAProxy cannot choose a certain
+ * server for a retry. So the backend passes a failed request to a second frontend of the same HAProxy, which hands it
+ * to the backend again. The second try goes to the same silo on a new connection, and each further one to the next silo
+ * of the route.
  *
  * Each request is logged to a ring buffer. Stick tables count the open requests that qvtctl must know of. */
 #include "client/qvtctl/proxy/haproxy/config.h"
@@ -34,14 +35,17 @@ static void print_timeout(FILE *out, const char *name, const Google__Protobuf__D
 /* The fields USER|ID|NEW-ID of names.h. */
 static const char *user_fields(const struct haproxy_config *config)
 {
-    return config->cookie != NULL ? "%[var(txn.qvt_user)]|%[var(txn.qvt_id),length]|%[var(txn.qvt_new),length]"
-                                  : "%[var(txn.qvt_user)]|%[var(txn.qvt_id),length]|-";
+    if (config->cookie != NULL) {
+        return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),length]|%[var(txn.qvt_new),length]";
+    }
+    return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),length]|-";
 }
 
 /* ---- global ---- */
 
-/* Without noreuseport, HAProxy would share its port with another HAProxy, and nobody would notice. Without fd-hard-limit, it
- * would take memory for the billion descriptors that some containers allow. A retry takes one more connection. */
+/* Without noreuseport, HAProxy would share its port with another HAProxy, and nobody would notice. Without
+ * fd-hard-limit, it would take memory for the billion descriptors that some containers allow. A retry takes one more
+ * connection. */
 static void print_limits(FILE *out, const struct haproxy_config *config)
 {
     fputs("    noreuseport\n", out);
@@ -52,13 +56,14 @@ static void print_limits(FILE *out, const struct haproxy_config *config)
     }
 }
 
-/* Each qvtctl keeps connections to the socket, and HAProxy allows only 10 by default. The variables are set also if they are
- * empty, because a master process keeps its environment in a reload. */
+/* Each qvtctl keeps connections to the socket, and HAProxy allows only 10 by default. The variables are set even if
+ * they are empty, because a master process keeps its environment in a reload. */
 static void print_global(const struct printing *printing)
 {
     const struct haproxy_config *config = printing->config;
     const struct haproxy_names *names = &printing->names;
     FILE *out = printing->out;
+
     fprintf(out,
             "global\n"
             "    stats socket 'unix@%s' mode 660 level admin expose-fd listeners\n"
@@ -68,6 +73,7 @@ static void print_global(const struct printing *printing)
             ".endif\n"
             "    lua-load '%s/%s.lua'\n",
             config->socket, config->folder, names->file);
+
     if (config->is_run) {
         print_limits(out, config);
     } else {
@@ -78,6 +84,7 @@ static void print_global(const struct printing *printing)
             names->variable, command_or_empty(config->fallback), config->is_grpc ? "proto h2 " : "",
             config->server_options);
     }
+
     fprintf(out, "    setenv %s" HAPROXY_AFFINITY " '%s;%s;%s'\n", names->variable,
             config->pins_by_cookie ? "cookie" : "", config->pins_by_header ? "header" : "",
             haproxy_config_has_rooms(config) ? "rooms" : "");
@@ -85,8 +92,8 @@ static void print_global(const struct printing *printing)
 
 /* ---- frontends ---- */
 
-/* HAProxy 2.6 mostly misses that a client gives up, unless the frontend has abortonclose too. Only a `listen` section may have
- * that. The log has no query, because queries may have secrets. */
+/* HAProxy 2.6 mostly misses that a client gives up, unless the frontend has abortonclose too. Only a `listen` section
+ * may have that. The log has no query, because queries may have secrets. */
 static void print_frontend_end(const struct printing *printing)
 {
     const struct haproxy_config *config = printing->config;
@@ -109,6 +116,7 @@ static void print_frontend(const struct printing *printing)
 {
     const struct haproxy_config *config = printing->config;
     FILE *out = printing->out;
+
     fprintf(out,
             "listen %s" HAPROXY_IN "\n"
             "    bind %s%s%s\n"
@@ -118,12 +126,14 @@ static void print_frontend(const struct printing *printing)
             "    option idle-close-on-response\n",
             config->backend, config->listen, config->listen_options != NULL ? " " : "",
             command_or_empty(config->listen_options));
+
     if (config->max_connections > 0) {
         fprintf(out, "    maxconn %u\n", config->max_connections);
     }
     if (config->access_log != NULL) {
         fputs("    log stdout format raw local0 info\n", out);
     }
+
     print_timeout(out, "http-request", config->header_timeout, 10000);
     print_timeout(out, "http-keep-alive", config->client_timeout, printing->idle_ms);
     fputs("    timeout client-fin 30s\n", out);
@@ -181,14 +191,15 @@ static void print_server_rules(const struct printing *printing)
         "    http-request lua.%s.wait %u %s if no_server\n",
         printing->map, printing->names.file, printing->config->max_connections,
         has_rescue(printing->config) ? HAPROXY_RESCUE_SERVER : HAPROXY_NO_SERVER);
+
     affinity_print_server_rules(printing->out, printing->config, printing->map);
     fputs("    http-request return status 503 content-type text/plain string \"no silo serves this actor now\\n\" "
           "if no_server\n",
           printing->out);
 }
 
-/* HAProxy does not log when an upload ends. `wait-for-body` would refuse a slow upload, and in HAProxy 3, WAIT_END would delay
- * a complete one too. A client that expects the status 100 sends no body before it. */
+/* HAProxy does not log when an upload ends. `wait-for-body` would refuse a slow upload, and in HAProxy 3, WAIT_END
+ * would delay a complete one too. A client that expects the status 100 sends no body before it. */
 static void print_body_rules(FILE *out)
 {
     fprintf(out,
@@ -214,6 +225,7 @@ static void print_tracking_rules(const struct printing *printing)
             "    stick-table type integer size 2k expire 1h store conn_cur\n"
             "    http-request track-sc1 var(txn.qvt_slot) if { 'str(" HAPROXY_HOMES_KEY "),%s)' -m found }\n",
             printing->map);
+
     if (haproxy_config_has_rooms(config)) {
         fputs("    http-response set-var(txn.qvt_in_room) str(/room),concat(,txn.qvt_user) if room\n", out);
     }
@@ -223,6 +235,7 @@ static void print_tracking_rules(const struct printing *printing)
             "if { status 101 } || { res.hdr(content-type) -i -m beg text/event-stream } { method GET }\n"
             "    http-response track-sc2 var(txn.qvt_stream) table %s" HAPROXY_STREAMS "\n",
             user_fields(config), config->backend);
+
     if (config->is_grpc) {
         fputs("    http-response set-var(txn.qvt_grpc) res.hdr_val(grpc-status)\n", out);
     }
@@ -243,14 +256,15 @@ static void print_checks(FILE *out, const struct haproxy_config *config)
     }
 }
 
-/* With `http-reuse safe`, the first request of a client's connection gets a new connection to its silo. With only one server to
- * choose from, HAProxy would pause for a second before a retry. HAProxy loads the files that server options name only at its
- * start, so one server that is never used has these options. */
+/* With `http-reuse safe`, the first request of a client's connection gets a new connection to its silo. With only one
+ * server to choose from, HAProxy would pause for a second before a retry. HAProxy loads the files that server options
+ * name only at its start, so one server that is never used has these options. */
 static void print_servers(const struct printing *printing)
 {
     const struct haproxy_config *config = printing->config;
     const char *const protocol = config->is_grpc ? " proto h2" : "";
     FILE *out = printing->out;
+
     fputs("\n    # If a silo closes an idle connection just as a request comes, only GET and HEAD are safe to repeat.\n"
           "    # For that, HAProxy copies each request. A busy proxy saves this time, and relies on closing idle "
           "connections first.\n"
@@ -264,10 +278,12 @@ static void print_servers(const struct printing *printing)
           "    retries 1\n"
           "    option redispatch 1\n",
           out);
+
     for (int number = 1; number <= 2; number++) {
         fprintf(out, "    server " HAPROXY_NEXT_SERVER "%d %s%s%s no-ssl no-check%s max-reuse 0 pool-max-conn 0\n",
                 number, printing->again, printing->again_ip[0] == '\0' ? "" : " source ", printing->again_ip, protocol);
     }
+
     if (has_rescue(config)) {
         fprintf(out, "    server " HAPROXY_RESCUE_SERVER " %s init-addr libc,none%s %s weight 0\n", config->fallback,
                 protocol, config->server_options);
@@ -276,11 +292,13 @@ static void print_servers(const struct printing *printing)
     }
 }
 
-/* A Node.js server that has only Socket.IO or WebSockets leaves all other requests unanswered. But Node.js itself refuses an unknown
- * expectation. Such a probe misses a handler that hangs, so only the flags that those servers need turn it on. */
+/* A Node.js server that has only Socket.IO or WebSockets leaves all other requests unanswered. But Node.js itself
+ * refuses an unknown expectation. Such a probe misses a handler that hangs, so only the flags that those servers need
+ * turn it on. */
 static void print_helping_backends(FILE *out, const struct haproxy_config *config)
 {
     const bool has_expectation = config->has_pins || haproxy_config_has_rooms(config) || config->by_client_address;
+
     if (config->check_path == NULL) {
         fprintf(out,
                 "\n# qvtctl adds a silo here while requests hang at it. Any answer passes.\n"
@@ -296,6 +314,7 @@ static void print_helping_backends(FILE *out, const struct haproxy_config *confi
                 "    http-check expect status 100-599\n",
                 config->backend, has_expectation ? " ver HTTP/1.1 hdr host localhost hdr expect qvt-probe" : "");
     }
+
     fprintf(out,
             "\nbackend %s" HAPROXY_STREAMS "\n    stick-table type string len 600 size 1m expire 1s store conn_cur\n",
             config->backend);
@@ -305,6 +324,7 @@ static void print_backend(const struct printing *printing)
 {
     const struct haproxy_config *config = printing->config;
     FILE *out = printing->out;
+
     fprintf(out, "\n# `qvtctl route haproxy` adds the servers, and fills the map.\nbackend %s\n    mode http\n",
             config->backend);
     print_timeout(out, "connect", config->connect_timeout, 3000);
@@ -315,19 +335,21 @@ static void print_backend(const struct printing *printing)
             "    option abortonclose\n"
             "    acl again fe_name -m str %s" HAPROXY_AGAIN "\n",
             printing->again_ip[0] == '\0' ? "" : " except ", printing->again_ip, config->backend);
+
     if (!config->is_grpc) {
         print_body_rules(out);
     }
     affinity_print_slot_rules(out, config);
     print_server_rules(printing);
     affinity_print_answer_rules(out, config, printing->map);
+
     print_tracking_rules(printing);
     print_checks(out, config);
     print_servers(printing);
 }
 
-/* The user's global lines may have `chroot` or `user`, as Debian's have. HAProxy then cannot reach a Unix socket. An abstract
- * socket makes HAProxy 2.6 crash in a reload. So such a configuration gets a loopback address of its own. */
+/* The user's global lines may have `chroot` or `user`, as Debian's have. HAProxy then cannot reach a Unix socket. An
+ * abstract socket makes HAProxy 2.6 crash in a reload. So such a configuration gets a loopback address of its own. */
 static void place_second_frontend(struct printing *printing, bool may_use_file)
 {
     const struct haproxy_config *config = printing->config;
@@ -337,6 +359,7 @@ static void place_second_frontend(struct printing *printing, bool may_use_file)
         snprintf(printing->again, sizeof printing->again, "unix@%s/again.sock", config->folder);
         return;
     }
+
     snprintf(printing->again_ip, sizeof printing->again_ip, "127.%u.%u.%u", 1 + (hash >> 16) % 254, hash >> 8 & 255,
              hash & 255);
     snprintf(printing->again, sizeof printing->again, "%s:%d", printing->again_ip, AGAIN_PORT);
@@ -371,15 +394,18 @@ void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_sl
     const size_t global_at = find_global(own_lines);
     snprintf(printing.map, sizeof printing.map, "map_str(\"%s/%s.map\"", config->folder, printing.names.file);
     place_second_frontend(&printing, config->is_run && global_at == own_lines.len);
+
     print_global(&printing);
     print_own_lines(out, own_lines, global_at, own_lines.len);
     fprintf(out, "\nring %s\n    format raw\n    size 4194304\n\n", printing.names.ring);
+
     print_frontend(&printing);
     print_own_lines(out, own_lines, 0, global_at);
     print_second_frontend(&printing);
     if (config->status_listen != NULL) {
         print_status_frontend(&printing);
     }
+
     print_helping_backends(out, config);
     print_backend(&printing);
 }

@@ -25,7 +25,8 @@ struct haproxy_config {
     protobuf_c_boolean has_pins;
     bool pins_by_cookie, pins_by_header;
 
-    /* The other members are NULL or 0 if their flag was not given. The first five say where requests have the actor's id. */
+    /* The other members are NULL or 0 if their flag was not given. The first five say where requests have the actor's
+     * id. */
     const char *header;
     uint32_t path_segment;
     const char *query;

@@ -11,7 +11,7 @@
 
 enum {
     START_PAUSE_MS = 20,
-    CHECKS_PAUSE_MS = 100, /* between two readings of the checks; each server adds 1 ms */
+    CHECKS_PAUSE_MS = 100, /* the pause between two readings of the checks; each server adds 1 ms */
     ROOMS_PAUSE_MAX_MS = 10000,
     VOTES_REST_FACTOR = 20,
     SURVEY_REST_FACTOR = 4 /* HAProxy spends at most a fifth of its time on surveys */
@@ -22,12 +22,14 @@ enum {
 static void adopt_worker(struct driver *driver, struct worker *worker)
 {
     if (worker->printed_by != PRINTED_BY_0_4) {
-        (void)report(EXIT_DONE,
-                     "warning: an earlier release printed HAProxy's configuration; until you print it again, %s",
-                     worker->printed_by == PRINTED_BY_0_3
-                         ? "the proxy does not check the silos, and knows no testers"
-                         : "the tracker does not count these requests, and drains and moves do not wait for them");
+        const char *loss = "the tracker does not count these requests, and drains and moves do not wait for them";
+        if (worker->printed_by == PRINTED_BY_0_3) {
+            loss = "the proxy does not check the silos, and knows no testers";
+        }
+        report_notice("warning: an earlier release printed HAProxy's configuration; until you print it again, %s",
+                      loss);
     }
+
     worker->older = driver->newest;
     driver->newest = worker;
     driver->is_current = worker->printed_by != PRINTED_BY_0_2;
@@ -36,7 +38,7 @@ static void adopt_worker(struct driver *driver, struct worker *worker)
 }
 
 /* Adds the process that has the socket now, if it is a new one. */
-static qvt_status meet_worker(struct driver *driver, qvt_error *error)
+static qvt_status discover_worker(struct driver *driver, qvt_error *error)
 {
     struct worker *worker;
     const struct worker *known = driver->newest;
@@ -44,7 +46,10 @@ static qvt_status meet_worker(struct driver *driver, qvt_error *error)
     while (known != NULL && known->pid != worker->pid) {
         known = known->older;
     }
-    status = status == QVT_OK && known == NULL ? worker_learn(worker, error) : status;
+
+    if (status == QVT_OK && known == NULL) {
+        status = worker_read_config(worker, error);
+    }
     if (status == QVT_OK && known == NULL) {
         adopt_worker(driver, worker);
     } else {
@@ -53,9 +58,9 @@ static qvt_status meet_worker(struct driver *driver, qvt_error *error)
     return status;
 }
 
-/* Forgets the processes that have ended. One that stops and has no client ends when qvtctl closes its connections. One that hangs
- * may still have requests, so that is an error. */
-static qvt_status refresh_workers(struct driver *driver, const struct plan *plan, struct roster *roster,
+/* Forgets the processes that have ended. One that stops and has no client ends when qvtctl closes its connections. One
+ * that hangs may still have requests, so that is an error. */
+static qvt_status refresh_workers(struct driver *driver, const struct proxy_plan *plan, struct roster *roster,
                                   qvt_error *error)
 {
     for (struct worker **link = &driver->newest, *worker; (worker = *link) != NULL;) {
@@ -63,6 +68,7 @@ static qvt_status refresh_workers(struct driver *driver, const struct plan *plan
         if (status == QVT_DEADLINE_EXCEEDED) {
             return status;
         }
+
         if (status == QVT_OK && (!worker->is_stopping || worker->has_clients)) {
             link = &worker->older;
         } else {
@@ -80,36 +86,44 @@ enum exit_code driver_start(struct driver *driver)
     const int64_t end_ms = session_now_ms() + driver->timeout_ms;
     qvt_status status;
     qvt_error error;
+
     driver->is_current = true;
     driver->has_pins = driver->config->has_pins;
     snprintf(driver->fallback, sizeof driver->fallback, "%s", command_or_empty(driver->config->fallback));
     if (driver->config->is_run) {
         return EXIT_DONE;
     }
-    while ((status = meet_worker(driver, &error)) == QVT_UNAVAILABLE && session_now_ms() < end_ms) {
+
+    while ((status = discover_worker(driver, &error)) == QVT_UNAVAILABLE && session_now_ms() < end_ms) {
         uv_sleep(START_PAUSE_MS);
     }
-    status = status == QVT_OK ? backend_apply(driver->newest, NULL, &error) : status;
+    if (status == QVT_OK) {
+        status = backend_apply(driver->newest, NULL, &error);
+    }
     if (status != QVT_OK) {
         driver_deinit(driver);
-        return report(session_is_away(status) ? EXIT_UNREACHABLE : EXIT_REFUSED, "%s", error.message);
+        return report(session_is_unreachable(status) ? EXIT_UNREACHABLE : EXIT_REFUSED, "%s", error.message);
     }
+
     driver->has_routes = !driver->newest->was_empty;
     return EXIT_DONE;
 }
 
 void driver_deinit(struct driver *driver)
 {
-    for (struct worker *worker; (worker = driver->newest) != NULL; worker_free(worker)) {
+    while (driver->newest != NULL) {
+        struct worker *worker = driver->newest;
         driver->newest = worker->older;
+        worker_free(worker);
     }
 }
 
 /* ---- the plan ---- */
 
-/* A request of a room may become a stream long after its slot has changed its silo. So surveys go on, with growing pauses. */
-static qvt_status survey_if_due(struct driver *driver, const struct plan *plan, struct roster *roster, bool is_changed,
-                                qvt_error *error)
+/* A request of a room may become a stream long after its slot has changed its silo. So surveys go on, with growing
+ * pauses. */
+static qvt_status survey_if_due(struct driver *driver, const struct proxy_plan *plan, struct roster *roster,
+                                bool is_changed, qvt_error *error)
 {
     const int64_t began_ms = session_now_ms();
     for (size_t i = 0; is_changed && i < roster->count; i++) {
@@ -118,45 +132,55 @@ static qvt_status survey_if_due(struct driver *driver, const struct plan *plan, 
     if (is_changed) {
         driver->changed_ms = driver->rooms_due_ms = began_ms;
     }
+
     const bool is_wanted = driver->is_ending || (driver->newest->has_rooms && began_ms >= driver->rooms_due_ms) ||
                            usage_is_wanted(driver->newest, plan, roster);
     bool is_busy = false;
     if (is_changed || !is_wanted) {
         roster_forget_usage(roster);
     }
+
     if (!is_wanted || began_ms < driver->survey_due_ms) {
         return QVT_OK;
     }
+
     QVT_TRY(usage_survey(driver->newest, plan, roster, &is_busy, error));
     driver->survey_due_ms = session_now_ms() + (session_now_ms() - began_ms) * SURVEY_REST_FACTOR;
     driver->rooms_due_ms = began_ms + shorter_of((began_ms - driver->changed_ms) / 2, ROOMS_PAUSE_MAX_MS);
-    driver->busy_ms = is_busy ? driver->survey_due_ms : driver->busy_ms;
+    if (is_busy) {
+        driver->busy_ms = driver->survey_due_ms;
+    }
     return QVT_OK;
 }
 
-/* If the current build's users never connect again, only their older streams show that it keeps them open. These streams must not
- * always vote, because they would hide that both builds drop new streams. */
-static qvt_status vote_if_due(struct driver *driver, const struct plan *plan, struct roster *roster, qvt_error *error)
+/* If the current build's users never connect again, only their older streams show that it keeps them open. These
+ * streams must not always vote, because they would hide that both builds drop new streams. */
+static qvt_status vote_if_due(struct driver *driver, const struct proxy_plan *plan, struct roster *roster,
+                              qvt_error *error)
 {
     const int64_t began_ms = session_now_ms();
     if (plan->rollout == 0 || began_ms < driver->votes_due_ms) {
         return QVT_OK;
     }
+
     const bool is_for_all = roster_target_drops_streams(roster, plan, began_ms);
     for (struct worker *worker = driver->newest; worker != NULL; worker = worker->older) {
-        QVT_TRY(worker->printed_by == PRINTED_BY_0_4 ? usage_vote(worker, roster, is_for_all, error) : QVT_OK);
+        if (worker->printed_by == PRINTED_BY_0_4) {
+            QVT_TRY(usage_vote(worker, roster, is_for_all, error));
+        }
     }
     driver->votes_due_ms = session_now_ms() + REQUESTS_DROP_MS + (session_now_ms() - began_ms) * VOTES_REST_FACTOR;
     return QVT_OK;
 }
 
-static qvt_status follow_plan(struct driver *driver, struct plan *plan, struct roster *roster, struct driver_news *out,
-                              qvt_error *error)
+static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, struct roster *roster,
+                             struct driver_news *out, qvt_error *error)
 {
     struct worker *newest = driver->newest;
     if (driver->is_current && !newest->is_stopping) {
         QVT_TRY(requests_open(&newest->requests, driver->config, driver->timeout_ms, error));
     }
+
     for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
         if (!plan->is_translated) {
             buf_clear(&worker->lines);
@@ -166,11 +190,17 @@ static qvt_status follow_plan(struct driver *driver, struct plan *plan, struct r
     }
     plan->is_translated = driver->has_routes = true;
     out->was_empty = newest->was_empty;
+
     if (newest->printed_by == PRINTED_BY_0_4 && session_now_ms() >= driver->checks_due_ms) {
         driver->checks_due_ms = session_now_ms() + CHECKS_PAUSE_MS + plan->server_count;
-        QVT_TRY(newest->is_stopping ? QVT_OK : checks_follow(newest, plan, roster, &out->needs_plan, error));
-        QVT_TRY(plan->has_pins ? checks_note_connections(newest, roster, error) : QVT_OK);
+        if (!newest->is_stopping) {
+            QVT_TRY(checks_update_health(newest, plan, roster, &out->needs_plan, error));
+        }
+        if (plan->has_pins) {
+            QVT_TRY(checks_record_connections(newest, roster, error));
+        }
     }
+
     QVT_TRY(vote_if_due(driver, plan, roster, error));
     return survey_if_due(driver, plan, roster, out->is_changed, error);
 }
@@ -180,27 +210,36 @@ static qvt_status await_plan(struct driver *driver, struct driver_news *out, qvt
     QVT_TRY(backend_apply(driver->newest, NULL, error));
     out->needs_plan |= driver->has_routes && driver->newest->was_empty;
     driver->has_routes = !driver->newest->was_empty;
-    return driver->has_routes || driver->fallback[0] != '\0' ? QVT_OK : backend_set_port(driver->newest, false, error);
+
+    if (driver->has_routes || driver->fallback[0] != '\0') {
+        return QVT_OK;
+    }
+    return backend_set_port(driver->newest, false, error);
 }
 
 /* A process that stops has closed its socket, so a refused connection is no error then. */
-qvt_status driver_apply(struct driver *driver, struct plan *plan, struct roster *roster, struct driver_news *out,
+qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct roster *roster, struct driver_news *out,
                         qvt_error *error)
 {
     char fallback[sizeof driver->fallback];
     const bool had_pins = driver->has_pins;
     *out = (struct driver_news){.was_empty = false};
     memcpy(fallback, driver->fallback, sizeof fallback);
+
     QVT_TRY(refresh_workers(driver, plan, roster, error));
-    const qvt_status status = meet_worker(driver, error);
+    const qvt_status status = discover_worker(driver, error);
     if (driver->newest == NULL || (status != QVT_OK && status != QVT_UNAVAILABLE)) {
         return status;
     }
+
     out->needs_plan = strcmp(fallback, driver->fallback) != 0 || had_pins != driver->has_pins;
-    return plan != NULL ? follow_plan(driver, plan, roster, out, error) : await_plan(driver, out, error);
+    if (plan == NULL) {
+        return await_plan(driver, out, error);
+    }
+    return apply_plan(driver, plan, roster, out, error);
 }
 
-bool driver_count(struct driver *driver, const struct plan *plan, struct roster *roster)
+bool driver_count(struct driver *driver, const struct proxy_plan *plan, struct roster *roster)
 {
     bool has_lines = false;
     for (struct worker *worker = driver->newest; worker != NULL; worker = worker->older) {

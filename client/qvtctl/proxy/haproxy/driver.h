@@ -9,13 +9,13 @@
 struct driver {
     const struct haproxy_config *config;
     uint32_t timeout_ms;
-    struct worker *newest; /* NULL while HAProxy is away */
+    struct worker *newest; /* NULL while HAProxy is unreachable */
     bool is_ending;        /* the router sets this when it waits for the last requests */
     int64_t busy_ms;       /* when a survey last saw an open request */
     int64_t survey_due_ms, checks_due_ms, votes_due_ms;
     int64_t changed_ms, rooms_due_ms; /* when the map last changed, and when the streams of rooms are looked at next */
 
-    /* These tell of the newest process that there was. */
+    /* These members describe the newest process, even after it has ended. */
     bool is_current; /* its configuration is new enough to log requests and to hold them */
     bool has_routes; /* its map is not empty */
     bool has_pins;
@@ -25,20 +25,21 @@ struct driver {
 /* What driver_apply has found. */
 struct driver_news {
     bool was_empty;  /* HAProxy had no routes, so it has started or reloaded */
-    bool is_changed; /* it had other routes */
+    bool is_changed; /* HAProxy had other routes */
     bool needs_plan; /* the health of a silo, the fallback or has_pins has changed */
 };
 
-/* If somebody else runs HAProxy, this waits for it, and checks that it has the backend. Any result but EXIT_DONE was reported. */
+/* If somebody else runs HAProxy, this waits for it, and checks that it has the backend. Any result but EXIT_DONE was
+ * reported. */
 enum exit_code driver_start(struct driver *driver);
 
-/* Brings the plan into HAProxy. Notes in the roster how the checks went, and which servers and slots are in use. Without a plan,
- * it closes the port of an HAProxy that has no routes. The errors are those of socket.h. */
-QVT_MUST_CHECK qvt_status driver_apply(struct driver *driver, struct plan *plan, struct roster *roster,
+/* Brings the plan into HAProxy. Records in the roster how the checks went, and which servers and slots are in use.
+ * Without a plan, it closes the port of an HAProxy that has no routes. The errors are those of socket.h. */
+QVT_MUST_CHECK qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct roster *roster,
                                        struct driver_news *out, qvt_error *error);
 
 /* Calls requests_count for each process. */
-bool driver_count(struct driver *driver, const struct plan *plan, struct roster *roster);
+bool driver_count(struct driver *driver, const struct proxy_plan *plan, struct roster *roster);
 
 /* Whether some process takes new connections. */
 static inline bool driver_serves(const struct driver *driver)

@@ -11,7 +11,8 @@
 
 enum { INCLUDE_BYTES_MAX = 1 << 20 };
 
-/* HAProxy may end an action without notice if the client gives up. So waiting requests are counted by their deadlines. */
+/* HAProxy may end an action without notice if the client gives up. So waiting requests are counted by their
+ * deadlines. */
 static const char ACTIONS[] =
     "local waiting = {} -- for each second: how many requests wait until then\n"
     "\n"
@@ -93,17 +94,27 @@ static bool read_own_lines(struct buf *lines, const char *path)
     if (buf_reserve(lines, INCLUDE_BYTES_MAX + 1) != QVT_OK) {
         command_end_without_memory();
     }
+
     FILE *file = fopen(path, "re");
-    lines->len = file == NULL ? 0 : fread(lines->data, 1, INCLUDE_BYTES_MAX + 1, file);
-    const char *fault = file == NULL || ferror(file)                    ? strerror(errno)
-                        : lines->len > INCLUDE_BYTES_MAX                ? "it is larger than 1 MiB"
-                        : memchr(lines->data, '\0', lines->len) != NULL ? "it is not text in UTF-8"
-                                                                        : NULL;
+    if (file != NULL) {
+        lines->len = fread(lines->data, 1, INCLUDE_BYTES_MAX + 1, file);
+    }
+
+    const char *fault = NULL;
+    if (file == NULL || ferror(file)) {
+        fault = strerror(errno);
+    } else if (lines->len > INCLUDE_BYTES_MAX) {
+        fault = "it is larger than 1 MiB";
+    } else if (memchr(lines->data, '\0', lines->len) != NULL) {
+        fault = "it is not text in UTF-8";
+    }
+
     if (fault != NULL) {
         (void)report(EXIT_REFUSED, "--include: cannot read %s: %s", path, fault);
     } else if (lines->len >= 3 && memcmp(lines->data, "\xEF\xBB\xBF", 3) == 0) {
         buf_drop_front(lines, 3);
     }
+
     if (file != NULL) {
         (void)fclose(file);
     }
@@ -115,10 +126,9 @@ static void warn_of_lone_cr(qvt_slice lines, const char *path)
 {
     for (size_t i = 0; i + 1 < lines.len; i++) {
         if (lines.data[i] == '\r' && lines.data[i + 1] != '\n' && lines.data[i + 1] != '\r') {
-            (void)report(EXIT_DONE,
-                         "warning: --include: a line of %s ends in CR alone, so HAProxy ignores the next one; "
-                         "end the lines with LF",
-                         path);
+            report_notice("warning: --include: a line of %s ends in CR alone, so HAProxy ignores the next one; "
+                          "end the lines with LF",
+                          path);
             return;
         }
     }
@@ -127,13 +137,15 @@ static void warn_of_lone_cr(qvt_slice lines, const char *path)
 bool files_print_config(FILE *out, const struct haproxy_config *config)
 {
     struct buf lines = BUF_INIT;
-    const bool is_read = config->include == NULL || read_own_lines(&lines, config->include);
-    if (is_read) {
-        warn_of_lone_cr(buf_slice(&lines), config->include);
-        haproxy_config_print(out, config, buf_slice(&lines));
+    if (config->include != NULL && !read_own_lines(&lines, config->include)) {
+        buf_deinit(&lines);
+        return false;
     }
+
+    warn_of_lone_cr(buf_slice(&lines), config->include);
+    haproxy_config_print(out, config, buf_slice(&lines));
     buf_deinit(&lines);
-    return is_read;
+    return true;
 }
 
 /* The new file replaces the old one in one step. So HAProxy never reads half of it, and qvtctl follows no link. */
@@ -144,10 +156,11 @@ static bool write_file(const char *path, const char *head, const char *body)
     const int file = mkstemp(draft);
     const bool is_written =
         file >= 0 && fchmod(file, 0644) == 0 && dprintf(file, "%s%s", head, body) > 0 && rename(draft, path) == 0;
+
     if (!is_written) {
-        (void)report(EXIT_DONE, "warning: cannot write %s: %s; HAProxy does not start without it", path,
-                     strerror(errno));
+        report_notice("warning: cannot write %s: %s; HAProxy does not start without it", path, strerror(errno));
     }
+
     if (file >= 0) {
         (void)unlink(draft);
         (void)close(file);
@@ -162,6 +175,7 @@ bool files_write(const struct haproxy_config *config)
     snprintf(map, sizeof map, "%s/%s.map", config->folder, names.file);
     snprintf(lua, sizeof lua, "%s/%s.lua", config->folder, names.file);
     snprintf(head, sizeof head, "local name, map = '%s', Map.new('%s', Map._str)\n", names.file, map);
+
     return write_file(map, "",
                       "# This file stays empty. `qvtctl route haproxy` fills the map in HAProxy's memory.\n") &&
            write_file(lua, head, ACTIONS);

@@ -25,7 +25,13 @@ bool haproxy_is_plain(const char *text, const char *others)
 void haproxy_encode(struct buf *out, const char *text)
 {
     for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
-        if ((is_plain_byte(*at) ? buf_append_byte(out, *at) : buf_printf(out, ":%02X", *at)) != QVT_OK) {
+        qvt_status status;
+        if (is_plain_byte(*at)) {
+            status = buf_append_byte(out, *at);
+        } else {
+            status = buf_printf(out, ":%02X", *at);
+        }
+        if (status != QVT_OK) {
             command_end_without_memory();
         }
     }

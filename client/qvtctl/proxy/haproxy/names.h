@@ -6,7 +6,8 @@
 
 #include "base/buf.h"
 
-/* The map has a server's name for each slot, or one of these two words: no silo serves the slot, or the slot is held. */
+/* The map has a server's name for each slot, or one of these two words: no silo serves the slot, or the slot is
+ * held. */
 #define HAPROXY_NO_SERVER "-"
 #define HAPROXY_WAIT "qvt:wait"
 
@@ -14,7 +15,7 @@
 #define HAPROXY_DIGEST_KEY "1024" /* has the digest of the other entries */
 #define HAPROXY_READY_KEY "ready" /* exists if some slot has a server */
 #define HAPROXY_HOMES_KEY "homes" /* exists if the type has homes */
-#define HAPROXY_READS "/reads"    /* behind a held slot: has the server for GET and HEAD */
+#define HAPROXY_READS "/reads"    /* a suffix for a held slot; that key has the server for GET and HEAD */
 
 /* The map's keys for pins and testers, and their values:
  *   SERVER        TAG.ROLLOUT, with which the pins of its new users begin
@@ -32,7 +33,8 @@
 #define HAPROXY_USER_BROKEN "broken" /* the request's pin did not hold */
 #define HAPROXY_USER_ISSUED "issued" /* without pins: the silo has answered with a new id */
 
-/* A second environment variable has this suffix. Its value has `cookie` or `header` if pins travel there, and `rooms`. */
+/* A second environment variable has this suffix. Its value has `cookie` or `header` if pins travel there, and
+ * `rooms`. */
 #define HAPROXY_AFFINITY "_AFFINITY"
 
 /* The servers of the configuration. */
@@ -40,7 +42,7 @@
 #define HAPROXY_OPTIONS_SERVER "qvt:options" /* gets no requests; it loads the files of the server options */
 #define HAPROXY_RESCUE_SERVER "qvt:rescue"   /* the fallback, for the time in which nobody fills the map */
 
-/* The other sections have these texts behind the backend's name. */
+/* The names of the other sections are the backend's name with these suffixes. */
 #define HAPROXY_IN ":in"
 #define HAPROXY_AGAIN ":again"
 #define HAPROXY_PROBES ":probes"

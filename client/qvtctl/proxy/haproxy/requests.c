@@ -1,6 +1,6 @@
-/* Reads each line of HAProxy's log as one try of a request, and adds it to a sum of its silo. If the guard compares the request,
- * the voter gets it too, and decides how it counts. A line without the fields for votes only adds to the sums. A line that cannot be
- * read is left out. */
+/* Reads each line of HAProxy's log as one try of a request, and adds it to a sum of its silo. If the guard compares the
+ * request, the voter gets it too, and decides how it counts. A line without the fields for votes only adds to the sums.
+ * A line that cannot be read is left out. */
 #include "client/qvtctl/proxy/haproxy/requests.h"
 
 #include <errno.h>
@@ -16,16 +16,16 @@
 struct attempt {
     const char *chosen;        /* the server that the map chose */
     const char *server;        /* the server that got the request */
-    const char *ending;        /* HAProxy's letters for how it ended */
+    const char *ending;        /* HAProxy's letters for how the request ended */
     const char *user;          /* one of HAPROXY_USER_*, the rollout of a pin that holds, or - */
     const char *method, *path; /* NULL: the line lacks the fields for votes */
     long slot, status, grpc_status;
-    long answer_ms; /* until the headers of the answer came */
-    long total_ms;  /* until the request ended */
+    long answer_ms; /* the time until the headers of the answer came */
+    long total_ms;  /* the time until the request ended */
     long silo_ms;   /* the time that counts for the silo */
     bool is_stream, is_empty;
     bool has_id;        /* the client has sent an id or a pin */
-    bool is_last_there; /* if it has failed, the next try goes to another silo */
+    bool is_last_there; /* if this try has failed, the next one goes to another silo */
 };
 
 enum {
@@ -47,7 +47,8 @@ static bool is_ended_by(const struct attempt *attempt, const char *first_letters
     return strchr(first_letters, attempt->ending[0]) != NULL;
 }
 
-/* The first letter is S if the server broke the request off, and s if it took too long. A WebSocket may end in any way. */
+/* The first letter is S if the server broke the request off, and s if it took too long. A WebSocket may end in any
+ * way. */
 static bool has_failed(const struct attempt *attempt)
 {
     const bool is_broken = is_ended_by(attempt, "Ss");
@@ -56,9 +57,14 @@ static bool has_failed(const struct attempt *attempt)
 
 static void add_call(struct comparison_calls *calls, bool is_failure, long took_ms)
 {
-    calls->ok += !is_failure;
-    calls->failed += is_failure;
-    calls->buckets[comparison_bucket_of(took_ms < 0 ? 0 : (uint32_t)took_ms)] += took_ms >= 0;
+    if (is_failure) {
+        calls->failed++;
+    } else {
+        calls->ok++;
+    }
+    if (took_ms >= 0) {
+        calls->buckets[comparison_bucket_of((uint32_t)took_ms)]++;
+    }
 }
 
 static bool is_pinned(const struct attempt *attempt)
@@ -78,7 +84,8 @@ static bool is_earlier_user(const struct attempt *attempt, uint64_t rollout)
 
 /* ---- votes ---- */
 
-/* The first letter is - if a request has ended in order. For a WebSocket, HAProxy does not say which side has closed it then. */
+/* The first letter is - if a request has ended in order. For a WebSocket, HAProxy does not say which side has closed it
+ * then. */
 static struct vote vote_of(const struct attempt *attempt, bool is_failure)
 {
     struct vote vote = {.slot = (uint16_t)attempt->slot};
@@ -94,12 +101,15 @@ static struct vote vote_of(const struct attempt *attempt, bool is_failure)
         vote.status = (uint16_t)attempt->status;
         vote.kind = vote_kind_of(vote.status, attempt->is_empty);
     }
-    vote.time_ms = is_failure || attempt->silo_ms < 0 ? 0 : (uint32_t)later_of(attempt->silo_ms, 1);
+
+    if (!is_failure && attempt->silo_ms >= 0) {
+        vote.time_ms = (uint32_t)longer_of(attempt->silo_ms, 1);
+    }
     return vote;
 }
 
-/* The second letter is C if the silo has not taken the connection. That says nothing about an endpoint, and is never excused.
- * The first letter is K if qvtctl has cut the request. */
+/* The second letter is C if the silo has not taken the connection. That says nothing about an endpoint, and is never
+ * excused. The first letter is K if qvtctl has cut the request. */
 static enum voter_use cast_vote(struct roster *roster, const struct roster_entry *entry, const struct attempt *attempt,
                                 bool is_failure)
 {
@@ -108,12 +118,14 @@ static enum voter_use cast_vote(struct roster *roster, const struct roster_entry
         (attempt->answer_ms < 0 && !is_failure)) {
         return VOTER_TIMED;
     }
+
     const bool has_voted = attempt->is_stream && attempt->total_ms >= LONG_STREAM_MS && !is_failure;
     const struct voter_request request = {.method = qvt_slice_text(attempt->method),
                                           .path = qvt_slice_text(attempt->path),
                                           .vote = vote_of(attempt, is_failure),
                                           .has_id = attempt->has_id && !has_voted,
                                           .is_target = entry->side == SIDE_TARGET};
+
     if (request.has_id && request.vote.kind == VOTE_KIND_DROPPED) {
         roster->dropped_s[request.is_target][attempt->slot] = roster->now_s;
     }
@@ -122,9 +134,9 @@ static enum voter_use cast_vote(struct roster *roster, const struct roster_entry
 
 /* ---- sums ---- */
 
-/* Returns the sum that the attempt belongs to. If the guard compares it, this notes its slot too. */
+/* Returns the sum that the attempt belongs to. If the guard compares the attempt, this records its slot too. */
 static struct comparison_calls *choose_sum(struct roster_entry *entry, const struct attempt *attempt,
-                                           const struct plan *plan, int64_t now_ms)
+                                           const struct proxy_plan *plan, int64_t now_ms)
 {
     if (is_uncompared(attempt)) {
         return &entry->uncompared;
@@ -132,52 +144,67 @@ static struct comparison_calls *choose_sum(struct roster_entry *entry, const str
     if (is_earlier_user(attempt, plan->rollout)) {
         return &entry->earlier_users;
     }
+
     entry->called_s[attempt->slot] = roster_seconds(now_ms);
-    entry->placed += plan->has_pins && !is_pinned(attempt);
+    if (plan->has_pins && !is_pinned(attempt)) {
+        entry->placed++;
+    }
     return &entry->totals;
 }
 
-/* If the client ended the request, the silo is to blame only if it had the whole request (the second letter is H) and let the
- * client wait. */
+/* If the client ended the request, the silo is to blame only if it had the whole request (the second letter is H) and
+ * let the client wait. */
 static void count_request(struct roster *roster, struct roster_entry *entry, const struct attempt *attempt,
-                          const struct plan *plan, int64_t now_ms)
+                          const struct proxy_plan *plan, int64_t now_ms)
 {
     const bool is_abandoned = attempt->answer_ms < 0 && is_ended_by(attempt, "Cc");
     if (!is_abandoned || (attempt->ending[1] == 'H' && attempt->total_ms >= HANG_MS)) {
         const bool is_failure = is_abandoned || has_failed(attempt);
         const enum voter_use use = cast_vote(roster, entry, attempt, is_failure);
-        add_call(use == VOTER_EXCUSED ? &entry->excused : choose_sum(entry, attempt, plan, now_ms), is_failure,
-                 use == VOTER_UNTIMED ? -1 : attempt->silo_ms);
+        struct comparison_calls *sum = &entry->excused;
+        if (use != VOTER_EXCUSED) {
+            sum = choose_sum(entry, attempt, plan, now_ms);
+        }
+        add_call(sum, is_failure, use == VOTER_UNTIMED ? -1 : attempt->silo_ms);
     }
+
     if (attempt->answer_ms >= 0) {
         entry->answered_ms = now_ms;
     } else if (attempt->ending[1] == 'H') {
         entry->hung_ms = now_ms;
     }
+
     if (plan->has_pins &&
         (is_pinned(attempt) || is_uncompared(attempt) || strcmp(attempt->user, HAPROXY_USER_NEW) == 0)) {
         entry->pinned_ms = now_ms;
     }
 }
 
-/* If another server got the request, the chosen one has refused it. The next try has a line of its own. A build that a slot has
- * left is blamed only for the requests that it would have got. */
-static void count_attempt(const struct attempt *attempt, const struct plan *plan, struct roster *roster, int64_t now_ms)
+/* If another server got the request, the chosen one has refused it. The next try has a line of its own. A build that a
+ * slot has left is blamed only for the requests that it would have got. */
+static void count_attempt(const struct attempt *attempt, const struct proxy_plan *plan, struct roster *roster,
+                          int64_t now_ms)
 {
     struct roster_entry *entry = roster_find(roster, attempt->chosen);
     if (entry == NULL || plan == NULL || attempt->slot < 0 || attempt->slot >= (long)QVT_ROUTES_SLOTS) {
         return;
     }
+
     if (strcmp(attempt->chosen, attempt->server) != 0) {
         if (attempt->is_last_there && haproxy_is_next_server(attempt->server)) {
             add_call(choose_sum(entry, attempt, plan, now_ms), true, -1);
         }
         return;
     }
+
     count_request(roster, entry, attempt, plan, now_ms);
     roster->has_issued_ids |= strcmp(attempt->user, HAPROXY_USER_ISSUED) == 0;
+
     const uint16_t blamed = plan->slots[attempt->slot].blamed;
-    struct roster_entry *left = blamed == PLAN_NO_SERVER ? NULL : roster_find(roster, plan->servers[blamed].name);
+    if (blamed == PLAN_NO_SERVER) {
+        return;
+    }
+    struct roster_entry *left = roster_find(roster, plan->servers[blamed].name);
     if (left != NULL && left != entry && !is_pinned(attempt) && !is_uncompared(attempt)) {
         add_call(choose_sum(left, attempt, plan, now_ms), true, -1);
     }
@@ -227,14 +254,15 @@ void requests_vote_for_stream(struct roster *roster, const char *server, uint16_
     }
 }
 
-/* `sizes` has the bytes of the request. If the answer has announced no body, the bytes that came with its headers follow, and how
- * many of them were body. HAProxy counts one more byte for the end of chunks. */
+/* `sizes` has the bytes of the request. If the answer has announced no body, the bytes that came with its headers
+ * follow, and how many of them were body. HAProxy counts one more byte for the end of chunks. */
 static void read_sizes(struct attempt *out, char *const *sizes, long answer_bytes, long request_ms)
 {
     const bool is_head = strcmp(out->method, "HEAD") == 0, may_upload = !is_head && strcmp(out->method, "GET") != 0;
     const bool lacks_length = sizes[2] != NULL;
     out->is_empty = lacks_length && number_of(sizes[2]) == 0 && answer_bytes <= number_of(sizes[1]) + 1 &&
                     is_ended_by(out, "-") && !out->is_stream && !is_head && strcmp(out->method, "OPTIONS") != 0;
+
     if (may_upload && (request_ms >= HAPROXY_UPLOAD_WAIT_MS - 1 || number_of(sizes[0]) > LARGE_REQUEST_BYTES)) {
         out->silo_ms = -1;
     } else if (answer_bytes > LARGE_ANSWER_BYTES && !(may_upload && lacks_length)) {
@@ -242,23 +270,27 @@ static void read_sizes(struct attempt *out, char *const *sizes, long answer_byte
     }
 }
 
-/* A line has HAProxy's usual format for HTTP, with our values in the place of captured headers. Its first time includes the waits
- * for the body and for a slot that moves. A stream may stay open for hours, so only the time to its headers counts. */
+/* A line has HAProxy's usual format for HTTP, with our values in the place of captured headers. Its first time includes
+ * the waits for the body and for a slot that moves. A stream may stay open for hours, so only the time to its headers
+ * counts. */
 static bool read_line(struct attempt *out, char *line, const char *backend)
 {
     enum { FRONTEND = 2, SERVER, TIMES, STATUS, BYTES, ENDING = 9, VALUES = 12, METHOD, PATH, FIELDS };
     enum { REQUEST_MS, ANSWER_MS = 3, ACTIVE_MS, TIME_COUNT };
     enum { SLOT, CHOSEN, STREAM, GRPC_STATUS, USER, SIZES = USER + 3, VALUE_COUNT = SIZES + 3 };
     char *fields[FIELDS] = {NULL}, *names[2], *times[TIME_COUNT], *values[VALUE_COUNT] = {NULL};
+
     const bool has_path = split(line, ' ', fields, FIELDS) && fields[METHOD][0] == '"';
     if (fields[VALUES] == NULL || !split(fields[SERVER], '/', names, 2) || strcmp(names[0], backend) != 0 ||
         !split(fields[TIMES], '/', times, TIME_COUNT) || fields[VALUES][0] != '{') {
         return false;
     }
+
     fields[VALUES][strcspn(fields[VALUES], "}")] = '\0';
     if (!split(fields[VALUES] + 1, '|', values, VALUE_COUNT) && values[GRPC_STATUS] == NULL) {
         return false;
     }
+
     *out = (struct attempt){.chosen = values[CHOSEN],
                             .server = names[1],
                             .user = values[USER] != NULL ? values[USER] : "-",
@@ -271,6 +303,7 @@ static bool read_line(struct attempt *out, char *line, const char *backend)
                             .is_stream = number_of(values[STREAM]) > 0,
                             .is_last_there = strstr(fields[FRONTEND], HAPROXY_AGAIN) != NULL};
     out->silo_ms = out->answer_ms < 0 || out->is_stream || out->grpc_status >= 0 ? out->answer_ms : out->total_ms;
+
     if (has_path && values[SIZES] != NULL) {
         out->method = fields[METHOD] + 1;
         read_voter(out, values + USER, fields[PATH]);
@@ -287,6 +320,7 @@ static bool read_earlier_line(struct attempt *out, char *line)
     if (!split(line, ' ', fields, FIELDS)) {
         return false;
     }
+
     *out = (struct attempt){.chosen = fields[CHOSEN],
                             .server = fields[SERVER],
                             .user = "-",
@@ -307,21 +341,30 @@ static bool has_date(const char *line)
     return blank != NULL && blank[1] == '[';
 }
 
-static void count_lines(struct requests *requests, const struct plan *plan, struct roster *roster, int64_t now_ms)
+static bool read_attempt(struct attempt *out, char *line, const char *backend)
+{
+    if (has_date(line)) {
+        return read_line(out, line, backend);
+    }
+    return read_earlier_line(out, line);
+}
+
+static void count_lines(struct requests *requests, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms)
 {
     char *line = requests->text, *const end = requests->text + requests->len;
     for (char *line_end; (line_end = memchr(line, '\n', (size_t)(end - line))) != NULL; line = line_end + 1) {
         struct attempt attempt;
         *line_end = '\0';
-        if (has_date(line) ? read_line(&attempt, line, requests->backend) : read_earlier_line(&attempt, line)) {
+        if (read_attempt(&attempt, line, requests->backend)) {
             count_attempt(&attempt, plan, roster, now_ms);
         }
     }
+
     requests->len = (size_t)(end - line) < sizeof requests->text ? (size_t)(end - line) : 0;
     memmove(requests->text, line, requests->len);
 }
 
-bool requests_count(struct requests *requests, const struct plan *plan, struct roster *roster, int64_t now_ms)
+bool requests_count(struct requests *requests, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms)
 {
     int reads = 0;
     for (; requests->is_open && reads < READS_MAX; reads++) {
@@ -333,6 +376,7 @@ bool requests_count(struct requests *requests, const struct plan *plan, struct r
             }
             break;
         }
+
         requests->len += (size_t)len;
         count_lines(requests, plan, roster, now_ms);
     }
@@ -345,9 +389,10 @@ static qvt_status follow_ring(struct haproxy_socket *socket, const struct haprox
     const struct haproxy_names names = haproxy_names_of(config->backend);
     char command[sizeof names.ring + sizeof "show events  -w -n\n"];
     snprintf(command, sizeof command, "show events %s -w -n\n", names.ring);
+
     QVT_TRY(haproxy_open(socket, config->socket, timeout_ms, error));
     QVT_TRY(haproxy_ask(socket, error, "set timeout cli 24d"));
-    return haproxy_tell(socket, command, error);
+    return haproxy_send(socket, command, error);
 }
 
 qvt_status requests_open(struct requests *requests, const struct haproxy_config *config, uint32_t timeout_ms,
@@ -356,6 +401,7 @@ qvt_status requests_open(struct requests *requests, const struct haproxy_config 
     if (requests->is_open) {
         return QVT_OK;
     }
+
     const qvt_status status = follow_ring(&requests->socket, config, timeout_ms, error);
     requests->backend = config->backend;
     requests->is_open = true;

@@ -1,7 +1,7 @@
 /* Counts the requests that HAProxy logs, for the silo that got each of them.
  *
- * The lines come from a ring buffer, over a connection to the runtime API. A datagram socket would lose lines, because Linux
- * queues only 10 datagrams for it by default. */
+ * The lines come from a ring buffer, over a connection to the runtime API. A datagram socket would lose lines, because
+ * Linux queues only 10 datagrams for it by default. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_REQUESTS_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_REQUESTS_H
 
@@ -27,9 +27,10 @@ QVT_MUST_CHECK qvt_status requests_open(struct requests *requests, const struct 
 void requests_close(struct requests *requests);
 
 /* Counts the lines that have come, and never waits. False: there were none. Closes the connection if it has ended. */
-bool requests_count(struct requests *requests, const struct plan *plan, struct roster *roster, int64_t now_ms);
+bool requests_count(struct requests *requests, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms);
 
-/* Casts a good vote for a stream that has stayed open. `details` is its key from USER on (see names.h), and gets changed. */
+/* Casts a good vote for a stream that has stayed open. `details` is its key from USER on (see names.h), and gets
+ * changed. */
 void requests_vote_for_stream(struct roster *roster, const char *server, uint16_t slot, char *details);
 
 #endif

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "client/qvtctl/cli/session.h"
 
 /* In its interactive mode, HAProxy ends each answer with this. */
@@ -34,7 +35,7 @@ static qvt_status await(const struct haproxy_socket *socket, short events, int64
 {
     struct pollfd wanted = {.fd = socket->fd, .events = events};
     for (int64_t left_ms; (left_ms = end_ms - session_now_ms()) > 0;) {
-        if (poll(&wanted, 1, left_ms < INT32_MAX ? (int)left_ms : INT32_MAX) > 0) {
+        if (poll(&wanted, 1, (int)shorter_of(left_ms, INT32_MAX)) > 0) {
             return QVT_OK;
         }
     }
@@ -51,7 +52,9 @@ static qvt_status send_all(const struct haproxy_socket *socket, qvt_slice bytes,
         if (len < 0 && errno != EAGAIN && errno != EINTR) {
             return fail_by_errno(socket, "write to", error);
         }
-        sent += len > 0 ? (size_t)len : 0;
+        if (len > 0) {
+            sent += (size_t)len;
+        }
     }
     return QVT_OK;
 }
@@ -65,6 +68,7 @@ static qvt_status receive_some(struct haproxy_socket *socket, int64_t end_ms, qv
     if (buf_reserve(received, READ_BYTES) != QVT_OK) {
         command_end_without_memory();
     }
+
     QVT_TRY(await(socket, POLLIN, end_ms, error));
     const ssize_t len = recv(socket->fd, received->data + received->len, READ_BYTES, 0);
     if (len == 0) {
@@ -75,7 +79,10 @@ static qvt_status receive_some(struct haproxy_socket *socket, int64_t end_ms, qv
     if (len < 0 && errno != EAGAIN && errno != EINTR) {
         return fail_by_errno(socket, "read from", error);
     }
-    received->len += len > 0 ? (size_t)len : 0;
+
+    if (len > 0) {
+        received->len += (size_t)len;
+    }
     return QVT_OK;
 }
 
@@ -92,6 +99,7 @@ static qvt_status receive_answer(struct haproxy_socket *socket, int64_t end_ms, 
         QVT_TRY(receive_some(socket, end_ms, error));
     }
     socket->is_answer_due = false;
+
     char *text = (char *)socket->received.data;
     size_t len = socket->received.len - PROMPT_LEN;
     while (len > 0 && text[len - 1] == '\n') {
@@ -110,16 +118,18 @@ qvt_status haproxy_ask(struct haproxy_socket *socket, qvt_error *error, const ch
         QVT_TRY(receive_answer(socket, end_ms, error));
     }
     buf_clear(&socket->received);
+
     va_start(arguments, format);
     const int len = vsnprintf(socket->command, sizeof socket->command - 1, format, arguments);
     va_end(arguments);
     QVT_ASSERT(len > 0 && (size_t)len < sizeof socket->command - 1);
     memcpy(socket->command + len, "\n", 2);
+
     QVT_TRY(send_all(socket, qvt_slice_text(socket->command), end_ms, error));
     return receive_answer(socket, end_ms, error);
 }
 
-qvt_status haproxy_tell(struct haproxy_socket *socket, const char *line, qvt_error *error)
+qvt_status haproxy_send(struct haproxy_socket *socket, const char *line, qvt_error *error)
 {
     return send_all(socket, qvt_slice_text(line), session_now_ms() + socket->timeout_ms, error);
 }
@@ -165,6 +175,7 @@ qvt_status haproxy_open(struct haproxy_socket *socket, const char *path, uint32_
     *socket = (struct haproxy_socket){.path = path, .timeout_ms = timeout_ms, .fd = -1};
     QVT_TRY(connect_to_path(socket, error));
     QVT_TRY(begin_interactive_mode(socket, error));
+
     QVT_TRY(haproxy_ask(socket, error, "show cli level"));
     if (strcmp(socket->answer, "admin") != 0) {
         return qvt_error_set(error, QVT_PERMISSION_DENIED, NULL,

@@ -1,5 +1,5 @@
-/* One connection to HAProxy's runtime API, and commands on it that block. All commands of a connection reach the same process,
- * also during a reload. */
+/* One connection to HAProxy's runtime API, with blocking commands. All commands of a connection reach the same process,
+ * even during a reload. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_SOCKET_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_SOCKET_H
 
@@ -21,7 +21,7 @@ struct haproxy_socket {
     char *answer; /* the last answer, without line ends around it; points into `received` */
 };
 
-/* Connects, and checks that HAProxy answers and gives admin rights. Close the socket also after a failure.
+/* Connects, and checks that HAProxy answers and gives admin rights. Close the socket even after a failure.
  *   UNAVAILABLE: nobody listens at the path. DEADLINE_EXCEEDED: no answer. PERMISSION_DENIED.
  *   FAILED_PRECONDITION: another program answers. */
 QVT_MUST_CHECK qvt_status haproxy_open(struct haproxy_socket *socket, const char *path, uint32_t timeout_ms,
@@ -29,16 +29,17 @@ QVT_MUST_CHECK qvt_status haproxy_open(struct haproxy_socket *socket, const char
 
 void haproxy_close(struct haproxy_socket *socket);
 
-/* Sends one command, and sets socket->answer. The format has no line end after the command. HAProxy reports its errors in the
- * answer. UNAVAILABLE: the connection has ended. DEADLINE_EXCEEDED. */
+/* Sends one command, and sets socket->answer. The format has no line end after the command. HAProxy reports its errors
+ * in the answer. UNAVAILABLE: the connection has ended. DEADLINE_EXCEEDED. */
 QVT_MUST_CHECK qvt_status haproxy_ask(struct haproxy_socket *socket, qvt_error *error, const char *format, ...)
     QVT_PRINTF(3, 4);
 
-/* Sends a command with its line end, and does not wait for an answer. The caller reads socket->fd, which does not block. */
-QVT_MUST_CHECK qvt_status haproxy_tell(struct haproxy_socket *socket, const char *line, qvt_error *error);
+/* Sends a command with its line end, and does not wait for an answer. The caller reads socket->fd, which does not
+ * block. */
+QVT_MUST_CHECK qvt_status haproxy_send(struct haproxy_socket *socket, const char *line, qvt_error *error);
 
-/* OK if the last answer begins with this text, or is empty as the text is. Otherwise FAILED_PRECONDITION, and the error quotes
- * the command and the answer. */
+/* OK if the last answer begins with `start`. An empty `start` matches only an empty answer. Otherwise
+ * FAILED_PRECONDITION, and the error quotes the command and the answer. */
 QVT_MUST_CHECK qvt_status haproxy_expect(const struct haproxy_socket *socket, const char *start, qvt_error *error);
 
 #endif

@@ -1,8 +1,9 @@
-/* The survey begins with `show sess`, which lists each open request with its server. HAProxy stops all its threads for that
- * command. So each request that has read the map from before the last change is in the list, and in the stick tables.
+/* The survey begins with `show sess`, which lists each open request with its server. HAProxy stops all its threads for
+ * that command. So each request that has read the map from before the last change is in the list, and in the stick
+ * tables.
  *
- * The list also has the requests that wait to repeat a connection. HAProxy 2.6 does not count these for their server. It would
- * let us delete that server, and then crash (haproxy #2298). */
+ * The list also has the requests that wait to repeat a connection. HAProxy 2.6 does not count these for their server.
+ * It would let us delete that server, and then crash (haproxy #2298). */
 #include "client/qvtctl/proxy/haproxy/usage.h"
 
 #include <stdlib.h>
@@ -25,7 +26,7 @@ struct session_line {
 struct survey {
     struct haproxy_socket *socket;
     const char *backend;
-    const struct plan *plan;
+    const struct proxy_plan *plan;
     struct roster *roster;
     qvt_error *error;
     struct buf text;               /* the answer to `show sess` */
@@ -52,7 +53,8 @@ static char *keep_answer(struct survey *survey)
     return survey->socket->answer;
 }
 
-/* Cuts the line at the end of the value that follows the name, and lets *rest point behind it. NULL: it has no such name. */
+/* Cuts the line at the end of the value that follows the name, and lets *rest point behind it. NULL: it has no such
+ * name. */
 static char *cut_value(char **rest, const char *name)
 {
     char *value = strstr(*rest, name);
@@ -79,12 +81,13 @@ static int compare_clients(const void *a, const void *b)
 }
 
 /* The age is as in 7s or 2m3s. */
-static bool must_cut(const struct plan *plan, const struct roster_entry *entry, const char *age)
+static bool must_cut(const struct proxy_plan *plan, const struct roster_entry *entry, const char *age)
 {
     char *unit;
     if (!entry->cuts_requests || age == NULL || (strtol(age, &unit, 10) < LONG_REQUEST_S && *unit == 's')) {
         return false;
     }
+
     for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         if (slot->is_held && slot->count > 0 && strcmp(plan->servers[slot->servers[0]].name, entry->server) == 0) {
             return true;
@@ -100,12 +103,15 @@ static void read_session(struct survey *survey, char *line)
     const char *client = cut_value(&rest, "src="), *backend = cut_value(&rest, "be=");
     struct session_line session = {line, client_of(client), cut_value(&rest, "srv="), FATE_STAYS};
     survey->is_busy |= backend != NULL && strcmp(backend, "<NONE>") != 0;
+
     if (backend != NULL && session.server != NULL && strcmp(backend, survey->backend) == 0) {
         struct roster_entry *entry = roster_find(survey->roster, session.server);
         line[strcspn(line, ":")] = '\0';
         if (entry != NULL) {
             entry->open++;
-            session.fate = must_cut(survey->plan, entry, cut_value(&rest, " age=")) ? FATE_ENDS : FATE_STAYS;
+            if (must_cut(survey->plan, entry, cut_value(&rest, " age="))) {
+                session.fate = FATE_ENDS;
+            }
         }
         append(&survey->lines, &session, sizeof session);
     }
@@ -119,6 +125,7 @@ static qvt_status read_sessions(struct survey *survey)
     for (char *line = strtok_r(keep_answer(survey), "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
         read_session(survey, line);
     }
+
     survey->sessions = (void *)survey->lines.data;
     survey->count = survey->lines.len / sizeof *survey->sessions;
     if (survey->count > 0) {
@@ -129,29 +136,31 @@ static qvt_status read_sessions(struct survey *survey)
 
 /* Calls the function for each entry of the table that open requests use. */
 static qvt_status read_table(struct survey *survey, const char *suffix,
-                             void (*take)(struct survey *survey, char *key, long requests))
+                             void (*visit)(struct survey *survey, char *key, long requests))
 {
     char *rest;
     QVT_TRY(haproxy_ask(survey->socket, survey->error, "show table %s%s data.conn_cur gt 0", survey->backend, suffix));
     QVT_TRY(haproxy_expect(survey->socket, "# table", survey->error));
+
     for (char *line = strtok_r(survey->socket->answer, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
         char *key = cut_value(&line, "key=");
         const char *requests = cut_value(&line, "conn_cur=");
         if (key != NULL && requests != NULL) {
-            take(survey, key, strtol(requests, NULL, 10));
+            visit(survey, key, strtol(requests, NULL, 10));
         }
     }
     return QVT_OK;
 }
 
-static void take_slot(struct survey *survey, char *key, long requests)
+static void mark_slot_busy(struct survey *survey, char *key, long requests)
 {
     (void)requests;
     survey->roster->is_quiet[strtoul(key, NULL, 10) % QVT_ROUTES_SLOTS] = false;
 }
 
-/* With HTTP/2, a client has many requests on one connection, so the request's number tells which one is the stream. A configuration
- * of 0.3.0 gives no number, and shows one of HAProxy's own servers for a stream that had to wait or was refused. */
+/* With HTTP/2, a client has many requests on one connection, so the request's number tells which one is the stream. A
+ * configuration of 0.3.0 gives no number, and shows one of HAProxy's own servers for a stream that had to wait or was
+ * refused. */
 static void doom_sessions(struct survey *survey, const char *client, const char *server, const char *number)
 {
     const struct session_line wanted = {.client = client}, *const end = survey->sessions + survey->count;
@@ -159,11 +168,13 @@ static void doom_sessions(struct survey *survey, const char *client, const char 
     while (each != NULL && each > survey->sessions && compare_clients(each - 1, &wanted) == 0) {
         each--;
     }
+
     for (; each != NULL && each < end && compare_clients(each, &wanted) == 0; each++) {
         if (strcmp(each->server, server) == 0 || haproxy_is_own_server(each->server)) {
             each->fate = number == NULL || each->fate == FATE_ENDS ? FATE_ENDS : FATE_ENDS_IF_DOOMED;
         }
     }
+
     if (number != NULL) {
         append(&survey->doomed, &(uint32_t){(uint32_t)strtoul(number, NULL, 10)}, sizeof(uint32_t));
     }
@@ -174,6 +185,7 @@ static bool must_close(const struct survey *survey, const struct plan_slot *slot
 {
     const struct roster_entry *entry = roster_find(survey->roster, server);
     const struct plan_server *first = slot->count == 0 ? NULL : &survey->plan->servers[slot->servers[0]];
+
     if (slot->is_held && !survey->roster->is_new) {
         return true;
     }
@@ -183,6 +195,7 @@ static bool must_close(const struct survey *survey, const struct plan_slot *slot
     if (entry != NULL && entry->is_draining && entry->is_unused && entry->pinned_ms != 0) {
         return true; /* the drain has ended the pins, and --on-drain comes next */
     }
+
     return room != NULL && first != NULL && strcmp(first->name, server) != 0 && !haproxy_is_next_server(server) &&
            (strstr(room, HAPROXY_USER_TESTER) == NULL || survey->plan->tester_token[0] == '\0');
 }
@@ -200,6 +213,7 @@ static struct stream_key read_stream_key(char *text)
     if (key.details != NULL) {
         *key.details++ = '\0';
     }
+
     key.slot = (uint16_t)(strtoul(text, &text, 10) % QVT_ROUTES_SLOTS);
     key.server = strtok_r(text, "/", &rest);
     key.client = strtok_r(NULL, "/", &rest);
@@ -208,12 +222,13 @@ static struct stream_key read_stream_key(char *text)
     return key;
 }
 
-static void take_stream(struct survey *survey, char *text, long requests)
+static void survey_stream(struct survey *survey, char *text, long requests)
 {
     const struct stream_key key = read_stream_key(text);
     if (key.client == NULL || survey->count == 0) {
         return;
     }
+
     struct roster_entry *entry = roster_find(survey->roster, key.server);
     const struct plan_slot *slot = &survey->plan->slots[key.slot];
     if (must_close(survey, slot, key.server, key.room)) {
@@ -226,9 +241,13 @@ static void take_stream(struct survey *survey, char *text, long requests)
 static bool is_doomed(const struct survey *survey, char *details)
 {
     const char *text = cut_value(&details, " id=");
-    const uint32_t *numbers = (const void *)survey->doomed.data,
-                   number = text == NULL ? 0 : (uint32_t)strtoul(text, NULL, 10);
-    for (size_t i = 0; text != NULL && i < survey->doomed.len / sizeof *numbers; i++) {
+    if (text == NULL) {
+        return false;
+    }
+
+    const uint32_t *numbers = (const void *)survey->doomed.data;
+    const uint32_t number = (uint32_t)strtoul(text, NULL, 10);
+    for (size_t i = 0; i < survey->doomed.len / sizeof *numbers; i++) {
         if (numbers[i] == number) {
             return true;
         }
@@ -272,14 +291,14 @@ static qvt_status run_survey(struct survey *survey, const struct worker *worker)
 {
     QVT_TRY(read_sessions(survey));
     if (worker->printed_by != PRINTED_BY_0_2) {
-        QVT_TRY(read_table(survey, "", take_slot));
-        QVT_TRY(read_table(survey, HAPROXY_STREAMS, take_stream));
+        QVT_TRY(read_table(survey, "", mark_slot_busy));
+        QVT_TRY(read_table(survey, HAPROXY_STREAMS, survey_stream));
         QVT_TRY(close_doomed(survey));
     }
     return delete_unused(survey, &worker->others);
 }
 
-qvt_status usage_survey(struct worker *newest, const struct plan *plan, struct roster *roster, bool *is_busy,
+qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, struct roster *roster, bool *is_busy,
                         qvt_error *error)
 {
     for (size_t i = 0; i < roster->count; i++) {
@@ -288,6 +307,7 @@ qvt_status usage_survey(struct worker *newest, const struct plan *plan, struct r
     for (size_t i = 0; i < QVT_ROUTES_SLOTS; i++) {
         roster->is_quiet[i] = plan->slots[i].is_held || plan->slots[i].count == 0;
     }
+
     for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
         struct survey survey = {.socket = &worker->socket,
                                 .backend = worker->config->backend,
@@ -301,6 +321,7 @@ qvt_status usage_survey(struct worker *newest, const struct plan *plan, struct r
         QVT_TRY(status);
         *is_busy |= survey.is_busy;
     }
+
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->is_idle = roster->entries[i]->open <= 0;
         roster->entries[i]->is_cleared = roster->entries[i]->is_idle && roster->entries[i]->is_rolled_back;
@@ -329,6 +350,7 @@ qvt_status usage_vote(struct worker *worker, struct roster *roster, bool is_for_
                             .vote_from = is_for_all ? 0 : worker->voted_below,
                             .vote_below = is_first ? 0 : worker->seen_below};
     QVT_TRY(read_table(&survey, HAPROXY_STREAMS, vote_for_stream));
+
     worker->voted_rollout = roster->voter.rollout;
     worker->voted_below = is_first ? survey.seen_below : worker->seen_below;
     worker->seen_below = survey.seen_below;
@@ -336,7 +358,7 @@ qvt_status usage_vote(struct worker *worker, struct roster *roster, bool is_for_
 }
 
 /* The roster has more entries than the plan while a silo that has left the plan may have requests. */
-bool usage_is_wanted(const struct worker *newest, const struct plan *plan, const struct roster *roster)
+bool usage_is_wanted(const struct worker *newest, const struct proxy_plan *plan, const struct roster *roster)
 {
     bool is_wanted = newest->others.len > 0 || roster->count > plan->server_count;
     for (size_t i = 0; i < roster->count; i++) {

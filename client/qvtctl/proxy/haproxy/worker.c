@@ -44,6 +44,7 @@ static qvt_status find_map(struct worker *worker, const struct haproxy_names *na
 {
     char ending[sizeof names->file + sizeof "/.map) "], *rest;
     snprintf(ending, sizeof ending, "/%s.map) ", names->file);
+
     QVT_TRY(haproxy_ask(&worker->socket, error, "show map"));
     for (char *line = strtok_r(worker->socket.answer, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
         if (strstr(line, ending) != NULL) {
@@ -53,7 +54,11 @@ static qvt_status find_map(struct worker *worker, const struct haproxy_names *na
             snprintf(worker->map, sizeof worker->map, "%s", names->earlier_map);
         }
     }
-    return worker->map[0] != '\0' ? QVT_OK : refuse_configuration(worker, "the map of the backend", error);
+
+    if (worker->map[0] == '\0') {
+        return refuse_configuration(worker, "the map of the backend", error);
+    }
+    return QVT_OK;
 }
 
 static qvt_status read_flags(struct worker *worker, const struct haproxy_names *names, qvt_error *error)
@@ -67,10 +72,12 @@ static qvt_status read_flags(struct worker *worker, const struct haproxy_names *
         fallback = value + 1;
         options = between + 1;
     }
+
     const bool is_grpc = config->is_grpc || strstr(options, "proto h2") != NULL;
     snprintf(worker->fallback, sizeof worker->fallback, "%s", config->fallback != NULL ? config->fallback : fallback);
     snprintf(worker->server_options, sizeof worker->server_options, "%s%s", is_grpc ? "proto h2 " : "",
              config->server_options[0] != '\0' ? config->server_options : options);
+
     QVT_TRY(haproxy_ask(&worker->socket, error, "show env %s" HAPROXY_AFFINITY, names->variable));
     const char *words = worker->printed_by == PRINTED_BY_0_4 ? worker->socket.answer : "";
     worker->has_pins = strstr(words, "cookie") != NULL || strstr(words, "header") != NULL;
@@ -79,7 +86,7 @@ static qvt_status read_flags(struct worker *worker, const struct haproxy_names *
     return QVT_OK;
 }
 
-qvt_status worker_learn(struct worker *worker, qvt_error *error)
+qvt_status worker_read_config(struct worker *worker, qvt_error *error)
 {
     struct haproxy_socket *socket = &worker->socket;
     const struct haproxy_names names = haproxy_names_of(worker->config->backend);
@@ -88,6 +95,7 @@ qvt_status worker_learn(struct worker *worker, qvt_error *error)
     if (haproxy_expect(socket, "1\n#", NULL) != QVT_OK) {
         return refuse_configuration(worker, "the backend", error);
     }
+
     worker->printed_by = strstr(socket->answer, " " HAPROXY_WAIT " ") != NULL ? PRINTED_BY_0_3 : PRINTED_BY_0_2;
     QVT_TRY(find_map(worker, &names, error));
     return read_flags(worker, &names, error);

@@ -1,5 +1,5 @@
-/* One process of HAProxy. After a reload, the old process goes on with its open requests, but takes no new connection to its
- * socket. So qvtctl keeps its connections to each process. */
+/* One process of HAProxy. After a reload, the old process goes on with its open requests, but takes no new connection
+ * to its socket. So qvtctl keeps its connections to each process. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 
@@ -7,8 +7,8 @@
 
 /* The release that has printed a configuration. */
 enum printed_by {
-    PRINTED_BY_0_2, /* it logs nothing, and holds no request */
-    PRINTED_BY_0_3, /* it has no checks and no pool of connections */
+    PRINTED_BY_0_2, /* the configuration logs nothing, and holds no request */
+    PRINTED_BY_0_3, /* the configuration has no checks and no pool of connections */
     PRINTED_BY_0_4
 };
 
@@ -23,7 +23,7 @@ struct worker {
     bool is_stopping;
     bool has_clients;
 
-    /* worker_learn sets these. A flag on qvtctl's own command line wins over the configuration. */
+    /* worker_read_config sets these. A flag on qvtctl's own command line wins over the configuration. */
     enum printed_by printed_by;
     char map[80]; /* how commands name the map */
     char fallback[HAPROXY_NAME_MAX + 1];
@@ -34,7 +34,7 @@ struct worker {
     struct buf lines;  /* the plan as a map; clear it when the plan changes */
     struct buf others; /* the names of the servers that the plan lacks, each with a NUL */
     bool was_empty;    /* the process had no routes */
-    bool is_changed;   /* it had other routes */
+    bool is_changed;   /* the process had other routes */
 
     /* usage_vote sets these. HAProxy numbers its requests in rising order. */
     uint64_t voted_rollout;
@@ -43,12 +43,12 @@ struct worker {
 
 /* The errors of these functions are those of socket.h. */
 
-/* Connects to the process that has the socket now, and calls worker_refresh. Free *out also after a failure. */
+/* Connects to the process that has the socket now, and calls worker_refresh. Free *out even after a failure. */
 QVT_MUST_CHECK qvt_status worker_new(struct worker **out, const struct haproxy_config *config, uint32_t timeout_ms,
                                      qvt_error *error);
 
 /* Checks that the process has the backend, and reads what has shaped its configuration. */
-QVT_MUST_CHECK qvt_status worker_learn(struct worker *worker, qvt_error *error);
+QVT_MUST_CHECK qvt_status worker_read_config(struct worker *worker, qvt_error *error);
 
 QVT_MUST_CHECK qvt_status worker_refresh(struct worker *worker, qvt_error *error);
 

@@ -211,11 +211,11 @@ static void a_slot_with_a_home_lists_only_its_holder(void)
     CU_ASSERT(slots[0].count == 1 && slots[0].servers[0] == 1 && slots[0].move == 9 && slots[1].count == 0);
 }
 
-static const struct plan *plan_pins(void)
+static const struct proxy_plan *plan_pins(void)
 {
-    static struct plan plan;
+    static struct proxy_plan plan;
     choose();
-    plan = (struct plan){.has_pins = true, .server_count = (uint16_t)(known->count + 1)};
+    plan = (struct proxy_plan){.has_pins = true, .server_count = (uint16_t)(known->count + 1)};
     for (uint32_t i = 0; i <= known->count; i++) {
         plan.servers[i] = (struct plan_server){.has_slots = load_of(i) > 0,
                                                .build = i < known->count ? known->silos[i].build : BUILDS};
@@ -268,7 +268,7 @@ static void a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots(v
     begin_with_target(SLOTS);
     known->rollout =
         (struct type_rollout){.number = 7, .target_key = GRADE_UNTRIED, .is_for_testers = true, .tester_token = "ab"};
-    const struct plan *plan = plan_pins();
+    const struct proxy_plan *plan = plan_pins();
     CU_ASSERT(load_of(0) == SLOTS && slots[0].servers[1] == 3 && slots[0].count == 4);
     CU_ASSERT(plan->testers.count == 2 && plan->testers.servers[0] == 2 && plan->servers[2].pins == PINS_FOLLOW_BUILD);
 }
