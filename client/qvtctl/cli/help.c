@@ -32,9 +32,10 @@ static void print_tail(void)
 void help_all(void)
 {
     static const struct command *const usual[] = {
-        &command_status,    &command_services,        &command_rollout_list,     &command_rollout_status,
-        &command_release,   &command_rollout_approve, &command_rollout_rollback, &command_apply,
-        &command_silo_list, &command_silo_drain,
+        &command_status,           &command_services, &command_rollout_list,
+        &command_rollout_status,   &command_release,  &command_rollout_approve,
+        &command_rollout_rollback, &command_apply,    &command_silo_list,
+        &command_silo_drain,       &command_find,
     };
 
     puts("usage: " PROGRAM " COMMAND [ARGUMENT...] [FLAG...]\n       " PROGRAM
