@@ -61,14 +61,47 @@ const struct settings settings_default = {
             .find_cache_bytes = 16 * MIB},
 };
 
+/* The groups of the help. Each group reaches from its first flag in flag_table to the next group. */
+static const struct {
+    const char *first_flag;
+    const char *heading;
+} GROUPS[] = {
+    {"store", "Common flags"},
+    {"insecure", "Access"},
+    {"redis-password-file", "Redis"},
+    {"health-listen", "Running and stopping"},
+    {"lease-ttl", "Leases and health of silos"},
+    {"cache-ttl", "Finds and watches"},
+    {"stalled-after", "Rollouts"},
+    {"home-lease", "Homes"},
+    {"keep-dead", "Retention"},
+    {"max-clusters", "Limits of clusters and requests"},
+    {"json-unknown-fields", "HTTP"},
+    {"max-connections", "Limits and timeouts of connections"},
+    {"max-empty-data", "Limits of HTTP/2 frames"},
+};
+
 const struct flag flag_table[] = {
-    TEXT("config", config, "FILE", "a file with settings, one `name = value` a line; # begins a comment"),
+    FLAG("store", FLAG_STORE, store, "STORE",
+         "where the data is: memory, sqlite:PATH, or for several replicas redis://HOST:PORT/DB, "
+         "redis+sentinel://HOSTS/MASTER or redis+cluster://HOSTS, with rediss for TLS; valkey and valkeys work too; if "
+         "left out, SQLite in "
+         "$XDG_STATE_HOME/qvt or ~/.local/state/qvt",
+         0, 0, NULL),
     ADDRESS("grpc-listen", grpc_listen, "the address for gRPC; port 0 takes a free port"),
     ADDRESS("http-listen", http_listen, "the address for HTTP and JSON; port 0 takes a free port"),
-    ADDRESS(
-        "health-listen", health_listen,
-        "an address for gRPC health checks without TLS and tokens, such as those of Docker and Kubernetes; it answers "
-        "nothing else; if left out, only the gRPC port answers them"),
+    TEXT("auth-file", auth_file, "FILE", "the file that says who may do what; without it, anyone may do everything"),
+    TEXT("tls-cert", tls.certificate_file, "FILE",
+         "the server's certificate in PEM, followed by those that lead to its authority; both ports then speak TLS"),
+    TEXT("tls-key", tls.key_file, "FILE", "the private key of --tls-cert, in PEM"),
+    TEXT("config", config, "FILE", "a file with settings, one `name = value` a line; # begins a comment"),
+    CHOICE("log-level", log_level, "LEVEL", LOG_LEVELS, "what to log on stderr: debug, info, warn or error"),
+
+    SWITCH("insecure", insecure, "serve beyond loopback although anyone who reaches the port may do everything"),
+    TEXT("tls-client-ca", tls.client_authority_file, "FILE",
+         "the authorities that may sign the certificates of clients, in PEM"),
+    CHOICE("tls-client-auth", tls.client_auth, "WHAT", CLIENT_AUTH,
+           "whether clients show a certificate: off, request (they may) or require (they must)"),
     NAMES("http-host", http.hosts,
           "names, separated by commas, by which HTTP clients may call this tracker, besides localhost and loopback "
           "addresses; if left out, every other name works too, except on loopback with neither --auth-file nor TLS"),
@@ -76,8 +109,6 @@ const struct flag flag_table[] = {
             "origins of web pages, separated by commas, that may read from this tracker, such as "
             "https://board.example; *: every page; if left out, only pages from the tracker's own address; no "
             "other page may write"),
-    SWITCH("insecure", insecure, "serve beyond loopback although anyone who reaches the port may do everything"),
-    TEXT("auth-file", auth_file, "FILE", "the file that says who may do what; without it, anyone may do everything"),
     DURATION(
         "reload-interval", reload_interval_ms, 0, HOUR,
         "how often to look whether --auth-file or the --tls- files have changed; 0s: only SIGHUP reads them again"),
@@ -86,19 +117,7 @@ const struct flag flag_table[] = {
           "slowed down; 0: no limit"),
     COUNT("max-auth-addresses", authorizer.addresses, 8, 1000000,
           "how many addresses with such failures the tracker remembers"),
-    TEXT("tls-cert", tls.certificate_file, "FILE",
-         "the server's certificate in PEM, followed by those that lead to its authority; both ports then speak TLS"),
-    TEXT("tls-key", tls.key_file, "FILE", "the private key of --tls-cert, in PEM"),
-    TEXT("tls-client-ca", tls.client_authority_file, "FILE",
-         "the authorities that may sign the certificates of clients, in PEM"),
-    CHOICE("tls-client-auth", tls.client_auth, "WHAT", CLIENT_AUTH,
-           "whether clients show a certificate: off, request (they may) or require (they must)"),
-    FLAG("store", FLAG_STORE, store, "STORE",
-         "where the data is: memory, sqlite:PATH, or for several replicas redis://HOST:PORT/DB, "
-         "redis+sentinel://HOSTS/MASTER or redis+cluster://HOSTS, with rediss for TLS; valkey and valkeys work too; if "
-         "left out, SQLite in "
-         "$XDG_STATE_HOME/qvt or ~/.local/state/qvt",
-         0, 0, NULL),
+
     TEXT("redis-password-file", redis_password_file, "FILE",
          "a file whose first line is the password for Redis; qvtd reads it at each login"),
     TEXT("redis-sentinel-user", redis_sentinel_user, "NAME", "the ACL user for the Sentinels"),
@@ -123,24 +142,78 @@ const struct flag flag_table[] = {
     COUNT("redis-format", redis_format, 0, REDIS_FORMAT,
           "the format that new clusters get in Redis; give 1 while trackers share the Redis that know only that one. "
           "0: format 2, which is raised when a write needs that, unless an older tracker has used the cluster"),
-    CHOICE("log-level", log_level, "LEVEL", LOG_LEVELS, "what to log on stderr: debug, info, warn or error"),
+
+    ADDRESS(
+        "health-listen", health_listen,
+        "an address for gRPC health checks without TLS and tokens, such as those of Docker and Kubernetes; it answers "
+        "nothing else; if left out, only the gRPC port answers them"),
     CHOICE("log-format", log_format, "FORMAT", LOG_FORMATS, "text (key=value) or json; one line an event"),
-
-    CHOICE("json-unknown-fields", http.ignore_unknown_fields, "WHAT", UNKNOWN_FIELDS,
-           "what to do with unknown fields in JSON requests: reject or ignore"),
-
-    DURATION("cache-ttl", api.cache_ttl_ms, 0, HOUR, "how long callers may reuse an answer"),
-    DURATION("watch-progress", api.progress_interval_ms, 100, HOUR, "how often a quiet watch gets a progress message"),
-    DURATION("watch-stall", api.watch_stall_ms, SECOND, HOUR, "close a watch whose client reads nothing for this time"),
-    DURATION("http-keepalive", http.keepalive_interval_ms, 100, HOUR, "how often a quiet event stream gets a comment"),
+    DURATION("start-wait", start_wait_ms, 0, HOUR,
+             "how long to wait at the start if another process, such as the tracker that this one replaces, still uses "
+             "the database or a port"),
     DURATION(
         "lame-duck", lame_duck_ms, 0, HOUR,
         "how long to serve on after SIGTERM, while health checks already fail, so that load balancers send new calls "
         "elsewhere; a second signal ends this time"),
     DURATION("drain-grace", drain_grace_ms, 0, HOUR, "how long open calls may take after SIGTERM"),
-    DURATION("start-wait", start_wait_ms, 0, HOUR,
-             "how long to wait at the start if another process, such as the tracker that this one replaces, still uses "
-             "the database or a port"),
+
+    DURATION("lease-ttl", api.limits.lease_default_ms, 100, DAY,
+             "the lease time of silos that do not ask for another one"),
+    DURATION("min-lease-ttl", api.limits.lease_min_ms, 100, DAY, "the shortest lease time that a silo can get"),
+    DURATION("max-lease-ttl", api.limits.lease_max_ms, 100, DAY, "the longest lease time that a silo can get"),
+    COUNT("suspect-after", api.limits.suspect_missed, 1, 2,
+          "how many missed heartbeats make a silo suspect, a quarter of an interval later; one is due every third of "
+          "the lease"),
+    COUNT("recover-after", api.limits.recover_renewals, 1, 1000,
+          "how many heartbeats in time end the marks suspect and unhealthy"),
+    COUNT("unhealthy-below", api.limits.unhealthy_below, 0, 100,
+          "a silo with a lower health score, from 0 to 100, is unhealthy"),
+    COUNT("preserve-silos", api.limits.preserve_silos, 1, 1000000,
+          "expiry pauses if at least this many silos fall silent at once"),
+    FLAG("preserve-percent", FLAG_PERCENT, api.limits.preserve_percent, "N",
+         "and if they are more than this share of all silos, in percent", 0, 100, NULL),
+    DURATION_US("preserve-time", api.limits.preserve_max_us, SECOND, DAY, "how long expiry may pause"),
+    COUNT("bulk-silos", api.limits.bulk_silos, 1, 100000,
+          "how many silos one change may expire, mark as suspect, or delete"),
+    SIZE("bulk-bytes", api.limits.bulk_bytes, KIB, 64 * MIB, "how large such a change may be"),
+
+    DURATION("cache-ttl", api.cache_ttl_ms, 0, HOUR, "how long callers may reuse an answer"),
+    SIZE("find-cache-bytes", api.find_cache_bytes, 0, 4096 * MIB,
+         "how much memory the answers to finds may take, which are kept until the next change"),
+    DURATION("watch-progress", api.progress_interval_ms, 100, HOUR, "how often a quiet watch gets a progress message"),
+    DURATION("watch-stall", api.watch_stall_ms, SECOND, HOUR, "close a watch whose client reads nothing for this time"),
+
+    DURATION_US("stalled-after", api.limits.stalled_after_us, 100, DAY,
+                "report a rollout that waits longer for silos or for evidence"),
+    DURATION_US("build-gone-after", api.limits.gone_after_us, 100, DAY,
+                "a build that has had no silo for this long is gone, which undoes its rollout"),
+
+    DURATION("home-lease", api.limits.home_lease_ms, 100, DAY,
+             "the longest lease time of a silo with homed types; in a new cluster, and after the store lost data, "
+             "slots get no new holder for up to this time"),
+    COUNT("moves-from-silo", api.limits.moves_from, 0, 1024,
+          "how many slots of an actor type may move away from one silo at a time; with 0, the tracker chooses 3 to 128 "
+          "by how fast the silo finishes its moves"),
+    COUNT("moves-to-silo", api.limits.moves_to, 1, 1024,
+          "how many slots of an actor type may move to one silo at a time"),
+    DURATION_US("move-overdue", api.limits.move_overdue_us, 100, DAY, "report the move of a slot that takes longer"),
+    DURATION_US("replace-wait", api.limits.replace_wait_us, 0, DAY,
+                "while silos are replaced, how long a new one waits for the slots of the next that leaves"),
+
+    DURATION_US("keep-dead", api.limits.dead_us, 0, 3650 * DAY, "how long dead silos stay on record"),
+    COUNT("max-dead", api.limits.dead_silos, 0, 1000000,
+          "how many dead silos of a cluster stay on record; the oldest are deleted first"),
+    COUNT("max-dead-cordoned", api.limits.dead_cordoned, 0, 1000000,
+          "how many dead silos stay on record, whatever their age, because operators cordoned or staged them; the "
+          "oldest are deleted first"),
+    DURATION_US("keep-audit", api.limits.audit_us, 0, 3650 * DAY,
+                "how long the audit log keeps an administrative change"),
+    COUNT("max-audit-entries", api.limits.audit_entries, 1, 1000000,
+          "how many entries the audit log of a cluster may have; the oldest are deleted first"),
+    COUNT("history-changes", api.limits.history_changes, 1, 10000000,
+          "how many changes are kept, so that watchers can catch up"),
+    DURATION_US("history-age", api.limits.history_us, SECOND, 365 * DAY, "how long changes are kept"),
+    SIZE("history-bytes", api.limits.history_bytes, 64 * KIB, 4096 * MIB, "how much memory the kept changes may take"),
 
     COUNT("max-clusters", api.clusters_max, 1, 65536, "how many clusters callers may create"),
     COUNT("max-silos", api.limits.silos, 1, 10000000, "how many silos of a cluster may be alive"),
@@ -151,13 +224,24 @@ const struct flag flag_table[] = {
     SIZE("max-registration-bytes", api.limits.registration_bytes, KIB, 64 * MIB, "how large a registration may be"),
     SIZE("max-message-bytes", grpc.max_message_bytes, KIB, 64 * MIB, "how large a message may be, over gRPC and HTTP"),
     COUNT("max-page-size", api.page_size_max, 1, 100000, "how many entries a page of a list may have"),
+    SIZE("max-unfinished-bytes", grpc.max_unfinished_bytes, 0, 1024 * 1024 * MIB,
+         "how much memory requests may hold that have not arrived whole, those over gRPC together, and those over HTTP "
+         "together; 0: no limit"),
+    SIZE("max-request-memory", grpc.max_call_memory_bytes, 64 * KIB, 1024 * MIB,
+         "how much memory one decoded request may take"),
+
+    CHOICE("json-unknown-fields", http.ignore_unknown_fields, "WHAT", UNKNOWN_FIELDS,
+           "what to do with unknown fields in JSON requests: reject or ignore"),
+    COUNT("max-http-connections", http.connections_max, 1, 1000000, "how many HTTP connections may be open"),
+    DURATION("http-idle", http.idle_timeout_ms, SECOND, DAY, "close an HTTP connection that was silent for this time"),
+    DURATION("http-keepalive", http.keepalive_interval_ms, 100, HOUR, "how often a quiet event stream gets a comment"),
+
     COUNT("max-connections", grpc.max_connections, 1, 1000000, "how many gRPC connections may be open"),
     COUNT("max-connections-per-address", grpc.max_connections_per_address, 0, 1000000,
           "how many gRPC connections one address (of IPv6, one /64) may have; loopback has no limit; 0: no limit"),
     COUNT("max-unused-connections", grpc.max_unused_connections, 0, 1000000,
           "how many connections may be open without a call so far, for gRPC and for HTTP over TLS; beyond this number, "
           "the oldest one is closed; 0: no limit"),
-    COUNT("max-http-connections", http.connections_max, 1, 1000000, "how many HTTP connections may be open"),
     DURATION("tls-handshake-timeout", grpc.handshake_timeout_ms, 100, HOUR,
              "close a connection whose TLS handshake takes longer"),
     DURATION("preface-timeout", grpc.preface_timeout_ms, 100, HOUR,
@@ -186,13 +270,7 @@ const struct flag flag_table[] = {
     SIZE("max-header-bytes", grpc.max_header_bytes, KIB, MIB, "how large a gRPC call's metadata may be"),
     SIZE("max-queued-bytes", grpc.max_queued_bytes, 64 * KIB, 1024 * MIB,
          "how many bytes of unsent answers a gRPC connection may have before its calls wait"),
-    SIZE("max-unfinished-bytes", grpc.max_unfinished_bytes, 0, 1024 * 1024 * MIB,
-         "how much memory requests may hold that have not arrived whole, those over gRPC together, and those over HTTP "
-         "together; 0: no limit"),
-    SIZE("max-request-memory", grpc.max_call_memory_bytes, 64 * KIB, 1024 * MIB,
-         "how much memory one decoded request may take"),
-    SIZE("find-cache-bytes", api.find_cache_bytes, 0, 4096 * MIB,
-         "how much memory the answers to finds may take, which are kept until the next change"),
+
     COUNT("max-empty-data", grpc.max_empty_data, 0, 1000000,
           "how many empty DATA frames a gRPC connection may send in a second; 0: no limit, here and in the next five "
           "flags"),
@@ -204,62 +282,19 @@ const struct flag flag_table[] = {
     COUNT("max-resets", grpc.max_resets, 0, 1000000, "how many calls a gRPC connection may cancel in a second"),
     COUNT("max-priorities", grpc.max_priorities, 0, 1000000,
           "how many PRIORITY frames a gRPC connection may send in a second"),
-    DURATION("http-idle", http.idle_timeout_ms, SECOND, DAY, "close an HTTP connection that was silent for this time"),
-
-    DURATION("lease-ttl", api.limits.lease_default_ms, 100, DAY,
-             "the lease time of silos that do not ask for another one"),
-    DURATION("min-lease-ttl", api.limits.lease_min_ms, 100, DAY, "the shortest lease time that a silo can get"),
-    DURATION("max-lease-ttl", api.limits.lease_max_ms, 100, DAY, "the longest lease time that a silo can get"),
-    DURATION("home-lease", api.limits.home_lease_ms, 100, DAY,
-             "the longest lease time of a silo with homed types; in a new cluster, and after the store lost data, "
-             "slots get no new holder for up to this time"),
-    COUNT("moves-from-silo", api.limits.moves_from, 0, 1024,
-          "how many slots of an actor type may move away from one silo at a time; with 0, the tracker chooses 3 to 128 "
-          "by how fast the silo finishes its moves"),
-    COUNT("moves-to-silo", api.limits.moves_to, 1, 1024,
-          "how many slots of an actor type may move to one silo at a time"),
-    DURATION_US("move-overdue", api.limits.move_overdue_us, 100, DAY, "report the move of a slot that takes longer"),
-    DURATION_US("replace-wait", api.limits.replace_wait_us, 0, DAY,
-                "while silos are replaced, how long a new one waits for the slots of the next that leaves"),
-    DURATION_US("stalled-after", api.limits.stalled_after_us, 100, DAY,
-                "report a rollout that waits longer for silos or for evidence"),
-    DURATION_US("build-gone-after", api.limits.gone_after_us, 100, DAY,
-                "a build that has had no silo for this long is gone, which undoes its rollout"),
-    COUNT("suspect-after", api.limits.suspect_missed, 1, 2,
-          "how many missed heartbeats make a silo suspect, a quarter of an interval later; one is due every third of "
-          "the lease"),
-    COUNT("recover-after", api.limits.recover_renewals, 1, 1000,
-          "how many heartbeats in time end the marks suspect and unhealthy"),
-    COUNT("unhealthy-below", api.limits.unhealthy_below, 0, 100,
-          "a silo with a lower health score, from 0 to 100, is unhealthy"),
-    DURATION_US("keep-dead", api.limits.dead_us, 0, 3650 * DAY, "how long dead silos stay on record"),
-    COUNT("max-dead", api.limits.dead_silos, 0, 1000000,
-          "how many dead silos of a cluster stay on record; the oldest are deleted first"),
-    COUNT("max-dead-cordoned", api.limits.dead_cordoned, 0, 1000000,
-          "how many dead silos stay on record, whatever their age, because operators cordoned or staged them; the "
-          "oldest are deleted first"),
-    DURATION_US("keep-audit", api.limits.audit_us, 0, 3650 * DAY,
-                "how long the audit log keeps an administrative change"),
-    COUNT("max-audit-entries", api.limits.audit_entries, 1, 1000000,
-          "how many entries the audit log of a cluster may have; the oldest are deleted first"),
-
-    COUNT("bulk-silos", api.limits.bulk_silos, 1, 100000,
-          "how many silos one change may expire, mark as suspect, or delete"),
-    SIZE("bulk-bytes", api.limits.bulk_bytes, KIB, 64 * MIB, "how large such a change may be"),
-
-    COUNT("preserve-silos", api.limits.preserve_silos, 1, 1000000,
-          "expiry pauses if at least this many silos fall silent at once"),
-    FLAG("preserve-percent", FLAG_PERCENT, api.limits.preserve_percent, "N",
-         "and if they are more than this share of all silos, in percent", 0, 100, NULL),
-    DURATION_US("preserve-time", api.limits.preserve_max_us, SECOND, DAY, "how long expiry may pause"),
-
-    COUNT("history-changes", api.limits.history_changes, 1, 10000000,
-          "how many changes are kept, so that watchers can catch up"),
-    DURATION_US("history-age", api.limits.history_us, SECOND, 365 * DAY, "how long changes are kept"),
-    SIZE("history-bytes", api.limits.history_bytes, 64 * KIB, 4096 * MIB, "how much memory the kept changes may take"),
 };
 
 const size_t flag_count = sizeof(flag_table) / sizeof(flag_table[0]);
+
+const char *flag_heading(const struct flag *flag)
+{
+    for (size_t i = 0; i < sizeof(GROUPS) / sizeof(GROUPS[0]); i++) {
+        if (strcmp(GROUPS[i].first_flag, flag->name) == 0) {
+            return GROUPS[i].heading;
+        }
+    }
+    return NULL;
+}
 
 void flag_variable(const struct flag *flag, char out[FLAG_NAME_MAX])
 {

@@ -48,6 +48,9 @@ extern const size_t flag_count; /* <= FLAG_TABLE_MAX */
 /* The flag with this name, without dashes, or NULL. */
 const struct flag *flag_find(const char *name, size_t len);
 
+/* The heading of the group that begins with this flag in the help. Static. NULL: the flag begins no group. */
+const char *flag_heading(const struct flag *flag);
+
 /* The flag's environment variable: QVT_LOG_LEVEL for log-level. */
 void flag_variable(const struct flag *flag, char out[FLAG_NAME_MAX]);
 

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/environment.h"
+#include "base/minmax.h"
 #include "base/secrets.h"
 #include "base/trim.h"
 #include "server/app/flag_table.h"
@@ -339,37 +340,89 @@ void settings_deinit(struct settings *settings)
     arena_deinit(&settings->texts);
 }
 
+/* ---- the help ---- */
+
+enum { HELP_WIDTH = 100, HELP_INDENT = 32, HELP_GAP = 2 };
+
+static const char HELP_INTRO[] =
+    "usage: qvtd [--FLAG VALUE]...\n"
+    "\n"
+    "The server of the version tracker. It knows which silo can serve which actor type at which version.\n"
+    "It serves gRPC on one port, and HTTP with JSON on another; GET /openapi.json describes the HTTP\n"
+    "interface. When it serves, it prints `ready grpc=ADDR:PORT http=ADDR:PORT` on stdout. It logs on\n"
+    "stderr. SIGTERM and SIGINT stop it: open calls end, and the exit code is 0. If a setting is wrong,\n"
+    "the code is 78; if qvtd cannot start for another reason, it is 2.\n"
+    "\n"
+    "Each flag is also an environment variable (--log-level is QVT_LOG_LEVEL), and a line\n"
+    "(log-level = debug) of the file that --config names. Flags win over variables, and variables over\n"
+    "the file. An empty variable counts as not set, but an empty QVT_AUTH_FILE is refused.\n"
+    "Defaults are in brackets.\n";
+
+static const char HELP_EXAMPLES[] =
+    "\n"
+    "try:\n"
+    "  curl -X POST localhost:7080/v1/silos -d '{\"silo\": {\"siloId\": \"silo-1\", \"address\": \"10.0.0.1\",\n"
+    "       \"port\": 9000, \"actorTypeVersions\": {\"Order\": {\"version\": \"1.2.0\"}}}}'\n"
+    "  curl 'localhost:7080/v1/actor-types/Order/compatible-silos?version=1.2.0'\n";
+
+/* Prints the words of the text, indented and wrapped. The line has `column` characters so far. Returns the new column. */
+static int print_wrapped(FILE *out, int column, const char *text)
+{
+    while (*text != '\0') {
+        int len = (int)strcspn(text, " ");
+        if (column + 1 + len > HELP_WIDTH) {
+            fputc('\n', out);
+            column = 0;
+        }
+
+        int blanks = max_int(HELP_INDENT - column, 1);
+        fprintf(out, "%*s%.*s", blanks, "", len, text);
+        column += blanks + len;
+
+        text += len;
+        text += strspn(text, " ");
+    }
+    return column;
+}
+
+/* placeholder and default_value may be "". tools/packaging/man/make.sh parses this layout. */
+static void print_flag_help(FILE *out, const char *name, const char *placeholder, const char *help,
+                            const char *default_value)
+{
+    int column = fprintf(out, "  --%s%s%s", name, *placeholder == '\0' ? "" : " ", placeholder);
+    if (column + HELP_GAP > HELP_INDENT) {
+        fputc('\n', out);
+        column = 0;
+    }
+
+    column = print_wrapped(out, column, help);
+    if (*default_value != '\0') {
+        char bracketed[FLAG_NAME_MAX + 2];
+        snprintf(bracketed, sizeof(bracketed), "[%s]", default_value);
+        print_wrapped(out, column, bracketed);
+    }
+    fputc('\n', out);
+}
+
 void flags_help(FILE *out)
 {
-    fputs(
-        "usage: qvtd [--FLAG VALUE]...\n\n"
-        "The server of the version tracker. It knows which silo can serve which actor type at which version.\n"
-        "It serves gRPC on one port, and HTTP with JSON on another; GET /openapi.json describes the HTTP interface.\n"
-        "When it serves, it prints `ready grpc=ADDR:PORT http=ADDR:PORT` on stdout. It logs on stderr.\n"
-        "SIGTERM and SIGINT stop it: open calls end, and the exit code is 0. If a setting is wrong, it is 78; "
-        "if qvtd\n"
-        "cannot start for another reason, it is 2.\n\n"
-        "Each flag is also an environment variable (--log-level is QVT_LOG_LEVEL), and a line (log-level = debug) of "
-        "the\n"
-        "file that --config names. Flags win over variables, and variables over the file. An empty variable counts as\n"
-        "not set, but an empty QVT_AUTH_FILE is refused. In brackets: the default.\n\n"
-        "Flags:\n",
-        out);
+    fputs(HELP_INTRO, out);
+
     for (size_t i = 0; i < flag_count; i++) {
-        char left[FLAG_NAME_MAX];
-        char fallback[FLAG_NAME_MAX];
-        const char *value = flag_table[i].value;
-        snprintf(left, sizeof(left), "--%s%s%s", flag_table[i].name, *value == '\0' ? "" : " ", value);
-        flag_print(&flag_table[i], &settings_default, fallback, sizeof(fallback));
-        fprintf(out, "  %-30s %s%s%s%s\n", left, flag_table[i].help, *fallback == '\0' ? "" : " [", fallback,
-                *fallback == '\0' ? "" : "]");
+        const struct flag *flag = &flag_table[i];
+        const char *heading = flag_heading(flag);
+        if (heading != NULL) {
+            fprintf(out, "\n%s:\n", heading);
+        }
+
+        char default_value[FLAG_NAME_MAX];
+        flag_print(flag, &settings_default, default_value, sizeof(default_value));
+        print_flag_help(out, flag->name, flag->value, flag->help, default_value);
     }
-    fputs("  --help                         this text\n"
-          "  --version                      the version\n\n"
-          "try:\n"
-          "  curl -X POST localhost:7080/v1/silos -d '{\"silo\": {\"siloId\": \"silo-1\", \"address\": \"10.0.0.1\", "
-          "\"port\": 9000,\n"
-          "       \"actorTypeVersions\": {\"Order\": {\"version\": \"1.2.0\"}}}}'\n"
-          "  curl 'localhost:7080/v1/actor-types/Order/compatible-silos?version=1.2.0'\n",
-          out);
+
+    fputs("\nAbout qvtd:\n", out);
+    print_flag_help(out, "help", "", "this text", "");
+    print_flag_help(out, "version", "", "the version", "");
+
+    fputs(HELP_EXAMPLES, out);
 }

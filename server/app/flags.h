@@ -31,7 +31,7 @@ void flags_warn(const struct log *log);
 /* Frees the memory of settings. You may call this after a failed flags_parse too. */
 void settings_deinit(struct settings *settings);
 
-/* Writes the help text. */
+/* Writes the help text. It lists the flags in groups, and its lines have at most 100 columns. */
 void flags_help(FILE *out);
 
 #endif

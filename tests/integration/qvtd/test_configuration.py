@@ -15,7 +15,7 @@ import harness
 DOCUMENT = harness.ROOT / "docs/reference/configuration.md"
 BEGIN, END = "<!-- flags -->\n", "<!-- end of flags -->\n"
 WITHOUT_IDENTITY = "; to serve without identity, leave auth-file out: anyone may then do everything"
-FLAG = re.compile(r"^  --(\S+)(?: (\S+))?\s+(.*?)(?: \[([^\]]*)\])?$")
+FLAG = re.compile(r"^  --(\S+)(?: (\S+))? {2,}(.*?)(?: \[([^\]]*)\])?$", re.MULTILINE)
 
 
 def run(*args, environment=None):
@@ -23,18 +23,27 @@ def run(*args, environment=None):
     return subprocess.run([str(harness.BIN_DIR / "qvtd"), *args], capture_output=True, text=True, timeout=30, env=env)
 
 
+def groups():
+    """The flags of --help by heading, each as (name, kind of value, meaning, default or ""). Leaves out --help and --version."""
+    text = re.sub(r"(?m)^(  --\S+(?: \S+)?)\n {3,}", r"\1  ", run("--help").stdout)  # a long flag has a line to itself
+    text = re.sub(r"\n {3,}", " ", text)
+    blocks = re.findall(r"\n\n(.+):((?:\n  --.+)+)", text)
+    return {heading: FLAG.findall(lines) for heading, lines in blocks if heading != "About qvtd"}
+
+
 def flags():
-    """(name, kind of value, meaning, default or "") of every flag that --help names, but for --help and --version."""
-    rows = [FLAG.match(line) for line in run("--help").stdout.split("\n") if line.startswith("  --")]
-    return [(row[1], row[2] or "", row[3], row[4] or "") for row in rows if row[1] not in ("help", "version")]
+    return [flag for group in groups().values() for flag in group]
 
 
 def table():
-    lines = ["| flag and key | default | |", "|---|---|---|"]
-    for name, value, meaning, default in flags():
-        shown = f"`{default}`" if default else ""
-        lines.append(f"| `{name}`{value and ' ' + value} | {shown} | {meaning} |")
-    return "\n".join(lines) + "\n"
+    lines = []
+    for heading, group in groups().items():
+        lines += [f"### {heading}", "", "| flag and key | default | |", "|---|---|---|"]
+        for name, value, meaning, default in group:
+            shown = f"`{default}`" if default else ""
+            lines.append(f"| `{name}`{value and ' ' + value} | {shown} | {meaning} |")
+        lines.append("")
+    return "\n".join(lines)
 
 
 class Configuration(harness.TestCase):
@@ -242,6 +251,20 @@ class Configuration(harness.TestCase):
             self.assertIn("colour", answer.json["message"])
         with harness.Server("memory", ["--json-unknown-fields=ignore"]) as server:
             self.assertEqual(200, server.curl("POST", "/v1/silos", body).status)
+
+    def test_the_help_begins_with_the_eight_common_flags(self):
+        heading, group = next(iter(groups().items()))
+        self.assertEqual("Common flags", heading)
+        self.assertEqual(["store", "grpc-listen", "http-listen", "auth-file", "tls-cert", "tls-key", "config", "log-level"],
+                         [name for name, _, _, _ in group])
+
+    def test_the_help_has_every_flag_in_a_small_group(self):
+        listed = re.findall(r"(?m)^  --(\S+)", run("--help").stdout)
+        self.assertEqual(listed, [name for name, _, _, _ in flags()] + ["help", "version"])
+        self.assertLessEqual(max(map(len, groups().values())), 20)
+
+    def test_the_help_has_at_most_100_columns(self):
+        self.assertEqual([], [line for line in run("--help").stdout.splitlines() if len(line) > 100])
 
     def test_the_document_says_what_the_help_says(self):
         text = DOCUMENT.read_text(encoding="utf-8")

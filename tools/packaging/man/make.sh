@@ -12,6 +12,17 @@ flags_of() {
     awk -v first="$1" 'done { next } $0 ~ first { on = 1; next } on && !/^  -/ { done = 1; next } on' | awk -f "$here/flags.awk"
 }
 
+# Prints each group of qvtd's flags as a subsection.
+flag_groups() {
+    local help heading
+    # Joins the wrapped lines of each flag. flags.awk needs two spaces after a flag that had a line to itself.
+    help=$("${program[@]}" --help | sed -z -E -e 's/(\n  --[^ \n]+( [^ \n]+)?)\n {3,}/\1  /g' -e 's/\n {3,}/ /g')
+    sed -n 's/^\([A-Z].*\):$/\1/p' <<<"$help" | while IFS= read -r heading; do
+        echo ".Ss $heading"
+        flags_of "^$heading:" <<<"$help"
+    done
+}
+
 # A sentence begins a line, as mdoc wants it.
 escape() { sed -e 's/\\/\\e/g' -e "s/^[.']/\\\\\\&&/" -e 's/\. \([A-Z]\)/.\n\1/g'; }
 
@@ -32,6 +43,7 @@ command_of() {
 while IFS= read -r line; do
     case $line in
     @FLAGS@) "${program[@]}" --help | flags_of '^Flags( of every command)?:' ;;
+    @FLAG_GROUPS@) flag_groups ;;
     @LIST_FLAGS@) "${program[@]}" silo list --help | flags_of '^Flags of every list:' ;;
     @COMMANDS@)
         "${program[@]}" --help | sed -n '/^Commands for/,/^$/s/^  \([a-z][a-z -]*[a-z]\)  .*/\1/p' |
