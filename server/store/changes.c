@@ -18,11 +18,13 @@ static qvt_status reserve(struct changes *changes, size_t extra)
     if (changes->count + extra <= changes->capacity) {
         return QVT_OK;
     }
+
     size_t capacity = 2 * changes->capacity + extra;
     struct change **items = realloc(changes->items, capacity * sizeof(struct change *));
     if (items == NULL) {
         return QVT_NO_MEMORY;
     }
+
     changes->items = items;
     changes->capacity = capacity;
     return QVT_OK;
@@ -55,9 +57,10 @@ bool change_follows(const struct change *change, const struct position *head)
 qvt_status change_apply(const struct change *change, struct images *records)
 {
     if (change_deletes_all(change)) {
-        images_deinit(records); /* it deletes all of them, and this is quicker than one by one */
+        images_deinit(records); /* this is quicker than deleting the records one by one */
         return QVT_OK;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         QVT_TRY(images_put(records, change->puts[i]));
     }

@@ -24,7 +24,7 @@ QVT_MUST_CHECK qvt_status changes_copy(struct changes *changes, const struct his
 /* Whether the change is the next one after the position. */
 bool change_follows(const struct change *change, const struct position *head);
 
-/* Puts and deletes what the change does. NO_MEMORY, unless there is room for its puts. */
+/* Applies the change's puts and deletes to the records. NO_MEMORY, unless room for the puts is reserved. */
 QVT_MUST_CHECK qvt_status change_apply(const struct change *change, struct images *records);
 
 #endif

@@ -40,6 +40,7 @@ void leases_deinit(struct leases *leases)
         list_remove(&lease->link);
         free(lease);
     }
+
     free_list(&leases->spare);
     table_deinit(&leases->table);
     deadlines_deinit(&leases->running);
@@ -56,6 +57,7 @@ static void make_spare(struct leases *leases, struct lease *lease)
 qvt_status leases_reserve(struct leases *leases, size_t count)
 {
     QVT_TRY(table_reserve_apart(&leases->table, count, TABLE_OF_LEASES));
+
     while (leases->spare_count < count) {
         struct lease *lease = malloc(sizeof *lease);
         if (lease == NULL) {
@@ -64,6 +66,7 @@ qvt_status leases_reserve(struct leases *leases, size_t count)
         lease->due.index = DEADLINE_NONE;
         make_spare(leases, lease);
     }
+
     return deadlines_reserve(&leases->running, leases->table.count + leases->spare_count);
 }
 
@@ -89,6 +92,7 @@ void leases_grant(struct leases *leases, uint64_t incarnation, uint32_t ttl_ms, 
         lease->is_spare = false;
         table_add(&leases->table, table_hash_number(incarnation), lease);
     }
+
     run_until(leases, lease, now_us + (int64_t)ttl_ms * 1000);
 }
 
@@ -118,8 +122,10 @@ void leases_drop(struct leases *leases, uint64_t incarnation)
     if (lease == NULL) {
         return;
     }
+
     table_remove(&leases->table, table_hash_number(incarnation), lease);
     list_remove(&lease->link);
+
     if (leases->spare_count < SPARE_MAX) {
         make_spare(leases, lease);
     } else {

@@ -33,10 +33,12 @@ static struct local_cluster *new_cluster(struct table *clusters, size_t size, co
         free(copy);
         return NULL;
     }
+
     cluster->name = copy;
     list_init(&cluster->logs);
     leases_init(&cluster->leases);
     published_init(&cluster->published);
+
     cluster->clusters = clusters;
     table_add(clusters, hash_of(name), cluster);
     return cluster;
@@ -64,6 +66,7 @@ qvt_status local_open_log(struct store *store, struct table *clusters, size_t cl
         free(log);
         return QVT_NO_MEMORY;
     }
+
     log->cluster = cluster;
     log->base.store = store;
     log->base.leases = &cluster->leases;
@@ -90,10 +93,12 @@ qvt_status local_load(struct store_log *log, const struct images *records)
         if (!silo_lives(silo) || leases_has(log->leases, silo->incarnation)) {
             continue;
         }
+
         QVT_TRY(leases_reserve(log->leases, 1));
         log->renewed_us = store_monotonic_us(log->store);
         leases_grant(log->leases, silo->incarnation, silo->lease_ttl_ms, log->renewed_us);
     }
+
     local_log_of(log)->loaded = true;
     return QVT_OK;
 }
@@ -115,8 +120,11 @@ void local_refuse(const struct history *history, const struct store_append *appe
 {
     struct changes missed = {.count = 0};
     const struct change *next = history_at(history, append->expected->revision + 1);
-    bool known = next != NULL && next->previous_token == append->expected->token &&
-                 changes_copy(&missed, history, next->position.revision) == QVT_OK;
+    bool known = false;
+    if (next != NULL && next->previous_token == append->expected->token) {
+        known = changes_copy(&missed, history, next->position.revision) == QVT_OK;
+    }
+
     on_append(data, STORE_CONFLICT, missed.items, known ? missed.count : 0, NULL);
     changes_clear(&missed);
 }
@@ -125,12 +133,13 @@ static enum store_append_outcome commit_leases(struct store_log *log, const stru
 {
     int64_t now_us = store_monotonic_us(log->store);
     for (size_t i = 0; i < append->grant_count; i++) {
-        /* Reserved, unless a load has used the room meanwhile; the next load then grants it. */
+        /* The room is reserved, unless a load has used it meanwhile. The next load then grants the lease. */
         if (leases_reserve(log->leases, 1) != QVT_OK) {
             return STORE_UNCERTAIN;
         }
         leases_grant(log->leases, append->grants[i].incarnation, append->grants[i].ttl_ms, now_us);
     }
+
     store_drop(log, append->ends, append->end_count);
     return STORE_APPENDED;
 }
@@ -140,6 +149,7 @@ void local_commit(struct store_log *base, const struct store_append *append, sto
     const struct local_log *log = local_log_of(base);
     struct list *logs = &log->cluster->logs;
     enum store_append_outcome outcome = commit_leases(base, append);
+
     for (struct list *node = logs->next; node != logs;) {
         const struct local_log *other = LIST_ENTRY(node, struct local_log, link);
         node = node->next;
@@ -147,6 +157,7 @@ void local_commit(struct store_log *base, const struct store_append *append, sto
             other->base.on_changes(other->base.on_changes_data, append->changes, append->change_count);
         }
     }
+
     on_append(data, outcome, NULL, 0, NULL);
 }
 
@@ -179,6 +190,7 @@ static void lapsed(struct store_log *log, size_t max, store_on_lapsed on_lapsed,
         on_lapsed(data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
+
     size_t count = leases_lapsed(log->leases, store_monotonic_us(log->store), incarnations, max);
     on_lapsed(data, QVT_OK, incarnations, count);
     free(incarnations);

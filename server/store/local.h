@@ -9,7 +9,7 @@
 
 /* First member of an implementation's own struct, which starts from zeros. */
 struct local_cluster {
-    struct table *clusters; /* of its store */
+    struct table *clusters; /* the store's table, which has this cluster */
     struct list logs;       /* local_log.link */
     struct leases leases;
     struct published published;
@@ -20,7 +20,7 @@ struct local_log {
     struct store_log base;
     struct list link;
     struct local_cluster *cluster;
-    bool loaded; /* from then on it is told what other logs append */
+    bool loaded; /* only a loaded log is notified of what other logs append */
 };
 
 static inline struct local_log *local_log_of(struct store_log *log)

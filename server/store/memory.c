@@ -14,9 +14,9 @@ struct memory_cluster {
     struct local_cluster local;
     struct position head;
     struct images records;
-    struct history history; /* the changes that made them */
+    struct history history; /* the changes that made the records */
     struct table deleted;   /* images that the deletion of the cluster has left for free_some */
-    size_t cursor;          /* those before it are freed */
+    size_t cursor;          /* the images of `deleted` before this cursor are freed */
 };
 
 struct memory_store {
@@ -66,6 +66,7 @@ static void close_store(struct store *base, void (*on_closed)(void *data), void 
             free_cluster(cluster);
         }
     }
+
     table_deinit(&store->clusters);
     free(store);
     if (on_closed != NULL) {
@@ -83,11 +84,13 @@ static void list_clusters(struct store *base, store_on_list on_list, void *data)
         on_list(data, QVT_NO_MEMORY, NULL, 0, NULL);
         return;
     }
+
     for (size_t cursor = 0; (cluster = table_next(clusters, &cursor)) != NULL;) {
         if (cluster->head.revision > 0) {
             names[count++] = cluster->local.name;
         }
     }
+
     on_list(data, QVT_OK, names, count, NULL);
     free(names);
 }
@@ -111,11 +114,15 @@ static void load(struct store_log *log, store_on_load on_load, void *data)
     const struct memory_cluster *cluster = cluster_of(log);
     struct changes history = {.count = 0};
     struct image **records = malloc((cluster->records.table.count + 1) * sizeof(struct image *));
-    qvt_status status = records == NULL ? QVT_NO_MEMORY : local_load(log, &cluster->records);
+    qvt_status status = QVT_NO_MEMORY;
+    if (records != NULL) {
+        status = local_load(log, &cluster->records);
+    }
     if (status == QVT_OK) {
         images_list(&cluster->records, records);
         status = changes_copy(&history, &cluster->history, cluster->history.first_revision);
     }
+
     struct store_snapshot snapshot = {
         .head = cluster->head,
         .records = records,
@@ -124,6 +131,7 @@ static void load(struct store_log *log, store_on_load on_load, void *data)
         .history_count = history.count,
     };
     on_load(data, status, status == QVT_OK ? &snapshot : NULL, NULL);
+
     changes_clear(&history);
     free(records);
 }
@@ -151,10 +159,12 @@ static void append_changes(struct store_log *log, const struct store_append *app
         on_append(data, STORE_UNMET, NULL, 0, NULL);
         return;
     }
+
     if (reserve(cluster, append) != QVT_OK) {
         local_fail(on_append, data);
         return;
     }
+
     for (size_t i = 0; i < append->change_count; i++) {
         if (change_deletes_all(append->changes[i]) && cluster->deleted.count == 0) {
             table_deinit(&cluster->deleted);
@@ -167,6 +177,7 @@ static void append_changes(struct store_log *log, const struct store_append *app
         cluster->head = append->changes[i]->position;
     }
     history_drop_below(&cluster->history, append->keep_from);
+
     local_commit(log, append, on_append, data);
 }
 

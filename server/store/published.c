@@ -30,7 +30,7 @@ void published_deinit(struct published *published)
     }
 }
 
-static struct published_entry *make(const char *replica, const char *key, qvt_slice value)
+static struct published_entry *new_entry(const char *replica, const char *key, qvt_slice value)
 {
     size_t replica_len = strlen(replica) + 1;
     size_t key_len = strlen(key) + 1;
@@ -38,6 +38,7 @@ static struct published_entry *make(const char *replica, const char *key, qvt_sl
     if (entry == NULL) {
         return NULL;
     }
+
     char *bytes = entry->bytes;
     entry->replica = memcpy(bytes, replica, replica_len);
     entry->key = memcpy(bytes + replica_len, key, key_len);
@@ -64,10 +65,11 @@ static void sweep(struct published *published, const char *replica, const char *
 qvt_status published_publish(struct published *published, const char *replica, const char *key, qvt_slice value,
                              uint32_t ttl_ms, int64_t now_us)
 {
-    struct published_entry *entry = make(replica, key, value);
+    struct published_entry *entry = new_entry(replica, key, value);
     if (entry == NULL) {
         return QVT_NO_MEMORY;
     }
+
     sweep(published, replica, key, now_us);
     entry->end_us = now_us + (int64_t)ttl_ms * 1000;
     list_push_back(&published->entries, &entry->link);
@@ -80,6 +82,7 @@ void published_collect(struct published *published, const char *key, int64_t now
     size_t count = 0;
     size_t capacity = 1;
     sweep(published, NULL, NULL, now_us);
+
     for (struct list *node = published->entries.next; node != &published->entries; node = node->next) {
         capacity++;
     }
@@ -88,12 +91,14 @@ void published_collect(struct published *published, const char *key, int64_t now
         on_collect(data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
+
     for (struct list *node = published->entries.next; node != &published->entries; node = node->next) {
         struct published_entry *entry = LIST_ENTRY(node, struct published_entry, link);
         if (strcmp(entry->key, key) == 0) {
             values[count++] = (struct store_value){.replica = entry->replica, .value = entry->value};
         }
     }
+
     on_collect(data, QVT_OK, values, count);
     free(values);
 }

@@ -1,6 +1,8 @@
+/* Passes each call of store.h to the store's implementation (store_base.h), and measures the appends. */
 #include "server/store/store.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/store/store_base.h"
 
 void store_close(struct store *store, void (*on_closed)(void *data), void *data)
@@ -20,7 +22,10 @@ bool store_is_shared(const struct store *store)
 
 int64_t store_wall_us(const struct store *store)
 {
-    return store->ops->wall_us != NULL ? store->ops->wall_us(store) : clock_wall_us(store->clock);
+    if (store->ops->wall_us != NULL) {
+        return store->ops->wall_us(store);
+    }
+    return clock_wall_us(store->clock);
 }
 
 int64_t store_monotonic_us(const struct store *store)
@@ -50,7 +55,7 @@ void store_load(struct store_log *log, store_on_load on_load, void *data)
 }
 
 /* A conflict or an unmet condition does not show whether the store can write. */
-static void note_failure(struct store *store, enum store_append_outcome outcome, const qvt_error *error)
+static void record_failure(struct store *store, enum store_append_outcome outcome, const qvt_error *error)
 {
     struct store_metrics *metrics = &store->metrics;
     if (outcome == STORE_APPENDED) {
@@ -69,12 +74,14 @@ static void on_appended(void *data, enum store_append_outcome outcome, struct ch
     struct store_log *log = data;
     struct store_metrics *metrics = &log->store->metrics;
     metrics->appends[outcome]++;
-    note_failure(log->store, outcome, error);
+    record_failure(log->store, outcome, error);
+
     if (outcome == STORE_APPENDED) {
         int64_t took_us = store_monotonic_us(log->store) - log->append_began_us;
-        histogram_add(&metrics->append_us, &histogram_times_us, took_us < 0 ? 0 : (uint64_t)took_us);
+        histogram_add(&metrics->append_us, &histogram_times_us, (uint64_t)longer_of(took_us, 0));
         histogram_add(&metrics->append_changes, &histogram_sizes, log->append_changes);
     }
+
     log->on_append(log->on_append_data, outcome, missed, missed_count, error);
 }
 
@@ -100,7 +107,10 @@ void store_head(struct store_log *log, store_on_head on_head, void *data)
 
 bool store_free_some(struct store_log *log, size_t count)
 {
-    return log->store->ops->free_some == NULL || log->store->ops->free_some(log, count);
+    if (log->store->ops->free_some == NULL) {
+        return true;
+    }
+    return log->store->ops->free_some(log, count);
 }
 
 void store_began(struct store_log *log, store_on_began on_began, void *data)

@@ -31,7 +31,7 @@ struct store_ops {
                           uint32_t ttl_ms);
     void (*collect)(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
 
-    /* Of shared stores. */
+    /* Only shared stores need these. */
     void (*began)(struct store_log *log, store_on_began on_began, void *data); /* may be NULL */
     void (*wait_for_replication)(struct store_log *log, store_on_replicated on_replicated,
                                  void *data); /* may be NULL */
@@ -52,10 +52,10 @@ struct store {
 /* First member of an implementation's own struct. */
 struct store_log {
     struct store *store;
-    struct leases *leases; /* of local_lease_ops */
+    struct leases *leases; /* used by local_lease_ops */
     store_on_changes on_changes;
     void *on_changes_data;
-    store_on_append on_append; /* of the append in flight, with its data */
+    store_on_append on_append; /* the callback of the append in flight */
     void *on_append_data;
     int64_t append_began_us;
     size_t append_changes;
@@ -66,7 +66,7 @@ struct store_log {
     uint32_t format_limit;      /* as store_format; 0: none */
 };
 
-/* The store said for how long it is another replica's turn. 0, also after a change has arrived: it is not. */
+/* Records how long another replica's turn still lasts. Pass 0 if no other has the turn, or if a change has arrived. */
 void store_log_note_turn(struct store_log *log, int64_t left_us);
 
 #endif

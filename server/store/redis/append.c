@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/store/redis/base.h"
 
 /* The append under way: log->append. */
@@ -23,7 +24,7 @@ struct redis_append {
     store_on_append on_append;
     void *data;
     uint64_t until_ms;
-    size_t unencoded; /* arguments before those of the append */
+    size_t unencoded; /* how many arguments the command has before encode_append */
     bool in_flight;
     bool uncertain; /* an attempt may have been applied */
     bool late;      /* another replica appended first, and its changes have not arrived yet */
@@ -51,6 +52,7 @@ static qvt_status add_change(struct redis_command *command, const struct change 
     buf_clear(bytes);
     QVT_TRY(change_encode(change, CHANGE_FOR_STORE, bytes));
     redis_command_bytes(command, buf_slice(bytes));
+
     (void)position_format(position, change->position.revision, change->position.token);
     int len = snprintf(text, sizeof text, "{\"store_id\":\"%s\",\"position\":\"%s\",\"event\":%" PRIu32 "}",
                        change->position.store_id, position, change->event);
@@ -97,51 +99,58 @@ static size_t add_records(struct redis_command *command, struct change *const *c
     while (end < count && changes[end - 1]->delete_count == 0) {
         puts += changes[end++]->put_count;
     }
+
     redis_command_uint(command, puts);
     for (size_t i = 0; *status == QVT_OK && i < end; i++) {
         *status = add_puts(command, changes[i], bytes);
     }
-    *status = *status == QVT_OK ? add_deletes(command, changes[end - 1], bytes) : *status;
+    if (*status == QVT_OK) {
+        *status = add_deletes(command, changes[end - 1], bytes);
+    }
     return end;
 }
 
-static void add_keep(struct redis_command *command, const struct store_append *asked)
+static void add_keep_from(struct redis_command *command, const struct store_append *asked)
 {
     uint64_t newest = asked->changes[asked->change_count - 1]->position.revision;
     if (asked->keep_from <= 1) {
         redis_command_text(command, "");
     } else {
-        add_id(command, asked->keep_from < newest ? asked->keep_from : newest);
+        add_id(command, min_u64(asked->keep_from, newest));
     }
 }
 
 /* The arguments of the script's append. */
 static void encode_append(struct redis_command *command, const struct redis_log *log, const struct store_append *asked)
 {
-    struct buf bytes = BUF_INIT;
-    qvt_status status = QVT_OK;
     redis_command_head(command, asked->expected);
     redis_command_text(command, log->store->replica);
     redis_command_uint(command, log->losses + 1);
     redis_command_head(command, &asked->changes[asked->change_count - 1]->position);
-    add_keep(command, asked);
+    add_keep_from(command, asked);
     redis_command_name(command, log, "events");
     redis_command_uint(command, log->format);
     redis_command_uint(command, log->base.format_limit);
     redis_command_uint(command, changes_format(asked->changes, asked->change_count));
+
     redis_command_uint(command, asked->lapsed_count);
     for (size_t i = 0; i < asked->lapsed_count; i++) {
         redis_command_uint(command, asked->lapsed[i]);
     }
+
     redis_command_uint(command, asked->grant_count);
     for (size_t i = 0; i < asked->grant_count; i++) {
         redis_command_uint(command, asked->grants[i].incarnation);
         redis_command_uint(command, asked->grants[i].ttl_ms);
     }
+
     redis_command_uint(command, asked->end_count);
     for (size_t i = 0; i < asked->end_count; i++) {
         redis_command_uint(command, asked->ends[i]);
     }
+
+    struct buf bytes = BUF_INIT;
+    qvt_status status = QVT_OK;
     redis_command_uint(command, asked->change_count);
     for (size_t i = 0; status == QVT_OK && i < asked->change_count; i++) {
         status = add_change(command, asked->changes[i], &bytes);
@@ -149,11 +158,14 @@ static void encode_append(struct redis_command *command, const struct redis_log 
     for (size_t i = 0; status == QVT_OK && i < asked->change_count;) {
         i += add_records(command, asked->changes + i, asked->change_count - i, &bytes, &status);
     }
-    command->status = command->status == QVT_OK ? status : command->status;
+
+    if (command->status == QVT_OK) {
+        command->status = status;
+    }
     buf_deinit(&bytes);
 }
 
-static void attempt(struct redis_log *log);
+static void send_append(struct redis_log *log);
 static void read_missed(struct redis_log *log);
 
 /* ---- the end ---- */
@@ -189,9 +201,10 @@ static void finish_append(struct redis_log *log, enum store_append_outcome outco
     struct redis_append *append = log->append;
     log->append = NULL;
     (void)uv_timer_stop(&log->retry);
+
     if (outcome == STORE_APPENDED) {
         log->losses = 0;
-        log->refusal_noted = false;
+        log->refusal_logged = false;
         log->head = *last_position(append->asked);
         store_log_note_turn(&log->base, 0);
         lease_views_append(&log->views, append->asked, redis_now_us(log->store));
@@ -201,21 +214,24 @@ static void finish_append(struct redis_log *log, enum store_append_outcome outco
     } else if (outcome == STORE_CONFLICT || outcome == STORE_UNCERTAIN) {
         log->follows = false;
     }
+
     append->on_append(append->data, outcome, append->missed.items, append->missed.count, error);
+
     changes_clear(&append->missed);
     keep_spare(log, &append->call.command);
     redis_call_deinit(&append->call);
     free(append);
+
     if (!log->closing) {
         redis_follow_deliver(log);
     }
 }
 
 /* Logs one warning, and no more until Redis has taken a write again. */
-static void note_refusal(struct redis_log *log, const char *why)
+static void log_refusal(struct redis_log *log, const char *why)
 {
-    if (!log->refusal_noted) {
-        log->refusal_noted = true;
+    if (!log->refusal_logged) {
+        log->refusal_logged = true;
         log_write(log->store->options.log, LOG_WARN, "redis does not take writes", log_text("cluster", log->name),
                   log_text("why", why));
     }
@@ -224,11 +240,12 @@ static void note_refusal(struct redis_log *log, const char *why)
 static void give_up(struct redis_log *log, const char *why)
 {
     qvt_error error;
-    note_refusal(log, why);
+    log_refusal(log, why);
     if (log->append->uncertain) {
         finish_append(log, STORE_UNCERTAIN, NULL);
         return;
     }
+
     bool full = strncmp(why, "OOM", 3) == 0;
     (void)qvt_error_set(&error, full ? QVT_RESOURCE_EXHAUSTED : QVT_UNAVAILABLE, full ? NULL : "STORE_UNAVAILABLE",
                         "Redis does not take the write: %s", why);
@@ -246,7 +263,7 @@ void redis_append_again(struct redis_log *log)
     if (log->append->late) {
         read_missed(log);
     } else {
-        attempt(log);
+        send_append(log);
     }
 }
 
@@ -276,12 +293,14 @@ static void on_wait(void *data, const redisReply *reply)
     if (log->append == NULL) {
         return;
     }
+
     log->append->in_flight = false;
     int64_t found = reply != NULL && reply->type == REDIS_REPLY_INTEGER ? reply->integer : 0;
     if (found >= (int64_t)wanted) {
         finish_append(log, STORE_APPENDED, NULL);
         return;
     }
+
     if (reply != NULL && reply->type == REDIS_REPLY_ERROR) {
         (void)snprintf(why, sizeof why, "Redis refuses the WAIT of --redis-wait (%.80s)", reply->str);
     } else {
@@ -302,6 +321,7 @@ static void await_replicas(struct redis_log *log)
         finish_append(log, STORE_APPENDED, NULL);
         return;
     }
+
     log->append->in_flight = true;
     if (redis_conn_ask(log->conn, options->timeout_ms, on_wait, log, "WAIT %u %u", options->replicas,
                        options->timeout_ms) != QVT_OK) {
@@ -316,8 +336,8 @@ static void await_replicas(struct redis_log *log)
 
 enum { RECEIVE_PAUSE_MS = 20, MISSED_MOST = 500 };
 
-/* The changes since the expected head, as far as the stream has brought them. */
-static bool take_received(struct redis_log *log)
+/* Moves the changes after the expected head from log->received to the append. Returns whether there are any. */
+static bool move_received_to_missed(struct redis_log *log)
 {
     struct changes *missed = &log->append->missed;
     const struct position *head = log->append->asked->expected;
@@ -326,9 +346,13 @@ static bool take_received(struct redis_log *log)
     changes_clear(missed);
     *missed = log->received;
     log->received = (struct changes){.count = 0};
+
+    /* Drop the changes that the owner knows already. */
     while (first < missed->count && missed->items[first]->position.revision <= head->revision) {
         change_unref(missed->items[first++]);
     }
+
+    /* Keep the others up to the first gap. */
     for (size_t i = first; i < missed->count; i++) {
         if (i == first + count && change_follows(missed->items[i], head)) {
             head = &missed->items[i]->position;
@@ -337,18 +361,19 @@ static bool take_received(struct redis_log *log)
             change_unref(missed->items[i]);
         }
     }
+
     log->follows = log->follows && first + count == missed->count;
     missed->count = count;
     return count > 0;
 }
 
-static void lose(struct redis_log *log)
+static void finish_with_conflict(struct redis_log *log)
 {
     log->losses++;
     finish_append(log, STORE_CONFLICT, NULL);
 }
 
-/* The changes after the expected head. They also show whether an uncertain attempt was applied. */
+/* Receives the changes after the expected head. They also show whether an uncertain attempt was applied. */
 static void on_missed(void *data, const redisReply *reply)
 {
     struct redis_log *log = data;
@@ -356,6 +381,7 @@ static void on_missed(void *data, const redisReply *reply)
     if (append == NULL) {
         return;
     }
+
     struct changes *missed = &append->missed;
     append->in_flight = false;
     changes_clear(missed);
@@ -364,18 +390,20 @@ static void on_missed(void *data, const redisReply *reply)
     if (!readable || missed->count == 0 || !change_follows(missed->items[0], append->asked->expected)) {
         changes_clear(missed);
     }
+
     if (!append->uncertain) {
-        lose(log);
+        finish_with_conflict(log);
     } else if (!answered) {
         append->late = false;
         retry_after(log, RETRY_PAUSE_MS, "the connection was lost");
     } else if (missed->count == 0) {
         finish_append(log, STORE_UNCERTAIN, NULL);
     } else if (missed->items[0]->position.token == append->asked->changes[0]->position.token) {
+        /* The first change is our own, so an earlier attempt was applied. */
         changes_clear(missed);
         await_replicas(log);
     } else {
-        lose(log);
+        finish_with_conflict(log);
     }
 }
 
@@ -391,14 +419,18 @@ static void read_missed(struct redis_log *log)
 
 void redis_append_on_received(struct redis_log *log)
 {
-    if (!log->append->in_flight && !log->append->uncertain && take_received(log)) {
-        lose(log);
+    if (!log->append->in_flight && !log->append->uncertain && move_received_to_missed(log)) {
+        finish_with_conflict(log);
     }
 }
 
-static void note_turn(struct redis_log *log, const redisReply *reply)
+static void record_turn(struct redis_log *log, const redisReply *reply)
 {
-    store_log_note_turn(&log->base, reply->elements > ANSWER_MORE ? redis_reply_int(reply->element[ANSWER_MORE]) : 0);
+    int64_t left_us = 0;
+    if (reply->elements > ANSWER_MORE) {
+        left_us = redis_reply_int(reply->element[ANSWER_MORE]);
+    }
+    store_log_note_turn(&log->base, left_us);
 }
 
 /* Tries again when the other replica's turn is over, unless its changes arrive first. */
@@ -413,11 +445,11 @@ static void on_conflict(struct redis_log *log, const redisReply *reply)
 {
     struct redis_append *append = log->append;
     append->late = true;
-    note_turn(log, reply);
+    record_turn(log, reply);
     if (append->uncertain || !log->reading || !log->follows) {
         read_missed(log);
-    } else if (take_received(log)) {
-        lose(log);
+    } else if (move_received_to_missed(log)) {
+        finish_with_conflict(log);
     } else {
         (void)uv_timer_start(&log->retry, on_retry, RECEIVE_PAUSE_MS, 0);
     }
@@ -426,9 +458,9 @@ static void on_conflict(struct redis_log *log, const redisReply *reply)
 /* The script says that it is another replica's turn. */
 static void on_other_turn(struct redis_log *log, const redisReply *reply)
 {
-    note_turn(log, reply);
-    if (!log->append->uncertain && take_received(log)) {
-        lose(log);
+    record_turn(log, reply);
+    if (!log->append->uncertain && move_received_to_missed(log)) {
+        finish_with_conflict(log);
     } else {
         await_turn(log);
     }
@@ -441,6 +473,7 @@ uint64_t redis_append_own(const struct redis_log *log, uint64_t revision, qvt_sl
     if (log->append == NULL) {
         return 0;
     }
+
     const struct store_append *asked = log->append->asked;
     uint64_t index = revision - asked->expected->revision - 1;
     bool own = revision > asked->expected->revision && index < asked->change_count &&
@@ -451,6 +484,7 @@ uint64_t redis_append_own(const struct redis_log *log, uint64_t revision, qvt_sl
 static void on_answer(struct redis_log *log, const redisReply *reply)
 {
     qvt_error error;
+
     if (redis_answer_is(reply, "ok")) {
         await_replicas(log);
     } else if (redis_answer_is(reply, "conflict")) {
@@ -478,11 +512,13 @@ static void on_done(struct redis_call *call, enum redis_result result, const red
                                           "DAMAGED", "NOPERM",  "WRONGTYPE",  NULL};
     struct redis_append *append = (struct redis_append *)(void *)call;
     struct redis_log *log = call->log;
+
     append->in_flight = false;
     if (result == REDIS_ANSWERED) {
         on_answer(log, reply);
         return;
     }
+
     append->uncertain = append->uncertain || result == REDIS_UNKNOWN;
     bool hopeless = result == REDIS_UNSENT || (result == REDIS_REFUSED && redis_error_is(why, lasting));
     if (hopeless && !append->uncertain) {
@@ -494,7 +530,7 @@ static void on_done(struct redis_call *call, enum redis_result result, const red
 
 /* ---- asking ---- */
 
-static void attempt(struct redis_log *log)
+static void send_append(struct redis_log *log)
 {
     struct redis_append *append = log->append;
     if (append->call.command.count == append->unencoded) {
@@ -511,9 +547,10 @@ static void on_named(void *data, const redisReply *reply)
     if (log->append == NULL || !log->append->in_flight) {
         return;
     }
+
     log->append->in_flight = false;
     if (reply != NULL && reply->type == REDIS_REPLY_INTEGER) {
-        attempt(log);
+        send_append(log);
         return;
     }
     give_up(log, redis_conn_explain(log->store->conn, reply));
@@ -540,6 +577,7 @@ void redis_append(struct store_log *base, const struct store_append *asked, stor
         on_append(data, STORE_FAILED, NULL, 0, &error);
         return;
     }
+
     redis_call_init(&append->call, log, "append", on_done);
     append->call.conn = log->conn;
     use_spare(log, &append->call.command);
@@ -549,15 +587,17 @@ void redis_append(struct store_log *base, const struct store_append *asked, stor
     append->until_ms = uv_now(log->store->options.loop) + 2 * (uint64_t)log->store->options.timeout_ms;
     append->unencoded = append->call.command.count;
     log->append = append;
+
     if (asked->lapsed_count > 0) {
         /* The condition counts the renewals that were asked for before. */
         redis_renew_flush(log);
     }
+
     if (asked->expected->revision == 0) {
         name_cluster(log);
     } else if (store_turn_us(base) > store_monotonic_us(base->store)) {
         await_turn(log);
     } else {
-        attempt(log);
+        send_append(log);
     }
 }

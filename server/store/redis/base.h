@@ -17,8 +17,8 @@
 #include "server/store/redis/sentinels.h"
 #include "server/store/store_base.h"
 
-/* The oldest format that this program can read and write; REDIS_FORMAT is the newest. Every script call names both. Only
- * `qvtctl store upgrade` raises the format of a cluster that older trackers have used. */
+/* The oldest format that this program can read and write; REDIS_FORMAT is the newest. Every script call names both.
+ * Only `qvtctl store upgrade` raises the format of a cluster that older trackers have used. */
 #define REDIS_FORMAT_OLDEST 1u
 #define REDIS_CLUSTERS_KEY "qvt:clusters"
 #define REDIS_RETRY_DELAY_MS 200u
@@ -28,14 +28,14 @@ struct redis_store {
     struct store base;
     struct store_redis_options options;
     char replica[STORE_ID_LEN + 1];
-    char mark[STORE_ID_LEN + 1]; /* that Redis has had since base.began_us (began.c); "": none is known */
+    char mark[STORE_ID_LEN + 1]; /* the mark in Redis since base.began_us (began.c); "": none is known */
     int64_t ahead_us;            /* Redis's clock minus ours, as of the last answer */
     bool clock_known;
     struct redis_conn *conn;           /* for the names of clusters */
     struct redis_sentinels *sentinels; /* NULL: there are none */
     struct list logs;                  /* redis_log.link */
     uv_prepare_t flush;                /* renewals of a turn go out together */
-    size_t open;                       /* handles and connections */
+    size_t open;                       /* how many handles and connections are not closed yet */
     bool warned_memory;
     bool warned_role;
     bool has_wait; /* Redis has shown that it takes WAIT */
@@ -60,15 +60,15 @@ struct redis_log {
     struct list link;
     struct redis_store *store;
     struct redis_conn *conn;   /* load, append, head */
-    struct redis_conn *leases; /* the same one unless WAIT blocks it */
+    struct redis_conn *leases; /* the same as conn, unless WAIT may block conn */
     struct redis_conn *follow_conn;
     size_t open;
     bool closing;
-    struct redis_command keys; /* of the script */
+    struct redis_command keys; /* the keys that each call of the script names */
 
-    uint32_t format; /* of the cluster, as the last answer said; a cluster that does not exist will get it */
+    uint32_t format; /* the cluster's format, as the last answer said; a cluster that does not exist will get it */
     struct position head;
-    bool follows; /* head is known, and changes after it are told */
+    bool follows; /* head is known, and the owner is notified of the changes after it */
     bool reading; /* an XREAD is in flight */
     bool echoed;  /* the last XREAD brought only this replica's own changes */
     uint64_t read_to;
@@ -78,7 +78,7 @@ struct redis_log {
     struct buf spare; /* the memory of the last append's command, for the next */
     uv_timer_t retry;
     uint32_t losses; /* appends in a row that ended in a conflict */
-    bool refusal_noted;
+    bool refusal_logged;
     struct redis_replication replication;
 
     struct lease_views views;
@@ -88,7 +88,7 @@ struct redis_log {
     bool renewing;
     bool refreshing;
 
-    struct list copies; /* of large published values (values.c) */
+    struct list copies; /* the copies of large published values (values.c) */
     char name[];
 };
 
@@ -108,7 +108,7 @@ enum redis_result {
     REDIS_ANSWERED, /* reply is the script's answer */
     REDIS_UNSENT,   /* not applied: there is no connection, or no memory */
     REDIS_REFUSED,  /* not applied, as Redis says */
-    REDIS_UNKNOWN   /* applied or not */
+    REDIS_UNKNOWN   /* Redis may or may not have applied the call */
 };
 
 /* Answer of the script, by index; what follows depends on the operation. */
@@ -116,7 +116,7 @@ enum { ANSWER_OUTCOME, ANSWER_NOW, ANSWER_HEAD, ANSWER_NEXT, ANSWER_MORE };
 
 struct redis_call;
 
-/* why: of every result but ANSWERED. */
+/* `why` explains every result but REDIS_ANSWERED. */
 typedef void (*redis_on_done)(struct redis_call *call, enum redis_result result, const redisReply *reply,
                               const char *why);
 
@@ -124,8 +124,8 @@ typedef void (*redis_on_done)(struct redis_call *call, enum redis_result result,
 struct redis_call {
     struct redis_log *log;
     struct redis_conn *conn;
-    struct redis_command more_keys; /* after those of the log */
-    struct redis_command command;   /* from the operation on */
+    struct redis_command more_keys; /* the keys that follow log->keys */
+    struct redis_command command;   /* the operation and its arguments */
     struct redis_waiter waiter;     /* for a connection that moves */
     bool evaluating;                /* the script's text is sent, because Redis did not know its hash */
     bool lasts;                     /* the caller owns its memory, and may start it again */
@@ -143,18 +143,18 @@ void redis_call_deinit(struct redis_call *call);
 /* on_done comes exactly once, maybe before this returns. */
 void redis_call_start(struct redis_call *call);
 
-/* The outcome of the script is this word. */
+/* Whether the outcome of the script is this word. */
 bool redis_answer_is(const redisReply *reply, const char *outcome);
 /* The answer's head; revision 0 when the cluster does not exist. DATA_LOSS. */
 QVT_MUST_CHECK qvt_status redis_answer_head(const redisReply *reply, struct position *out);
-/* When the next lease may lapse, as the answer says. */
-void redis_learn_next(struct redis_log *log, const redisReply *reply);
+/* Sets log->next_lapse_us from the answer. */
+void redis_update_next_lapse(struct redis_log *log, const redisReply *reply);
 qvt_slice redis_reply_slice(const redisReply *reply);
 int64_t redis_reply_int(const redisReply *reply);
 /* OK, or FAILED_PRECONDITION with reason FORMAT if this program cannot write the format. */
 QVT_MUST_CHECK qvt_status redis_check_format(const struct redis_log *log, const redisReply *format, qvt_error *error);
 /* Remembers the cluster's format. An empty reply means that there is no cluster, and changes nothing. */
-void redis_learn_format(struct redis_log *log, const redisReply *head_answer);
+void redis_update_format(struct redis_log *log, const redisReply *head_answer);
 
 /* ---- encoding.c: how positions, records and changes are written ---- */
 
@@ -186,7 +186,7 @@ void redis_append(struct store_log *log, const struct store_append *append, stor
 /* The last revision of the append under way, if the encoded change of that revision is part of it; else 0. */
 uint64_t redis_append_own(const struct redis_log *log, uint64_t revision, qvt_slice encoded);
 
-/* Tries again, unless it waits for an answer. */
+/* Repeats the append under way, unless it waits for an answer. */
 void redis_append_again(struct redis_log *log);
 
 /* Changes of other replicas have arrived. If the append waits for its next attempt, they may end it with a conflict. */
@@ -244,7 +244,7 @@ int64_t redis_now_us(const struct redis_store *store);
 
 void redis_began(struct store_log *log, store_on_began on_began, void *data);
 
-/* The store's connection has come up. */
-void redis_begin_anew(struct redis_store *store);
+/* Restarts the time of store_began. Call this when the store's connection has come up. */
+void redis_restart_began(struct redis_store *store);
 
 #endif

@@ -2,7 +2,7 @@
  *
  * The first tracker puts a random mark into Redis, and each tracker notes when it first read that mark. A
  * flush removes the mark, so the next one differs. A new connection may lead to a replica that lacks the last writes,
- * so the time begins anew then too. If the mark cannot be read, the answer is "now". */
+ * so the time restarts then too. If the mark cannot be read, the answer is "now". */
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,21 +42,24 @@ static void on_mark(void *data, const redisReply *reply)
     struct mark_read reading = *(struct mark_read *)data;
     struct redis_store *store = reading.store;
     free(data);
+
     if (reply == NULL || reply->type != REDIS_REPLY_STRING || reply->len != STORE_ID_LEN) {
         forget_mark(store);
     } else if (strcmp(store->mark, reply->str) != 0) {
         forget_mark(store);
         memcpy(store->mark, reply->str, sizeof store->mark);
     }
+
     answer(&reading);
 }
 
-static void ask(const struct mark_read *given)
+static void read_mark(const struct mark_read *given)
 {
     struct redis_store *store = given->store;
     struct mark_read *reading = malloc(sizeof *reading);
     char mark[STORE_ID_LEN + 1];
     position_make_store_id(mark, store->options.entropy);
+
     if (reading != NULL) {
         *reading = *given;
         if (redis_conn_ask(store->conn, 0, on_set, NULL, "SET " MARK_KEY " %s NX", mark) == QVT_OK &&
@@ -64,15 +67,16 @@ static void ask(const struct mark_read *given)
             return;
         }
     }
+
     free(reading);
     forget_mark(store);
     answer(given);
 }
 
-void redis_begin_anew(struct redis_store *store)
+void redis_restart_began(struct redis_store *store)
 {
     forget_mark(store);
-    ask(&(struct mark_read){.store = store});
+    read_mark(&(struct mark_read){.store = store});
 }
 
 /* In a Redis Cluster, the mark says nothing of the nodes that do not have it. */
@@ -80,7 +84,7 @@ void redis_began(struct store_log *base, store_on_began on_began, void *data)
 {
     struct redis_log *log = redis_log_of(base);
     if (redis_conn_has_same_target(log->conn, log->store->conn)) {
-        ask(&(struct mark_read){log->store, on_began, data});
+        read_mark(&(struct mark_read){log->store, on_began, data});
     } else {
         on_began(data, store_monotonic_us(base->store));
     }

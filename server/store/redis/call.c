@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "server/store/redis/base.h"
 #include "server/store/redis/script.h"
 
@@ -18,10 +19,11 @@ qvt_slice redis_reply_slice(const redisReply *reply)
 
 int64_t redis_reply_int(const redisReply *reply)
 {
-    if (reply->type == REDIS_REPLY_INTEGER) {
-        return reply->integer;
+    switch (reply->type) {
+    case REDIS_REPLY_INTEGER: return reply->integer;
+    case REDIS_REPLY_STRING: return strtoll(reply->str, NULL, 10);
+    default: return 0;
     }
-    return reply->type == REDIS_REPLY_STRING ? strtoll(reply->str, NULL, 10) : 0;
 }
 
 qvt_status redis_check_format(const struct redis_log *log, const redisReply *format, qvt_error *error)
@@ -37,14 +39,17 @@ qvt_status redis_check_format(const struct redis_log *log, const redisReply *for
                          newer ? "a newer qvtd is needed" : "qvtctl store upgrade raises it");
 }
 
-void redis_learn_format(struct redis_log *log, const redisReply *head_answer)
+void redis_update_format(struct redis_log *log, const redisReply *head_answer)
 {
     int64_t number = redis_reply_int(head_answer->element[ANSWER_MORE]);
-    int64_t reach =
-        head_answer->elements > ANSWER_MORE + 2 ? redis_reply_int(head_answer->element[ANSWER_MORE + 2]) : 0;
+    int64_t reach = 0;
+    if (head_answer->elements > ANSWER_MORE + 2) {
+        reach = redis_reply_int(head_answer->element[ANSWER_MORE + 2]);
+    }
+
     if (number >= REDIS_FORMAT_OLDEST && number <= REDIS_FORMAT) {
         log->format = (uint32_t)number;
-        log->base.format_limit = (uint32_t)(reach > number ? reach : number);
+        log->base.format_limit = (uint32_t)max_i64(reach, number);
     }
 }
 
@@ -100,12 +105,12 @@ static void finish(struct redis_call *call, enum redis_result result, const redi
 
 /* ---- answers ---- */
 
-/* After these errors the script has applied nothing. After any other that is uncertain. */
+/* After these errors, the script has applied nothing. After any other error, it may have. */
 static const char *const refusals[] = {"MOVED",    "ASK",        "TRYAGAIN",   "CLUSTERDOWN", "NOSCRIPT", "LOADING",
                                        "READONLY", "MASTERDOWN", "NOREPLICAS", "OOM",         "MISCONF",  "BUSY",
                                        "DAMAGED",  "NOAUTH",     "NOPERM",     "WRONGTYPE",   NULL};
 
-void redis_learn_next(struct redis_log *log, const redisReply *reply)
+void redis_update_next_lapse(struct redis_log *log, const redisReply *reply)
 {
     qvt_slice next = redis_reply_slice(reply->element[ANSWER_NEXT]);
     if (next.len == 0) {
@@ -118,25 +123,26 @@ void redis_learn_next(struct redis_log *log, const redisReply *reply)
 /* A late answer looks like a small step back of Redis's clock. Only larger steps count. */
 #define STEP_BACK_US INT64_C(1000000)
 
-static void learn_time(struct redis_store *store, int64_t now_us)
+static void update_clock(struct redis_store *store, int64_t now_us)
 {
     int64_t ahead_us = now_us - clock_monotonic_us(store->base.clock);
     bool stepped_back = store->clock_known && store->ahead_us - ahead_us > STEP_BACK_US;
     store->ahead_us = ahead_us;
     store->clock_known = true;
+
     for (struct list *node = store->logs.next; stepped_back && node != &store->logs; node = node->next) {
         lease_views_cut(&LIST_ENTRY(node, struct redis_log, link)->views, now_us);
     }
 }
 
-static void learn(struct redis_log *log, const redisReply *reply)
+static void update_times(struct redis_log *log, const redisReply *reply)
 {
     int64_t now_us = redis_reply_int(reply->element[ANSWER_NOW]);
-    learn_time(log->store, now_us);
+    update_clock(log->store, now_us);
     /* A lapse that is already due stays due until the owner asks for lapsed leases, because Redis names only later
      * ones. */
     if (log->next_lapse_us > now_us) {
-        redis_learn_next(log, reply);
+        redis_update_next_lapse(log, reply);
     }
 }
 
@@ -150,6 +156,7 @@ static void on_reply(void *data, const redisReply *reply)
 {
     static const char *const unknown_script[] = {"NOSCRIPT", NULL};
     struct redis_call *call = data;
+
     if (reply == NULL && is_repeated(call)) {
         redis_call_start(call);
     } else if (reply == NULL || call->log->closing) {
@@ -158,12 +165,12 @@ static void on_reply(void *data, const redisReply *reply)
         call->evaluating = true;
         redis_call_start(call);
     } else if (reply->type == REDIS_REPLY_ERROR) {
-        redis_conn_note_error(call->conn, reply->str);
+        redis_conn_handle_error(call->conn, reply->str);
         finish(call, redis_error_is(reply->str, refusals) ? REDIS_REFUSED : REDIS_UNKNOWN, NULL, reply->str);
     } else if (reply->type != REDIS_REPLY_ARRAY || reply->elements < ANSWER_MORE) {
         finish(call, REDIS_UNKNOWN, NULL, "its answer cannot be read");
     } else {
-        learn(call->log, reply);
+        update_times(call->log, reply);
         finish(call, REDIS_ANSWERED, reply, NULL);
     }
 }
@@ -190,6 +197,7 @@ static qvt_status send_call(struct redis_call *call, const struct redis_command 
     if (before->count + call->command.count <= ARGUMENTS_MOST) {
         return redis_conn_send(call->conn, before, &call->command, on_reply, call);
     }
+
     struct redis_command packed = {.status = call->command.status};
     redis_command_bytes(&packed, buf_slice(&call->command.bytes));
     qvt_status status = redis_conn_send(call->conn, before, &packed, on_reply, call);
@@ -207,6 +215,7 @@ void redis_call_start(struct redis_call *call)
         redis_conn_wait(call->conn, &call->waiter);
         return;
     }
+
     if (call->evaluating || hash[0] == '\0') {
         redis_command_text(&before, "EVAL");
         redis_command_bytes(&before, qvt_slice_make(redis_script, redis_script_len));
@@ -214,9 +223,11 @@ void redis_call_start(struct redis_call *call)
         redis_command_text(&before, "EVALSHA");
         redis_command_text(&before, hash);
     }
+
     redis_command_uint(&before, keys->count + call->more_keys.count);
     redis_command_append(&before, keys);
     redis_command_append(&before, &call->more_keys);
+
     qvt_status status = send_call(call, &before);
     redis_command_deinit(&before);
     if (status != QVT_OK) {

@@ -7,7 +7,7 @@ void redis_command_deinit(struct redis_command *command)
     buf_deinit(&command->bytes);
 }
 
-/* The digits end at end; an append has a thousand numbers. */
+/* Writes the digits before `end`, and returns the first. It must be fast, because an append has a thousand numbers. */
 static char *format(char *end, uint64_t number)
 {
     do {
@@ -25,6 +25,7 @@ static qvt_status add(struct buf *out, qvt_slice argument)
     end[-1] = '\n';
     char *begin = format(end - 2, argument.len);
     *--begin = '$';
+
     QVT_TRY(buf_reserve(out, (size_t)(end - begin) + argument.len + 2));
     QVT_TRY(buf_append(out, begin, (size_t)(end - begin)));
     QVT_TRY(buf_append_slice(out, argument));
@@ -54,7 +55,9 @@ void redis_command_uint(struct redis_command *command, uint64_t argument)
 
 void redis_command_append(struct redis_command *command, const struct redis_command *more)
 {
-    command->status = command->status == QVT_OK ? more->status : command->status;
+    if (command->status == QVT_OK) {
+        command->status = more->status;
+    }
     if (command->status == QVT_OK) {
         command->status = buf_append_slice(&command->bytes, buf_slice(&more->bytes));
         command->count += more->count;

@@ -17,6 +17,7 @@
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/secret_file.h"
 #include "base/secrets.h"
 #include "base/trim.h"
@@ -38,27 +39,27 @@ struct redis_conn {
     struct list requests;         /* redis_request.link, oldest first */
     struct list waiters;          /* redis_waiter.link */
     uv_timer_t timer;             /* DOWN: the pause; UP: the oldest request's timeout; else that of connecting */
-    struct net_lookup *lookup;    /* of the target; NULL: none is under way */
+    struct net_lookup *lookup;    /* resolves the target; NULL: no look-up is under way */
     struct sockaddr_storage peer; /* the address of the stream */
     uint32_t pause_ms;
-    uint32_t next;                 /* of the url's addresses */
+    uint32_t next;                 /* which of the URL's addresses to try */
     struct redis_address target;   /* where it connects to */
     struct redis_address redirect; /* by MOVED, ASK or a Sentinel; port 0: none */
     uint64_t awaits_until_ms;      /* until then `redirect` is to become the master, even if connecting fails */
     uint64_t moving_until_ms;      /* until then it counts as moving */
     bool is_replica;               /* the Redis that it greets is not the master yet */
-    bool asks_sentinel;            /* this round */
+    bool asks_sentinel;            /* in this round, the target is a Sentinel */
     uint64_t asking_until_ms;      /* ASKING goes before every command until then */
-    size_t address;                /* of those that the name of the target has */
+    size_t address;                /* which of the target's resolved addresses to try */
     size_t address_count;
-    bool has_other; /* and the next one has not been tried */
+    bool has_other; /* the target has another address that has not been tried */
     char sha[REDIS_SHA_LEN + 1];
-    size_t open; /* handles, ours and those of streams */
+    size_t open; /* how many handles are not closed yet, those of streams included */
     bool closing;
     bool trims_password; /* the next login leaves out the blanks and quotes around it */
-    const char *doubt;   /* about the password that it logged in with: see base/secret_file.h; NULL: none */
+    const char *doubt;   /* what may be wrong with the last password (base/secret_file.h); NULL: nothing */
     char warned[96];     /* the reason that was last logged; "": none since it was up */
-    uint64_t warned_ms;  /* when */
+    uint64_t warned_ms;  /* when that reason was logged */
     void (*on_closed)(void *data);
     void *on_closed_data;
 };
@@ -78,7 +79,7 @@ static void conn_on_timer(uv_timer_t *timer);
 
 /* ---- end ---- */
 
-/* Notes that one handle is closed. Frees the connection after the last one. */
+/* Counts one handle as closed. Frees the connection after the last one. */
 static void conn_closed_one(void *data)
 {
     struct redis_conn *conn = data;
@@ -114,7 +115,8 @@ static void end_requests(struct redis_conn *conn)
     }
 }
 
-/* Closes the stream. Its requests are answered before this returns, or, when it is called from an answer, soon after. */
+/* Closes the stream. Its requests are answered before this returns, or, when it is called from an answer, soon
+ * after. */
 static void conn_drop_stream(struct redis_conn *conn)
 {
     if (conn->stream != NULL) {
@@ -126,7 +128,7 @@ static void conn_drop_stream(struct redis_conn *conn)
     }
 }
 
-static void tell_waiters(struct redis_conn *conn, bool up)
+static void notify_waiters(struct redis_conn *conn, bool up)
 {
     while (!list_is_empty(&conn->waiters) && up == (conn->state == CONN_UP)) {
         struct redis_waiter *waiter = LIST_ENTRY(conn->waiters.next, struct redis_waiter, link);
@@ -142,7 +144,8 @@ void redis_conn_close(struct redis_conn *conn, void (*on_closed)(void *data), vo
     conn->on_closed_data = data;
     conn->state = CONN_DOWN;
     conn->moving_until_ms = 0;
-    tell_waiters(conn, false);
+
+    notify_waiters(conn, false);
     net_lookup_cancel(conn->lookup);
     conn_drop_stream(conn);
     uv_close((uv_handle_t *)&conn->timer, on_timer_closed);
@@ -168,10 +171,11 @@ static void conn_come_up(struct redis_conn *conn)
     (void)uv_timer_stop(&conn->timer);
     log_write(conn->options.log, LOG_INFO, "redis connected", log_text("connection", conn->name),
               log_text("host", conn->target.host), log_uint("port", conn->target.port));
+
     if (conn->options.on_up != NULL) {
         conn->options.on_up(conn->options.data);
     }
-    tell_waiters(conn, true);
+    notify_waiters(conn, true);
 }
 
 /* Logs why the connection is down: once, and again when the reason is another one. */
@@ -180,6 +184,7 @@ static void warn(struct redis_conn *conn, const char *why)
     char cut[sizeof conn->warned];
     uint64_t now_ms = uv_now(conn->options.loop);
     (void)snprintf(cut, sizeof cut, "%s", why);
+
     bool other = strcmp(cut, conn->warned) != 0 && now_ms - conn->warned_ms >= WARN_EVERY_MS;
     if (conn->state == CONN_UP || conn->warned[0] == '\0' || other) {
         memcpy(conn->warned, cut, sizeof cut);
@@ -195,15 +200,17 @@ static void conn_go_down(struct redis_conn *conn, const char *why)
     if (conn->closing) {
         return;
     }
+
     warn(conn, why);
     conn->state = CONN_DOWN;
     conn->sha[0] = '\0';
     conn_drop_stream(conn);
+
     if (!conn->closing) {
         conn_connect_soon(conn);
     }
     if (!redis_conn_is_moving(conn)) {
-        tell_waiters(conn, false);
+        notify_waiters(conn, false);
     }
 }
 
@@ -218,12 +225,16 @@ static void conn_fail(struct redis_conn *conn, const char *why)
 {
     /* If it was up, it first tries the same address again. */
     if (conn->state != CONN_UP) {
-        conn->has_other = ++conn->address < conn->address_count;
-        conn->address = conn->has_other ? conn->address : 0;
+        conn->address++;
+        conn->has_other = conn->address < conn->address_count;
+        if (!conn->has_other) {
+            conn->address = 0;
+        }
     } else if (conn->options.url->kind == REDIS_SENTINEL) {
         /* If the master is gone, the Sentinels may have another one within a second. */
         conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
     }
+
     if (!conn->has_other && !conn_awaits_master(conn)) {
         conn->redirect.port = 0;
         conn->asking_until_ms = 0;
@@ -259,6 +270,7 @@ static void watch_oldest(struct redis_conn *conn)
     if (list_is_empty(&conn->requests)) {
         return;
     }
+
     uint64_t due_ms = LIST_ENTRY(conn->requests.next, struct redis_request, link)->due_ms;
     uint64_t now_ms = uv_now(conn->options.loop);
     if (due_ms <= now_ms) {
@@ -292,16 +304,18 @@ static bool is_message(const redisReply *reply)
            reply->element[2]->str != NULL;
 }
 
-static void take_reply(struct redis_conn *conn, const redisReply *reply)
+static void dispatch_reply(struct redis_conn *conn, const redisReply *reply)
 {
     if (conn->options.on_message != NULL && is_message(reply)) {
         conn->options.on_message(conn->options.data, reply->element[1]->str, reply->element[2]->str);
         return;
     }
+
     if (list_is_empty(&conn->requests)) {
         conn_fail(conn, reply->type == REDIS_REPLY_ERROR ? reply->str : "it answers what was not asked");
         return;
     }
+
     /* A server that greets but does not serve (CLUSTERDOWN, LOADING) is not asked again at once. */
     if (conn->state == CONN_UP && reply->type != REDIS_REPLY_ERROR) {
         conn->pause_ms = 0;
@@ -319,23 +333,31 @@ static void conn_unwrap_error(redisReply *reply)
     if (reply->type != REDIS_REPLY_ERROR || strncmp(reply->str, wrapped, sizeof wrapped - 1) != 0) {
         return;
     }
+
     for (char *at = strstr(reply->str, place); at != NULL; at = strstr(code, place)) {
         code = at + sizeof place - 1;
         code += strspn(code, " 0123456789:");
     }
-    code += code != NULL && *code == '-' ? 1 : 0;
-    if (code != NULL && strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") > 1) {
+    if (code == NULL) {
+        return;
+    }
+
+    if (*code == '-') {
+        code++;
+    }
+    if (strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") > 1) {
         reply->len -= (size_t)(code - reply->str);
         memmove(reply->str, code, reply->len + 1);
     }
 }
 
 /* The stream brought these bytes. */
-static void conn_take_bytes(void *data, qvt_slice bytes)
+static void conn_on_bytes(void *data, qvt_slice bytes)
 {
     struct redis_conn *conn = data;
     void *reply = NULL;
     conn->reading = true;
+
     int result = redisReaderFeed(conn->reader, (const char *)bytes.data, bytes.len);
     while (result == REDIS_OK && conn->stream != NULL) {
         result = redisReaderGetReply(conn->reader, &reply);
@@ -343,31 +365,38 @@ static void conn_take_bytes(void *data, qvt_slice bytes)
             break;
         }
         conn_unwrap_error(reply);
-        take_reply(conn, reply);
+        dispatch_reply(conn, reply);
         freeReplyObject(reply);
     }
     if (result != REDIS_OK) {
         conn_fail(conn, conn->reader->errstr);
     }
+
     conn->reading = false;
     if (conn->stream == NULL) {
         end_requests(conn);
     }
 }
 
-/* The command was appended to what the stream sends, from `start` on, or that failed. */
+/* Queues a request for the command that begins at `start` in the stream's output. `encoded` says whether appending the
+ * command succeeded. After any failure, this removes the command again. */
 static qvt_status expect_reply(struct redis_conn *conn, size_t start, qvt_status encoded, uint32_t patience_ms,
                                redis_on_reply on_reply, void *data)
 {
-    struct redis_request *request = encoded == QVT_OK ? malloc(sizeof *request) : NULL;
+    struct redis_request *request = NULL;
+    if (encoded == QVT_OK) {
+        request = malloc(sizeof *request);
+    }
     if (request == NULL) {
         conn->stream->out.len = start;
         return QVT_NO_MEMORY;
     }
+
     uint64_t due_ms = uv_now(conn->options.loop) + conn->options.timeout_ms + patience_ms;
     *request = (struct redis_request){.on_reply = on_reply, .data = data, .due_ms = due_ms};
     bool first = list_is_empty(&conn->requests);
     list_push_back(&conn->requests, &request->link);
+
     redis_stream_flush(conn->stream);
     if (first && conn->state == CONN_UP) {
         watch_oldest(conn);
@@ -375,15 +404,19 @@ static qvt_status expect_reply(struct redis_conn *conn, size_t start, qvt_status
     return QVT_OK;
 }
 
-static qvt_status ask(struct redis_conn *conn, uint32_t patience_ms, redis_on_reply on_reply, void *data,
-                      const char *format, va_list arguments)
+static qvt_status send_formatted(struct redis_conn *conn, uint32_t patience_ms, redis_on_reply on_reply, void *data,
+                                 const char *format, va_list arguments)
 {
     struct buf *out = &conn->stream->out;
     size_t start = out->len;
     char *command = NULL;
     int len = redisvFormatCommand(&command, format, arguments);
-    qvt_status status = len < 0 ? QVT_NO_MEMORY : buf_append(out, command, (size_t)len);
+    qvt_status status = QVT_NO_MEMORY;
+    if (len >= 0) {
+        status = buf_append(out, command, (size_t)len);
+    }
     redisFreeCommand(command);
+
     return expect_reply(conn, start, status, patience_ms, on_reply, data);
 }
 
@@ -392,7 +425,7 @@ static qvt_status conn_greet_with(struct redis_conn *conn, redis_on_reply on_rep
 {
     va_list arguments;
     va_start(arguments, format);
-    qvt_status status = ask(conn, 0, on_reply, conn, format, arguments);
+    qvt_status status = send_formatted(conn, 0, on_reply, conn, format, arguments);
     va_end(arguments);
     return status;
 }
@@ -408,7 +441,10 @@ static qvt_status begin_request(struct redis_conn *conn)
     if (conn->state != CONN_UP) {
         return QVT_UNAVAILABLE;
     }
-    return conn->asking_until_ms > uv_now(conn->options.loop) ? conn_greet_with(conn, ignore_reply, "ASKING") : QVT_OK;
+    if (conn->asking_until_ms > uv_now(conn->options.loop)) {
+        return conn_greet_with(conn, ignore_reply, "ASKING");
+    }
+    return QVT_OK;
 }
 
 qvt_status redis_conn_ask(struct redis_conn *conn, uint32_t patience_ms, redis_on_reply on_reply, void *data,
@@ -417,7 +453,7 @@ qvt_status redis_conn_ask(struct redis_conn *conn, uint32_t patience_ms, redis_o
     va_list arguments;
     QVT_TRY(begin_request(conn));
     va_start(arguments, format);
-    qvt_status status = ask(conn, patience_ms, on_reply, data, format, arguments);
+    qvt_status status = send_formatted(conn, patience_ms, on_reply, data, format, arguments);
     va_end(arguments);
     return status;
 }
@@ -465,6 +501,7 @@ static void on_logged_in(void *data, const redisReply *reply)
         on_greeted(conn, reply);
         return;
     }
+
     utf8_format(why, sizeof why, "the first line of --redis-%spassword-file %s, and Redis says: %s",
                 conn->asks_sentinel ? "sentinel-" : "", conn->doubt, reply->str);
     conn->trims_password = !conn->trims_password;
@@ -477,6 +514,7 @@ static void on_role(void *data, const redisReply *reply)
     if (!is_greeting(conn, reply)) {
         return;
     }
+
     conn->is_replica = reply->type != REDIS_REPLY_ARRAY || reply->elements == 0 || reply->element[0]->str == NULL ||
                        strcmp(reply->element[0]->str, "master") != 0;
     if (conn->is_replica && !conn_awaits_master(conn)) {
@@ -491,9 +529,11 @@ static void on_last(void *data, const redisReply *reply)
     if (!is_greeting(conn, reply)) {
         return;
     }
+
     if (reply->type == REDIS_REPLY_STRING && reply->len == REDIS_SHA_LEN) {
         memcpy(conn->sha, reply->str, REDIS_SHA_LEN + 1);
     }
+
     if (conn->is_replica) {
         (void)uv_timer_start(&conn->timer, conn_on_timer, ROLE_PAUSE_MS, 0);
     } else {
@@ -516,15 +556,18 @@ static void on_master(void *data, const redisReply *reply)
     if (!is_greeting(conn, reply)) {
         return;
     }
+
     bool found = reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 && reply->element[0]->str != NULL &&
                  reply->element[1]->str != NULL && reply->element[0]->len < REDIS_HOST_MAX;
     if (!found) {
         conn_fail(conn, "the Sentinel does not know the master");
         return;
     }
+
     conn->redirect.port = (uint16_t)strtoul(reply->element[1]->str, NULL, 10);
     memcpy(conn->redirect.host, reply->element[0]->str, reply->element[0]->len + 1);
     conn->address = 0;
+
     conn->state = CONN_DOWN;
     conn_drop_stream(conn);
     conn->pause_ms = 0;
@@ -533,8 +576,10 @@ static void on_master(void *data, const redisReply *reply)
 
 static qvt_status send_login(struct redis_conn *conn, const char *user, const char *password)
 {
-    return user[0] == '\0' ? conn_greet_with(conn, on_logged_in, "AUTH %s", password)
-                           : conn_greet_with(conn, on_logged_in, "AUTH %s %s", user, password);
+    if (user[0] == '\0') {
+        return conn_greet_with(conn, on_logged_in, "AUTH %s", password);
+    }
+    return conn_greet_with(conn, on_logged_in, "AUTH %s %s", user, password);
 }
 
 /* A user may have no password. */
@@ -543,27 +588,39 @@ static qvt_status log_in(struct redis_conn *conn, const char *user, const char *
     char secret[SECRET_FILE_CAP];
     conn->doubt = NULL;
     if (file == NULL) {
-        return user[0] == '\0' && password[0] == '\0' ? QVT_OK : send_login(conn, user, password);
+        if (user[0] == '\0' && password[0] == '\0') {
+            return QVT_OK;
+        }
+        return send_login(conn, user, password);
     }
+
     if (secret_file_read(secret, sizeof secret, file) != QVT_OK) {
         return QVT_UNAUTHENTICATED;
     }
     conn->doubt = secret_file_doubt(secret);
-    qvt_status status = send_login(conn, user, conn->trims_password ? trim_value(secret) : secret);
+
+    const char *sent = secret;
+    if (conn->trims_password) {
+        sent = trim_value(secret);
+    }
+    qvt_status status = send_login(conn, user, sent);
     secrets_wipe(secret, sizeof secret);
     return status;
 }
 
-/* Logs in, asks what must be known, and comes up. UNAUTHENTICATED: the file with the password cannot be read; NO_MEMORY. */
+/* Logs in, asks what must be known, and comes up. UNAUTHENTICATED: the file with the password cannot be read;
+ * NO_MEMORY. */
 static qvt_status conn_greet(struct redis_conn *conn)
 {
     const struct redis_url *url = conn->options.url;
     qvt_slice script = conn->options.script;
     conn->is_replica = false;
+
     if (conn->asks_sentinel) {
         QVT_TRY(log_in(conn, url->sentinel_user, "", url->sentinel_password_file));
         return conn_greet_with(conn, on_master, "SENTINEL get-master-addr-by-name %s", url->master);
     }
+
     QVT_TRY(log_in(conn, url->user, url->password, url->password_file));
     if (url->database != 0) {
         QVT_TRY(conn_greet_with(conn, on_greeted, "SELECT %u", url->database));
@@ -571,16 +628,19 @@ static qvt_status conn_greet(struct redis_conn *conn)
     if (url->kind == REDIS_SENTINEL) {
         QVT_TRY(conn_greet_with(conn, on_role, "ROLE"));
     }
-    return script.len == 0 ? conn_greet_with(conn, on_last, "PING")
-                           : conn_greet_with(conn, on_last, "SCRIPT LOAD %b", script.data, script.len);
+
+    if (script.len == 0) {
+        return conn_greet_with(conn, on_last, "PING");
+    }
+    return conn_greet_with(conn, on_last, "SCRIPT LOAD %b", script.data, script.len);
 }
 
 /* ---- connecting ---- */
 
 enum { PAUSE_FIRST_MS = 50, PAUSE_LAST_MS = 2000 };
 
-/* A node never says that a slot has arrived. So after this time it is asked as usual, and if it sends us back to the node
- * that the slot comes from, that one sends us here again. */
+/* A node never says that a slot has arrived. So after this time it is asked as usual, and if it sends us back to the
+ * node that the slot comes from, that one sends us here again. */
 enum { ASKING_MS = 1000 };
 
 static void on_open(void *data)
@@ -600,15 +660,20 @@ static void on_lost(void *data, const char *why)
 
 static void connect_to(struct redis_conn *conn, const struct sockaddr *address)
 {
-    static const struct redis_stream_events events = {on_open, conn_take_bytes, on_lost, conn_closed_one};
+    static const struct redis_stream_events events = {on_open, conn_on_bytes, on_lost, conn_closed_one};
     uv_loop_t *loop = conn->options.loop;
-    qvt_rpc_tls *tls = conn->options.tls == NULL ? NULL : redis_tls_get(conn->options.tls, conn->options.log);
+    qvt_rpc_tls *tls = NULL;
+    if (conn->options.tls != NULL) {
+        tls = redis_tls_get(conn->options.tls, conn->options.log);
+    }
+
     redisReader *reader = redisReaderCreate();
     if (reader == NULL || redis_stream_new(&conn->stream, loop, tls, conn->target.host, &events, conn) != QVT_OK) {
         redisReaderFree(reader);
         conn_fail(conn, "out of memory");
         return;
     }
+
     conn->open++;
     conn->reader = reader;
     conn->state = CONN_CONNECTING;
@@ -685,9 +750,10 @@ static void conn_connect_soon(struct redis_conn *conn)
         (void)uv_timer_start(&conn->timer, on_pause_over, 0, 0);
         return;
     }
+
     /* The pause ends with the time for a move, so that waiters learn in time that it failed. */
     uint64_t left_ms = redis_conn_is_moving(conn) ? conn->moving_until_ms - uv_now(conn->options.loop) : PAUSE_LAST_MS;
-    (void)uv_timer_start(&conn->timer, on_pause_over, conn->pause_ms < left_ms ? conn->pause_ms : left_ms, 0);
+    (void)uv_timer_start(&conn->timer, on_pause_over, min_u64(conn->pause_ms, left_ms), 0);
     conn->pause_ms = backoff_next_ms(conn->pause_ms, PAUSE_FIRST_MS, PAUSE_LAST_MS);
 }
 
@@ -703,6 +769,7 @@ void redis_conn_move(struct redis_conn *conn, const struct redis_address *from, 
     if (conn->closing || elsewhere || under_way) {
         return;
     }
+
     conn->redirect = *to;
     conn->asking_until_ms = 0;
     conn->awaits_until_ms = conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
@@ -716,6 +783,7 @@ qvt_status redis_conn_new(struct redis_conn **out, const struct redis_conn_optio
     if (conn == NULL) {
         return QVT_NO_MEMORY;
     }
+
     conn->options = *options;
     (void)snprintf(conn->name, sizeof conn->name, "%s", options->name);
     list_init(&conn->requests);
@@ -723,6 +791,7 @@ qvt_status redis_conn_new(struct redis_conn **out, const struct redis_conn_optio
     conn->open = 1;
     (void)uv_timer_init(options->loop, &conn->timer);
     conn->timer.data = conn;
+
     *out = conn;
     conn_connect_soon(conn);
     return QVT_OK;
@@ -744,16 +813,24 @@ bool redis_error_is(const char *error, const char *const *words)
 static bool read_redirection(struct redis_conn *conn, const char *error)
 {
     const char *slot = strchr(error, ' ');
-    const char *host = slot == NULL ? NULL : strchr(slot + 1, ' ');
-    const char *colon = host == NULL ? NULL : strrchr(host, ':');
+    if (slot == NULL) {
+        return false;
+    }
+    const char *host = strchr(slot + 1, ' ');
+    if (host == NULL) {
+        return false;
+    }
+    const char *colon = strrchr(host, ':');
     if (colon == NULL || colon - host > (ptrdiff_t)REDIS_HOST_MAX) {
         return false;
     }
+
     unsigned long port = strtoul(colon + 1, NULL, 10);
     int len = (int)(colon - host - 1);
     if (port == 0 || port > UINT16_MAX) {
         return false;
     }
+
     conn->redirect = conn->target;
     conn->redirect.port = (uint16_t)port;
     if (len > 0 && strncmp(host, " ?:", 3) != 0) {
@@ -762,18 +839,21 @@ static bool read_redirection(struct redis_conn *conn, const char *error)
     return true;
 }
 
-void redis_conn_note_error(struct redis_conn *conn, const char *error)
+void redis_conn_handle_error(struct redis_conn *conn, const char *error)
 {
     static const char *const moved[] = {"MOVED ", NULL};
     static const char *const redirected[] = {"MOVED ", "ASK ", NULL};
     static const char *const demoted[] = {"READONLY", "UNBLOCKED", NULL};
     static const char *const elsewhere[] = {"READONLY", "MASTERDOWN", "LOADING", "CLUSTERDOWN", "UNBLOCKED", NULL};
+
     if (conn->state != CONN_UP) {
         return;
     }
+
     if (redis_error_is(error, demoted) || redis_error_is(error, redirected)) {
         conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
     }
+
     if (redis_error_is(error, elsewhere)) {
         conn->address++;
         conn_fail(conn, error);
@@ -789,6 +869,6 @@ const char *redis_conn_explain(struct redis_conn *conn, const redisReply *reply)
     if (reply == NULL || reply->type != REDIS_REPLY_ERROR) {
         return "the connection was lost";
     }
-    redis_conn_note_error(conn, reply->str);
+    redis_conn_handle_error(conn, reply->str);
     return reply->str;
 }

@@ -20,14 +20,14 @@ struct redis_conn;
 
 struct redis_conn_options {
     uv_loop_t *loop;
-    const struct redis_url *url; /* outlives it */
-    struct redis_tls *tls;       /* outlives it; NULL: cleartext */
-    const struct log *log;       /* outlives it; may be NULL */
+    const struct redis_url *url; /* must outlive the connection, like tls and log */
+    struct redis_tls *tls;       /* NULL: cleartext */
+    const struct log *log;       /* may be NULL */
     const char *name;            /* for the log; copied */
     qvt_slice script;            /* loaded before on_up; static; empty: none */
-    uint32_t timeout_ms;         /* of connecting and of every answer */
+    uint32_t timeout_ms;         /* the limit for connecting, and for each answer */
     void (*on_up)(void *data);   /* may be NULL */
-    /* What came by a channel that the connection subscribed to; both are borrowed. NULL: it subscribes to none. */
+    /* Receives the messages of subscribed channels. Both texts are borrowed. NULL: there are no subscriptions. */
     void (*on_message)(void *data, const char *channel, const char *message);
     void *data;
 };
@@ -59,13 +59,13 @@ void redis_conn_wait(struct redis_conn *conn, struct redis_waiter *waiter);
  * Sentinels again. */
 void redis_conn_move(struct redis_conn *conn, const struct redis_address *from, const struct redis_address *to);
 
-/* Whether it is down because it moves to another Redis. Commands should then wait for it. */
+/* Whether the connection is down because it moves to another Redis. Commands should then wait for it. */
 bool redis_conn_is_moving(const struct redis_conn *conn);
 
-/* The SHA1 of the script, as Redis said it; "": it was not told the script. */
+/* The SHA1 of the script, as Redis reported it; "": the connection has not loaded the script. */
 const char *redis_conn_script(const struct redis_conn *conn);
 
-/* NULL: no answer came, and whether Redis got the command is not known. */
+/* reply is NULL if no answer came. Redis may then have received the command or not. */
 typedef void (*redis_on_reply)(void *data, const redisReply *reply);
 
 /* Sends `before` and `command` as one command. The answer comes exactly once, never before this returns. UNAVAILABLE:
@@ -73,15 +73,17 @@ typedef void (*redis_on_reply)(void *data, const redisReply *reply);
 QVT_MUST_CHECK qvt_status redis_conn_send(struct redis_conn *conn, const struct redis_command *before,
                                           const struct redis_command *command, redis_on_reply on_reply, void *data);
 
-/* The same for a command as redisFormatCommand takes it. patience_ms: on top of the timeout, for commands that block. */
+/* The same for a command as redisFormatCommand takes it. patience_ms: on top of the timeout, for commands that
+ * block. */
 QVT_MUST_CHECK qvt_status redis_conn_ask(struct redis_conn *conn, uint32_t patience_ms, redis_on_reply on_reply,
                                          void *data, const char *format, ...);
 
-/* Looks at an error that Redis answered with. MOVED: goes there. ASK: goes there and sends ASKING first from then on.
- * READONLY and others that say "not here, not now": looks for the master again. */
-void redis_conn_note_error(struct redis_conn *conn, const char *error);
+/* Reacts to an error that Redis answered with. After MOVED, the connection goes to the named node. After ASK, it also
+ * sends ASKING before its commands there. After READONLY and similar errors, it looks for the master again. */
+void redis_conn_handle_error(struct redis_conn *conn, const char *error);
 
-/* Why the reply is no answer, as text: notes the error if it is one. NULL: the connection was lost. */
+/* Returns why the reply is no answer. If the reply is an error, this passes it to redis_conn_handle_error. A NULL reply
+ * means that the connection was lost. */
 const char *redis_conn_explain(struct redis_conn *conn, const redisReply *reply);
 
 /* Whether the error begins with one of these words, the last of which is NULL. */

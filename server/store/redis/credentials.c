@@ -14,11 +14,13 @@ qvt_status redis_tls_new(struct redis_tls **out, const qvt_rpc_tls_client_option
     if (tls == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     qvt_status status = qvt_rpc_tls_new_client(&tls->made, options, error);
     if (status != QVT_OK) {
         free(tls);
         return status;
     }
+
     *out = tls;
     return QVT_OK;
 }

@@ -1,5 +1,5 @@
-/* What a connection needs to prove who it is: the TLS credentials, and passwords that are in files. Both may be replaced
- * while the tracker runs, so files are read again. */
+/* What a connection needs to prove who it is: the TLS credentials, and passwords that are in files. Both may be
+ * replaced while the tracker runs, so files are read again. */
 #ifndef QVT_SERVER_STORE_REDIS_CREDENTIALS_H
 #define QVT_SERVER_STORE_REDIS_CREDENTIALS_H
 

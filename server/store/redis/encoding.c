@@ -46,14 +46,17 @@ qvt_status redis_head_parse(struct position *out, qvt_slice text)
     if (text.len >= sizeof copy || text.len < STORE_ID_LEN + 4 || text.data[STORE_ID_LEN] != ' ') {
         return QVT_DATA_LOSS;
     }
+
     memcpy(copy, text.data, text.len);
     copy[text.len] = '\0';
+
     char *end = NULL;
     memcpy(out->store_id, copy, STORE_ID_LEN);
     out->revision = strtoull(copy + STORE_ID_LEN + 1, &end, 10);
     if (*end != ' ' || out->revision == 0) {
         return QVT_DATA_LOSS;
     }
+
     out->token = strtoull(end + 1, &end, 16);
     return *end == '\0' ? QVT_OK : QVT_DATA_LOSS;
 }
@@ -100,6 +103,7 @@ qvt_status redis_entry_read(const redisReply *entry, uint64_t *revision, qvt_sli
     if (!known) {
         return QVT_DATA_LOSS;
     }
+
     *revision = strtoull(entry->element[0]->str, NULL, 10);
     *encoded = redis_reply_slice(entry->element[1]->element[1]);
     return QVT_OK;

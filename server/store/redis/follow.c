@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/store/redis/base.h"
 
 enum { BLOCK_MS = 1000, READ_MOST = 200 };
@@ -15,16 +16,19 @@ void redis_follow_deliver(struct redis_log *log)
     if (log->append != NULL) {
         return;
     }
+
     log->received = (struct changes){NULL, 0, 0};
     while (first < received.count && received.items[first]->position.revision <= log->head.revision) {
         first++;
     }
+
     while (log->follows && first + count < received.count &&
            change_follows(received.items[first + count], &log->head)) {
         log->head = received.items[first + count]->position;
         count++;
     }
     log->follows = log->follows && first + count == received.count;
+
     if (count > 0) {
         lease_views_follow(&log->views, received.items + first, count, redis_now_us(log->store));
         if (log->base.on_changes != NULL) {
@@ -36,7 +40,7 @@ void redis_follow_deliver(struct redis_log *log)
 
 /* Keeps the changes that the owner does not know yet. Those of the append in flight reach it with the append's
  * outcome. */
-static qvt_status take_entries(struct redis_log *log, const redisReply *entries)
+static qvt_status queue_entries(struct redis_log *log, const redisReply *entries)
 {
     uint64_t revision;
     qvt_slice encoded;
@@ -49,21 +53,22 @@ static qvt_status take_entries(struct redis_log *log, const redisReply *entries)
             store_log_note_turn(&log->base, 0);
             QVT_TRY(changes_decode(&log->received, encoded));
         }
-        revision = own > revision ? own : revision;
-        log->read_to = revision > log->read_to ? revision : log->read_to;
+
+        log->read_to = max_u64(log->read_to, max_u64(own, revision));
     }
     return QVT_OK;
 }
 
-/* [[key, entries]] */
-static void take(struct redis_log *log, const redisReply *reply)
+/* The reply of XREAD has the form [[key, entries]]. */
+static void receive_changes(struct redis_log *log, const redisReply *reply)
 {
     const redisReply *stream = reply->elements == 1 ? reply->element[0] : NULL;
     if (stream == NULL || stream->type != REDIS_REPLY_ARRAY || stream->elements != 2 ||
-        take_entries(log, stream->element[1]) != QVT_OK) {
+        queue_entries(log, stream->element[1]) != QVT_OK) {
         log->follows = false;
         return;
     }
+
     if (log->append != NULL) {
         redis_append_on_received(log);
     } else {
@@ -78,13 +83,15 @@ static void on_stream_read(void *data, const redisReply *reply)
     if (reply == NULL || log->closing) {
         return;
     }
+
     if (reply->type == REDIS_REPLY_ERROR) {
         /* Reading goes on after the next check of the head. */
-        redis_conn_note_error(log->follow_conn, reply->str);
+        redis_conn_handle_error(log->follow_conn, reply->str);
         return;
     }
+
     if (reply->type == REDIS_REPLY_ARRAY) {
-        take(log, reply);
+        receive_changes(log, reply);
     }
     if (!log->closing) {
         redis_follow(log);
@@ -96,7 +103,8 @@ void redis_follow(struct redis_log *log)
     if (log->reading || !log->follows || !redis_conn_is_up(log->follow_conn)) {
         return;
     }
-    uint64_t from = log->read_to > log->head.revision ? log->read_to : log->head.revision;
+
+    uint64_t from = max_u64(log->read_to, log->head.revision);
     /* A replica that writes alone is not sent all of its own changes again. */
     int most = log->echoed ? 1 : READ_MOST;
     log->reading = redis_conn_ask(log->follow_conn, BLOCK_MS, on_stream_read, log,

@@ -4,13 +4,14 @@
 #include <string.h>
 
 #include "base/list.h"
+#include "base/minmax.h"
 #include "server/record/silo_view.h"
 
 struct lease_view {
     uint64_t incarnation;
     int64_t end_us; /* 0: not known */
     uint32_t ttl_ms;
-    struct deadline due; /* at most when it must be looked at */
+    struct deadline due; /* no later than the time when the lease must be looked up */
     size_t id_len;
     char silo_id[];
 };
@@ -26,7 +27,7 @@ static struct lease_view *find_by_id(const struct lease_views *views, qvt_slice 
     return table_find(&views->by_id, table_hash(silo_id, 0), has_id, &silo_id);
 }
 
-static void drop(struct lease_views *views, struct lease_view *view)
+static void drop_view(struct lease_views *views, struct lease_view *view)
 {
     if (view != NULL) {
         table_remove(&views->table, table_hash_number(view->incarnation), view);
@@ -44,14 +45,15 @@ void lease_views_deinit(struct lease_views *views)
     *views = (struct lease_views){.table = {NULL, 0, 0}};
 }
 
-/* Out of memory: the lease is not known. */
-static void add(struct lease_views *views, const struct registry_silo *silo, int64_t now_us)
+/* Without memory, the lease stays unknown. */
+static void add_view(struct lease_views *views, const struct registry_silo *silo, int64_t now_us)
 {
     if (table_reserve_apart(&views->table, 1, TABLE_OF_LEASES) != QVT_OK ||
         table_reserve_apart(&views->by_id, 1, TABLE_OF_LEASES_BY_ID) != QVT_OK ||
         deadlines_reserve(&views->due, views->table.count + 1) != QVT_OK) {
         return;
     }
+
     struct lease_view *view = malloc(sizeof *view + silo->id.len);
     if (view != NULL) {
         *view = (struct lease_view){.incarnation = silo->incarnation, .ttl_ms = silo->lease_ttl_ms};
@@ -64,7 +66,7 @@ static void add(struct lease_views *views, const struct registry_silo *silo, int
     }
 }
 
-/* When half of the lease has passed without a renewal: a renewal is due every third. */
+/* A lease is looked up when half of it has passed without a renewal. Silos renew after a third. */
 static int64_t due_us(const struct lease_view *view)
 {
     return view->end_us - (int64_t)view->ttl_ms * 500;
@@ -92,42 +94,44 @@ void lease_views_cut(struct lease_views *views, int64_t now_us)
     struct lease_view *view;
     while ((view = table_next(&views->table, &cursor)) != NULL) {
         int64_t longest_us = now_us + (int64_t)view->ttl_ms * 1000;
-        move_end(views, view, view->end_us > longest_us ? longest_us : view->end_us);
+        move_end(views, view, earlier_of(view->end_us, longest_us));
     }
 }
 
 /* ---- following changes ---- */
 
-static void take_silo(struct lease_views *views, struct image *image, bool registered, int64_t now_us)
+static void apply_silo(struct lease_views *views, struct image *image, bool registered, int64_t now_us)
 {
     const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
         return;
     }
+
     struct lease_view *view = find_by_id(views, silo->id);
     if (registered || silo->status == SILO_STATUS_DEAD || (view != NULL && view->incarnation != silo->incarnation)) {
-        drop(views, view);
+        drop_view(views, view);
         view = NULL;
     }
+
     if (view == NULL && silo->status != SILO_STATUS_DEAD) {
-        add(views, silo, now_us);
+        add_view(views, silo, now_us);
     }
 }
 
 void lease_views_take_silo(struct lease_views *views, struct image *silo, int64_t now_us)
 {
-    take_silo(views, silo, true, now_us);
+    apply_silo(views, silo, true, now_us);
 }
 
 void lease_views_follow(struct lease_views *views, struct change *const *changes, size_t count, int64_t now_us)
 {
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < changes[i]->put_count; k++) {
-            take_silo(views, changes[i]->puts[k], changes[i]->event == CHANGE_EVENT_SILO_REGISTERED, now_us);
+            apply_silo(views, changes[i]->puts[k], changes[i]->event == CHANGE_EVENT_SILO_REGISTERED, now_us);
         }
         for (size_t k = 0; k < changes[i]->delete_count; k++) {
             if (changes[i]->deletes[k].kind == RECORD_KIND_SILO) {
-                drop(views, find_by_id(views, changes[i]->deletes[k].key));
+                drop_view(views, find_by_id(views, changes[i]->deletes[k].key));
             }
         }
     }
@@ -136,12 +140,13 @@ void lease_views_follow(struct lease_views *views, struct change *const *changes
 void lease_views_append(struct lease_views *views, const struct store_append *append, int64_t now_us)
 {
     lease_views_follow(views, append->changes, append->change_count, now_us);
+
     for (size_t i = 0; i < append->grant_count; i++) {
         const struct store_lease *grant = &append->grants[i];
         lease_views_move(views, grant->incarnation, now_us + (int64_t)grant->ttl_ms * 1000);
     }
     for (size_t i = 0; i < append->end_count; i++) {
-        drop(views, incarnation_find(&views->table, append->ends[i]));
+        drop_view(views, incarnation_find(&views->table, append->ends[i]));
     }
 }
 
@@ -154,7 +159,7 @@ uint32_t lease_views_remaining_ms(const struct lease_views *views, uint64_t inca
         return 0;
     }
     int64_t left_ms = (view->end_us - now_us + 999) / 1000;
-    return left_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)left_ms;
+    return (uint32_t)shorter_of(left_ms, UINT32_MAX);
 }
 
 uint32_t lease_views_ttl_ms(const struct lease_views *views, uint64_t incarnation)

@@ -14,8 +14,10 @@ enum { BATCH_MOST = 500, LOOKUP_MOST = 1000 };
 
 int64_t redis_now_us(const struct redis_store *store)
 {
-    return store->clock_known ? clock_monotonic_us(store->base.clock) + store->ahead_us
-                              : clock_wall_us(store->base.clock);
+    if (!store->clock_known) {
+        return clock_wall_us(store->base.clock);
+    }
+    return clock_monotonic_us(store->base.clock) + store->ahead_us;
 }
 
 /* ---- renewals ---- */
@@ -37,15 +39,22 @@ static void on_renewed(struct redis_call *call, enum redis_result result, const 
 {
     const struct redis_renewals *renewals = (const struct redis_renewals *)(const void *)call;
     struct redis_log *log = call->log;
-    const redisReply *found =
-        result == REDIS_ANSWERED && reply->elements > ANSWER_MORE ? reply->element[ANSWER_MORE] : NULL;
-    bool answered = found != NULL && found->len == renewals->count &&
-                    redis_head_parse(&log->base.renewed_at, redis_reply_slice(reply->element[ANSWER_HEAD])) == QVT_OK;
     (void)why;
+
+    const redisReply *found = NULL;
+    if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE) {
+        found = reply->element[ANSWER_MORE];
+    }
+    bool answered = false;
+    if (found != NULL && found->len == renewals->count) {
+        answered = redis_answer_head(reply, &log->base.renewed_at) == QVT_OK;
+    }
+
     log->renewing = false;
     if (log->renewals != NULL && !log->closing) {
         (void)uv_prepare_start(&log->store->flush, on_prepare);
     }
+
     for (size_t i = 0; i < renewals->count; i++) {
         const struct store_lease *lease = &renewals->items[i].lease;
         bool renewed = answered && found->str[i] == '1';
@@ -87,10 +96,12 @@ static void renew(struct store_log *base, const struct store_lease *lease, store
     if (log->renewals != NULL && log->renewals->count == BATCH_MOST) {
         redis_renew_flush(log);
     }
+
     if (!redis_conn_is_up(log->leases) && !redis_conn_is_moving(log->leases)) {
         on_renew(data, QVT_UNAVAILABLE, 0);
         return;
     }
+
     if (log->renewals == NULL) {
         log->renewals = redis_call_new(sizeof *log->renewals, log, "renew", on_renewed);
     }
@@ -99,11 +110,13 @@ static void renew(struct store_log *base, const struct store_lease *lease, store
         on_renew(data, QVT_NO_MEMORY, 0);
         return;
     }
+
     redis_command_uint(&renewals->call.command, lease->incarnation);
     redis_command_uint(&renewals->call.command, lease->ttl_ms);
     renewals->items[renewals->count].lease = *lease;
     renewals->items[renewals->count].on_renew = on_renew;
     renewals->items[renewals->count++].data = data;
+
     (void)uv_prepare_start(&log->store->flush, on_prepare);
 }
 
@@ -125,12 +138,14 @@ static void on_looked_up(struct redis_call *call, enum redis_result result, cons
     if (result != REDIS_ANSWERED || !redis_answer_is(reply, "ok") || reply->elements <= ANSWER_MORE + 1) {
         return;
     }
+
     const redisReply *ends = reply->element[ANSWER_MORE + 1];
     for (size_t i = 0; i < lookup->count && i < ends->elements; i++) {
         if (ends->element[i]->type == REDIS_REPLY_STRING && ends->element[i]->len > 0) {
             lease_views_move(&log->views, lookup->incarnations[i], (int64_t)strtod(ends->element[i]->str, NULL));
         }
     }
+
     if (lookup->count == LOOKUP_MOST) {
         redis_leases_refresh(log);
     }
@@ -142,11 +157,17 @@ void redis_leases_refresh(struct redis_log *log)
     if (log->refreshing || !log->follows || log->closing) {
         return;
     }
+
     size_t count = lease_views_take_due(&log->views, redis_now_us(log->store), LOOKUP_AGAIN_US, due, LOOKUP_MOST);
-    struct lookup *lookup = count > 0 ? redis_call_new(sizeof *lookup, log, "look", on_looked_up) : NULL;
+    if (count == 0) {
+        return;
+    }
+
+    struct lookup *lookup = redis_call_new(sizeof *lookup, log, "look", on_looked_up);
     if (lookup == NULL) {
         return;
     }
+
     lookup->count = count;
     memcpy(lookup->incarnations, due, count * sizeof due[0]);
     redis_command_head(&lookup->call.command, &log->head);
@@ -154,6 +175,7 @@ void redis_leases_refresh(struct redis_log *log)
         redis_command_uint(&lookup->call.command, lookup->incarnations[i]);
         redis_command_uint(&lookup->call.command, lease_views_ttl_ms(&log->views, lookup->incarnations[i]));
     }
+
     log->refreshing = true;
     redis_call_start(&lookup->call);
 }
@@ -174,6 +196,7 @@ static void on_lapsed(struct redis_call *call, enum redis_result result, const r
         lapsed->on_lapsed(lapsed->data, QVT_UNAVAILABLE, NULL, 0);
         return;
     }
+
     const redisReply *over = reply->element[ANSWER_MORE];
     uint64_t *incarnations = malloc((over->elements + 1) * sizeof *incarnations);
     if (incarnations == NULL) {
@@ -183,7 +206,8 @@ static void on_lapsed(struct redis_call *call, enum redis_result result, const r
     for (size_t i = 0; i < over->elements; i++) {
         incarnations[i] = strtoull(over->element[i]->str, NULL, 10);
     }
-    redis_learn_next(call->log, reply);
+
+    redis_update_next_lapse(call->log, reply);
     lapsed->on_lapsed(lapsed->data, QVT_OK, incarnations, over->elements);
     free(incarnations);
 }
@@ -196,9 +220,11 @@ static void ask_lapsed(struct store_log *base, size_t max, store_on_lapsed callb
         callback(data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
+
     redis_command_uint(&lapsed->call.command, max);
     lapsed->on_lapsed = callback;
     lapsed->data = data;
+
     /* Even if this call fails, the next answer of the script tells the next lapse. */
     log->next_lapse_us = INT64_MAX;
     redis_call_start(&lapsed->call);
@@ -239,6 +265,7 @@ static void drop(struct store_log *base, const uint64_t *incarnations, size_t co
     if (call == NULL) {
         return;
     }
+
     redis_command_head(&call->command, &log->head);
     for (size_t i = 0; i < count; i++) {
         redis_command_uint(&call->command, incarnations[i]);

@@ -30,7 +30,7 @@ struct redis_load {
     struct changes history;
     char closed_ids[CLOSED_MAX]; /* store_ids of closed histories that are to be read, the oldest last */
     struct changes closed;
-    char stream[256]; /* the key of the one that is read now */
+    char stream[256]; /* the key of the stream that is being read */
     size_t page;      /* where its last page begins in `history` or `closed` */
     unsigned rounds;
 };
@@ -59,17 +59,20 @@ static void finish(struct redis_load *load, qvt_status status, const qvt_error *
         .closed = load->closed.items,
         .closed_count = load->closed.count,
     };
+
     if (status == QVT_OK) {
         log->head = load->head;
         log->read_to = load->head.revision;
         log->follows = true;
         changes_clear(&log->received);
     }
+
     load->on_load(load->data, status, status == QVT_OK ? &snapshot : NULL, error);
     if (status == QVT_OK && !log->closing) {
         redis_follow(log);
         redis_leases_refresh(log);
     }
+
     forget(load);
     free(load);
 }
@@ -86,13 +89,13 @@ static void fail(struct redis_load *load, qvt_status status, const char *why)
 /* Whether the status is OK. If not, the load has failed and is freed. */
 static bool is_ok(struct redis_load *load, qvt_status status)
 {
-    if (status != QVT_OK) {
-        fail(load, status,
-             status == QVT_DATA_LOSS     ? "they cannot be read"
-             : status == QVT_UNAVAILABLE ? "it is out of reach"
-                                         : qvt_status_text(status));
+    switch (status) {
+    case QVT_OK: return true;
+    case QVT_DATA_LOSS: fail(load, status, "they cannot be read"); break;
+    case QVT_UNAVAILABLE: fail(load, status, "it is out of reach"); break;
+    default: fail(load, status, qvt_status_text(status)); break;
     }
-    return status == QVT_OK;
+    return false;
 }
 
 /* Whether the reply is an array. If not, the load has failed and is freed. */
@@ -118,6 +121,7 @@ static void on_head(struct redis_call *call, enum redis_result result, const red
 {
     struct redis_load *load = ((struct head_call *)(void *)call)->load;
     qvt_error refusal;
+
     if (result != REDIS_ANSWERED) {
         fail(load, QVT_UNAVAILABLE, why);
     } else if (redis_answer_head(reply, &load->began) != QVT_OK || reply->elements <= ANSWER_MORE) {
@@ -128,7 +132,7 @@ static void on_head(struct redis_call *call, enum redis_result result, const red
     } else if (redis_check_format(load->log, reply->element[ANSWER_MORE], &refusal) != QVT_OK) {
         finish(load, refusal.status, &refusal);
     } else {
-        redis_learn_format(load->log, reply);
+        redis_update_format(load->log, reply);
         load->head = load->began;
         (void)snprintf(load->cursor, sizeof load->cursor, "0");
         scan(load);
@@ -147,8 +151,8 @@ static void start(struct redis_load *load)
 
 /* ---- records ---- */
 
-/* [cursor, [field, value, …]]; fields without a slash are not records. */
-static qvt_status take_records(struct redis_load *load, const redisReply *fields)
+/* HSCAN answers with [cursor, [field, value, …]]. Fields without a slash are not records. */
+static qvt_status parse_records(struct redis_load *load, const redisReply *fields)
 {
     for (size_t i = 0; i + 1 < fields->elements; i += 2) {
         qvt_slice field = redis_reply_slice(fields->element[i]);
@@ -158,6 +162,7 @@ static qvt_status take_records(struct redis_load *load, const redisReply *fields
             memcpy(load->closed_ids, value.data, value.len);
             load->closed_ids[value.len] = '\0';
         }
+
         if (field.len == 0 || memchr(field.data, '/', field.len) == NULL) {
             continue;
         }
@@ -177,11 +182,17 @@ static void on_scan(void *data, const redisReply *reply)
     if (!is_answer(load, reply)) {
         return;
     }
+
     bool known = reply->elements == 2 && reply->element[0]->type == REDIS_REPLY_STRING &&
                  reply->element[0]->len < sizeof load->cursor && reply->element[1]->type == REDIS_REPLY_ARRAY;
-    if (!is_ok(load, known ? take_records(load, reply->element[1]) : QVT_DATA_LOSS)) {
+    qvt_status status = QVT_DATA_LOSS;
+    if (known) {
+        status = parse_records(load, reply->element[1]);
+    }
+    if (!is_ok(load, status)) {
         return;
     }
+
     memcpy(load->cursor, reply->element[0]->str, reply->element[0]->len + 1);
     if (strcmp(load->cursor, "0") == 0) {
         read_history(load);
@@ -213,7 +224,7 @@ static void read_page(struct redis_load *load, const struct changes *changes, re
 /* ---- closed histories ---- */
 
 /* The ends of the leases are looked up later, by redis_leases_refresh. */
-static void note_leases(const struct redis_load *load)
+static void rebuild_lease_views(const struct redis_load *load)
 {
     struct redis_log *log = load->log;
     lease_views_deinit(&log->views);
@@ -243,12 +254,15 @@ static void read_closed(struct redis_load *load)
     char *space = strrchr(load->closed_ids, ' ');
     char *id = space == NULL ? load->closed_ids : space + 1;
     if (id[0] == '\0') {
-        note_leases(load);
+        rebuild_lease_views(load);
         finish(load, QVT_OK, NULL);
         return;
     }
+
     (void)snprintf(load->stream, sizeof load->stream, "{qvt:%s}:changes:%s", load->log->name, id);
-    id[space == NULL ? 0 : -1] = '\0';
+    char *cut = space == NULL ? id : space;
+    *cut = '\0'; /* removes the id from the list */
+
     load->page = load->closed.count;
     read_page(load, &load->closed, on_closed_page);
 }
@@ -264,9 +278,11 @@ static bool is_whole(const struct redis_load *load)
             return false;
         }
     }
+
     if (history->count == 0) {
         return true;
     }
+
     const struct change *first = history->items[0];
     const struct change *last = history->items[history->count - 1];
     bool reaches =
@@ -288,6 +304,7 @@ static qvt_status apply_history(struct redis_load *load)
             }
         }
     }
+
     load->list = malloc((load->records.table.count + 1) * sizeof(struct image *));
     if (load->list == NULL) {
         return QVT_NO_MEMORY;
@@ -302,6 +319,7 @@ static void on_page(void *data, const redisReply *reply)
     if (!is_answer(load, reply) || !is_ok(load, redis_changes_read(&load->history, reply))) {
         return;
     }
+
     if (reply->elements == PAGE_COUNT) {
         read_page(load, &load->history, on_page);
     } else if (is_whole(load)) {
@@ -342,6 +360,7 @@ void redis_load(struct store_log *base, store_on_load on_load, void *data)
         on_load(data, QVT_NO_MEMORY, NULL, NULL);
         return;
     }
+
     load->waiter.on_ready = on_ready;
     load->log = redis_log_of(base);
     load->on_load = on_load;

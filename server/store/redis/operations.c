@@ -20,7 +20,7 @@ struct head_call {
 };
 
 /* renewed_at_us is by Redis's clock; 0: never. Each value is converted to the monotonic clock only once. */
-static void learn_renewed(struct redis_log *log, int64_t renewed_at_us)
+static void update_renewed_time(struct redis_log *log, int64_t renewed_at_us)
 {
     if (renewed_at_us != log->renewed_at_us) {
         log->renewed_at_us = renewed_at_us;
@@ -32,14 +32,20 @@ static void on_head_done(struct redis_call *call, enum redis_result result, cons
 {
     const struct head_call *head = (const struct head_call *)(const void *)call;
     struct redis_log *log = call->log;
-    struct position position;
-    qvt_status status = result == REDIS_ANSWERED ? redis_answer_head(reply, &position) : QVT_UNAVAILABLE;
     (void)why;
-    if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE + 1) {
-        redis_learn_format(log, reply);
-        learn_renewed(log, redis_reply_int(reply->element[ANSWER_MORE + 1]));
+
+    struct position position;
+    qvt_status status = QVT_UNAVAILABLE;
+    if (result == REDIS_ANSWERED) {
+        status = redis_answer_head(reply, &position);
     }
+    if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE + 1) {
+        redis_update_format(log, reply);
+        update_renewed_time(log, redis_reply_int(reply->element[ANSWER_MORE + 1]));
+    }
+
     head->on_head(head->data, status, status == QVT_OK ? &position : NULL);
+
     if (status == QVT_OK && !log->closing) {
         redis_follow(log);
         redis_leases_refresh(log);
@@ -47,7 +53,7 @@ static void on_head_done(struct redis_call *call, enum redis_result result, cons
     }
 }
 
-/* from, to: of a reset; else NULL. */
+/* `from` and `to` are the old and the new head of a reset. For other operations they are NULL. */
 static void ask_for_head(struct redis_log *log, const char *operation, const struct position *from,
                          const struct position *to, store_on_head on_head, void *data)
 {
@@ -56,6 +62,7 @@ static void ask_for_head(struct redis_log *log, const char *operation, const str
         on_head(data, QVT_NO_MEMORY, NULL);
         return;
     }
+
     if (from != NULL) {
         char closed[sizeof "changes:" + STORE_ID_LEN];
         (void)snprintf(closed, sizeof closed, "changes:%s", from->store_id);
@@ -63,6 +70,7 @@ static void ask_for_head(struct redis_log *log, const char *operation, const str
         redis_command_head(&head->call.command, from);
         redis_command_head(&head->call.command, to);
     }
+
     head->on_head = on_head;
     head->data = data;
     redis_call_start(&head->call);
@@ -104,12 +112,17 @@ static void on_forgotten(struct redis_call *call, enum redis_result result, cons
 {
     const struct forget_call *forget = (const struct forget_call *)(const void *)call;
     const struct redis_log *log = call->log;
-    struct position head;
-    qvt_status status = result == REDIS_ANSWERED ? redis_answer_head(reply, &head) : QVT_UNAVAILABLE;
     (void)why;
+
+    struct position head;
+    qvt_status status = QVT_UNAVAILABLE;
+    if (result == REDIS_ANSWERED) {
+        status = redis_answer_head(reply, &head);
+    }
     if (status == QVT_OK && head.revision > 0) {
         status = redis_conn_ask(log->store->conn, 0, on_listed, NULL, "SADD " REDIS_CLUSTERS_KEY " %s", log->name);
     }
+
     forget->on_head(forget->data, status, status == QVT_OK ? &head : NULL);
 }
 
@@ -125,12 +138,17 @@ static void on_unlisted(void *data, const redisReply *reply)
 {
     struct forgetting asked = *(struct forgetting *)data;
     free(data);
-    bool done = reply != NULL && reply->type == REDIS_REPLY_INTEGER;
-    struct forget_call *forget = done ? redis_call_new(sizeof *forget, asked.log, "forget", on_forgotten) : NULL;
-    if (forget == NULL) {
-        asked.on_head(asked.data, done ? QVT_NO_MEMORY : QVT_UNAVAILABLE, NULL);
+    if (reply == NULL || reply->type != REDIS_REPLY_INTEGER) {
+        asked.on_head(asked.data, QVT_UNAVAILABLE, NULL);
         return;
     }
+
+    struct forget_call *forget = redis_call_new(sizeof *forget, asked.log, "forget", on_forgotten);
+    if (forget == NULL) {
+        asked.on_head(asked.data, QVT_NO_MEMORY, NULL);
+        return;
+    }
+
     redis_command_head(&forget->call.command, &asked.seen);
     forget->on_head = asked.on_head;
     forget->data = asked.data;
@@ -141,11 +159,14 @@ void redis_forget(struct store_log *base, const struct position *seen, store_on_
 {
     struct redis_log *log = redis_log_of(base);
     struct forgetting *asked = malloc(sizeof *asked);
-    qvt_status status = asked == NULL ? QVT_NO_MEMORY : QVT_OK;
-    if (asked != NULL) {
-        *asked = (struct forgetting){log, *seen, on_head, data};
-        status = redis_conn_ask(log->store->conn, 0, on_unlisted, asked, "SREM " REDIS_CLUSTERS_KEY " %s", log->name);
+    if (asked == NULL) {
+        on_head(data, QVT_NO_MEMORY, NULL);
+        return;
     }
+
+    *asked = (struct forgetting){log, *seen, on_head, data};
+    qvt_status status =
+        redis_conn_ask(log->store->conn, 0, on_unlisted, asked, "SREM " REDIS_CLUSTERS_KEY " %s", log->name);
     if (status != QVT_OK) {
         free(asked);
         on_head(data, status, NULL);
@@ -179,11 +200,13 @@ static void finish_list(struct redis_list *list, const redisReply *reply)
         fail_list(list, QVT_NO_MEMORY, "out of memory");
         return;
     }
+
     for (size_t i = 0; i < count; i++) {
         /* A name with a NUL is invalid. If it were cut there, it could name another cluster. */
         const redisReply *name = reply->element[i];
         names[i] = name->str == NULL || strlen(name->str) != name->len ? "" : name->str;
     }
+
     list->on_list(list->data, QVT_OK, names, count, NULL);
     free(names);
     free(list);
@@ -214,6 +237,7 @@ static void on_wait_tried(void *data, const redisReply *reply)
     static const char *const on_replica[] = {"ERR WAIT cannot be used with", NULL};
     struct redis_list *list = data;
     char why[QVT_ERROR_MESSAGE_MAX];
+
     if (reply != NULL && (reply->type != REDIS_REPLY_ERROR || redis_error_is(reply->str, on_replica))) {
         list->store->has_wait = true;
         ask_for_list(list, on_names, "SMEMBERS " REDIS_CLUSTERS_KEY);

@@ -42,6 +42,7 @@ static void close_store(struct store *base, void (*on_closed)(void *data), void 
     QVT_ASSERT(list_is_empty(&store->logs));
     store->on_closed = on_closed;
     store->on_closed_data = data;
+
     if (store->conn != NULL) {
         redis_conn_close(store->conn, closed_one, store);
     }
@@ -62,12 +63,16 @@ static void check_policy(struct redis_store *store, const char *policy)
     }
 }
 
-/* Lines of `name:value`. */
+/* The reply of INFO has lines of the form `name:value`. */
 static void on_info(void *data, const redisReply *reply)
 {
     static const char name[] = "\nmaxmemory_policy:";
     char policy[32];
-    const char *line = reply != NULL && reply->type == REDIS_REPLY_STRING ? strstr(reply->str, name) : NULL;
+    if (reply == NULL || reply->type != REDIS_REPLY_STRING) {
+        return;
+    }
+
+    const char *line = strstr(reply->str, name);
     if (line != NULL) {
         line += sizeof name - 1;
         (void)snprintf(policy, sizeof policy, "%.*s", (int)strcspn(line, "\r\n"), line);
@@ -92,7 +97,7 @@ static void on_store_up(void *data)
     struct redis_store *store = data;
     qvt_status status = redis_conn_ask(store->conn, 0, on_policy, store, "CONFIG GET maxmemory-policy");
     (void)status; /* without memory, the next connection asks */
-    redis_begin_anew(store);
+    redis_restart_began(store);
 }
 
 /* ---- fail-over ---- */
@@ -138,19 +143,21 @@ static void on_timer_closed(uv_handle_t *handle)
     log_closed_one(handle->data);
 }
 
-/* Also for a log that was opened only in part. What was begun ends on the loop. */
+/* This works even if the log was opened only in part. Its handles finish closing on the loop. */
 static void close_log(struct store_log *base)
 {
     struct redis_log *log = redis_log_of(base);
     struct redis_conn *const conns[] = {log->conn, log->follow_conn, log->leases == log->conn ? NULL : log->leases};
     log->closing = true;
     list_remove(&log->link);
+
     for (size_t i = 0; i < sizeof conns / sizeof conns[0]; i++) {
         if (conns[i] != NULL) {
             redis_conn_close(conns[i], log_closed_one, log);
         }
     }
     redis_renew_flush(log); /* answers that there is no connection */
+
     uv_close((uv_handle_t *)&log->retry, on_timer_closed);
     uv_close((uv_handle_t *)&log->replication.pause, on_timer_closed);
 }
@@ -180,6 +187,7 @@ static qvt_status connect_log(struct redis_log *log, const char *what, qvt_slice
     char name[96];
     const struct store_redis_options *options = &log->store->options;
     (void)snprintf(name, sizeof name, "%s of %.40s", what, log->name);
+
     const struct redis_conn_options conn = {
         .loop = options->loop,
         .url = &options->url,
@@ -191,6 +199,7 @@ static qvt_status connect_log(struct redis_log *log, const char *what, qvt_slice
         .on_up = on_up,
         .data = log,
     };
+
     QVT_TRY(redis_conn_new(out, &conn));
     log->open++;
     return QVT_OK;
@@ -226,6 +235,7 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
     if (log == NULL) {
         return QVT_NO_MEMORY;
     }
+
     memcpy(log->name, name, len);
     log->base.store = base;
     log->store = store;
@@ -233,6 +243,7 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
     log->format = store->options.format == 0 ? RECORD_FORMAT_UPGRADES : store->options.format;
     log->base.format_limit = store->options.format == 0 ? REDIS_FORMAT : store->options.format;
     list_init(&log->link);
+
     store->open++;
     log->open = 2;
     (void)uv_timer_init(store->options.loop, &log->retry);
@@ -240,11 +251,13 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
     log->retry.data = log->replication.pause.data = log;
     list_init(&log->replication.waits);
     list_init(&log->copies);
+
     qvt_status status = connect_all(log);
     if (status != QVT_OK) {
         close_log(&log->base);
         return status;
     }
+
     list_push_back(&store->logs, &log->link);
     *out = &log->base;
     return QVT_OK;
@@ -273,6 +286,18 @@ static const struct store_ops redis_ops = {
     .collect = redis_collect,
 };
 
+static qvt_status connect_store(struct redis_store *store, const struct redis_conn_options *conn)
+{
+    QVT_TRY(redis_conn_new(&store->conn, conn));
+    store->open++;
+
+    if (store->options.url.kind == REDIS_SENTINEL) {
+        QVT_TRY(redis_sentinels_new(&store->sentinels, conn, on_master, store));
+        store->open++;
+    }
+    return QVT_OK;
+}
+
 qvt_status store_redis_new(struct store **out, const struct store_redis_options *options)
 {
     struct redis_store *store = calloc(1, sizeof *store);
@@ -280,10 +305,12 @@ qvt_status store_redis_new(struct store **out, const struct store_redis_options 
         redis_tls_free(options->tls);
         return QVT_NO_MEMORY;
     }
+
     store->base = (struct store){.ops = &redis_ops, .clock = options->clock, .shared = true};
     store->options = *options;
     list_init(&store->logs);
     position_make_store_id(store->replica, store->options.entropy);
+
     const struct redis_conn_options conn = {
         .loop = options->loop,
         .url = &store->options.url,
@@ -294,19 +321,17 @@ qvt_status store_redis_new(struct store **out, const struct store_redis_options 
         .on_up = on_store_up,
         .data = store,
     };
+
     (void)uv_prepare_init(options->loop, &store->flush);
     store->flush.data = store;
     store->open = 1;
-    qvt_status status = redis_conn_new(&store->conn, &conn);
-    store->open += status == QVT_OK ? 1 : 0;
-    if (status == QVT_OK && options->url.kind == REDIS_SENTINEL) {
-        status = redis_sentinels_new(&store->sentinels, &conn, on_master, store);
-        store->open += status == QVT_OK ? 1 : 0;
-    }
+
+    qvt_status status = connect_store(store, &conn);
     if (status != QVT_OK) {
         close_store(&store->base, NULL, NULL);
         return status;
     }
+
     *out = &store->base;
     return QVT_OK;
 }

@@ -1,14 +1,15 @@
 /* Waits until a Redis replica has what the master has now (store_wait_for_replication).
  *
- * ROLE tells the master's offset in the stream of replication, and how far each Redis replica has confirmed that stream.
- * A wait takes the master's offset from its first ROLE, and asks again until enough Redis replicas have reached it. A long
- * WAIT would block appends and renewals. It would also cover only the writes of its own connection, and a repeated
- * request writes nothing. One short WAIT makes the Redis replicas confirm at once, and not within a second.
+ * ROLE tells the master's offset in the stream of replication, and how far each Redis replica has confirmed that
+ * stream. A wait takes the master's offset from its first ROLE, and asks again until enough Redis replicas have reached
+ * it. A long WAIT would block appends and renewals. It would also cover only the writes of its own connection, and a
+ * repeated request writes nothing. One short WAIT makes the Redis replicas confirm at once, and not within a second.
  *
  * A master that is cut off drops its replicas after a while. So the log asks for ROLE regularly, and expects a Redis
  * replica for some minutes after it last saw one. A wait fails if its time is over, or if the connection ends. */
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "server/store/redis/base.h"
 
 #define LOOK_EVERY_US INT64_C(2000000)
@@ -28,8 +29,8 @@ struct replication_wait {
     store_on_replicated on_replicated;
     void *data;
     uint64_t until_ms;
-    int64_t connected_us; /* of the connection on which the wait began */
-    int64_t offset;       /* that Redis replicas must reach; -1: not known yet */
+    int64_t connected_us; /* identifies the connection on which the wait began */
+    int64_t offset;       /* the offset that Redis replicas must reach; -1: not known yet */
     bool is_asked;        /* a ROLE was sent after the wait began */
     bool is_replicated;
 };
@@ -46,7 +47,9 @@ static uint32_t count_replicas(const redisReply *role, int64_t offset)
     uint32_t count = 0;
     for (size_t i = 0; i < replicas->elements; i++) {
         const redisReply *replica = replicas->element[i];
-        count += replica->elements > REPLICA_OFFSET && redis_reply_int(replica->element[REPLICA_OFFSET]) >= offset;
+        if (replica->elements > REPLICA_OFFSET && redis_reply_int(replica->element[REPLICA_OFFSET]) >= offset) {
+            count++;
+        }
     }
     return count;
 }
@@ -54,12 +57,16 @@ static uint32_t count_replicas(const redisReply *role, int64_t offset)
 static uint32_t count_wanted(const struct redis_log *log)
 {
     const bool expects_one = store_monotonic_us(log->base.store) < log->replication.expected_until_us;
-    return log->replication.is_refused        ? 0
-           : log->store->options.replicas > 0 ? log->store->options.replicas
-                                              : expects_one;
+    if (log->replication.is_refused) {
+        return 0;
+    }
+    if (log->store->options.replicas > 0) {
+        return log->store->options.replicas;
+    }
+    return expects_one ? 1 : 0;
 }
 
-static void learn_role(struct redis_log *log, const redisReply *role)
+static void record_role(struct redis_log *log, const redisReply *role)
 {
     static const char *const refusals[] = {"ERR", "NOPERM", NULL};
     if (is_master(role) && role->element[ROLE_REPLICAS]->elements > 0) {
@@ -84,7 +91,10 @@ static bool judge_wait(const struct redis_log *log, struct replication_wait *wai
         wait->is_replicated = count_wanted(log) == 0;
         return true;
     }
-    wait->offset = wait->offset < 0 ? redis_reply_int(role->element[ROLE_OFFSET]) : wait->offset;
+
+    if (wait->offset < 0) {
+        wait->offset = redis_reply_int(role->element[ROLE_OFFSET]);
+    }
     wait->is_replicated = count_replicas(role, wait->offset) >= count_wanted(log);
     return wait->is_replicated || uv_now(log->store->options.loop) >= wait->until_ms;
 }
@@ -95,6 +105,7 @@ static void answer_waits(struct list *waits)
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, "UNCERTAIN",
                         "the decision is in force, but too few Redis replicas have confirmed it, so a fail-over may "
                         "lose it; repeating it with its request_id is safe, also through another tracker");
+
     while (!list_is_empty(waits)) {
         struct replication_wait *wait = LIST_ENTRY(waits->next, struct replication_wait, link);
         list_remove(&wait->link);
@@ -110,7 +121,7 @@ static void on_pause_over(uv_timer_t *timer)
     ask_role(timer->data);
 }
 
-/* The next ROLE tells the result, also if Redis refuses WAIT. */
+/* The next ROLE shows the result, even if Redis refuses WAIT. */
 static void on_waited(void *data, const redisReply *reply)
 {
     (void)data;
@@ -124,8 +135,10 @@ static void on_role(void *data, const redisReply *role)
     struct list over;
     bool has_new_wait = false;
     list_init(&over);
+
     log->replication.is_asking = false;
-    learn_role(log, role);
+    record_role(log, role);
+
     for (struct list *node = waits->next; node != waits;) {
         struct replication_wait *wait = LIST_ENTRY(node, struct replication_wait, link);
         const bool is_new = wait->offset < 0;
@@ -137,6 +150,7 @@ static void on_role(void *data, const redisReply *role)
             has_new_wait |= is_new;
         }
     }
+
     if (has_new_wait && count_wanted(log) > 0) {
         (void)!redis_conn_ask(log->leases, WAIT_PATIENCE_MS, on_waited, NULL, "WAIT %u %d", count_wanted(log),
                               PAUSE_MS);
@@ -144,6 +158,7 @@ static void on_role(void *data, const redisReply *role)
     if (!list_is_empty(waits)) {
         (void)uv_timer_start(&log->replication.pause, on_pause_over, has_new_wait ? 0 : PAUSE_MS, 0);
     }
+
     answer_waits(&over);
 }
 
@@ -153,11 +168,13 @@ static void ask_role(struct redis_log *log)
     if (replication->is_asking) {
         return;
     }
+
     replication->is_asking = true;
     replication->asked_us = store_monotonic_us(log->base.store);
     for (struct list *node = replication->waits.next; node != &replication->waits; node = node->next) {
         LIST_ENTRY(node, struct replication_wait, link)->is_asked = true;
     }
+
     if (redis_conn_ask(log->leases, WAIT_PATIENCE_MS, on_role, log, "ROLE") != QVT_OK) {
         on_role(log, NULL);
     }
@@ -188,15 +205,21 @@ void redis_wait_for_replicas(struct store_log *base, store_on_replicated on_repl
     static const qvt_error no_memory = {.status = QVT_NO_MEMORY, .message = "the store is out of memory"};
     struct redis_log *log = redis_log_of(base);
     const struct store_redis_options *options = &log->store->options;
-    struct replication_wait *wait = may_want_replicas(log) ? malloc(sizeof *wait) : NULL;
-    if (wait == NULL) {
-        on_replicated(data, may_want_replicas(log) ? &no_memory : NULL);
+    if (!may_want_replicas(log)) {
+        on_replicated(data, NULL);
         return;
     }
+
+    struct replication_wait *wait = malloc(sizeof *wait);
+    if (wait == NULL) {
+        on_replicated(data, &no_memory);
+        return;
+    }
+
     *wait = (struct replication_wait){
         .on_replicated = on_replicated,
         .data = data,
-        .until_ms = uv_now(options->loop) + (options->timeout_ms > WAIT_LEAST_MS ? options->timeout_ms : WAIT_LEAST_MS),
+        .until_ms = uv_now(options->loop) + max_u32(options->timeout_ms, WAIT_LEAST_MS),
         .connected_us = base->connected_us,
         .offset = -1,
     };

@@ -13,7 +13,7 @@
 struct sentinel {
     struct redis_sentinels *all;
     struct redis_conn *conn; /* NULL: not made */
-    struct redis_url url;    /* of this one */
+    struct redis_url url;    /* names only this Sentinel */
 };
 
 struct redis_sentinels {
@@ -30,7 +30,7 @@ struct redis_sentinels {
 
 /* ---- messages ---- */
 
-/* What is said on a channel: so many words, and where the group's name and the two addresses begin. */
+/* The form of a channel's messages: the number of words, and where the group's name and the two addresses begin. */
 static const struct channel {
     const char *name;
     size_t words;
@@ -44,7 +44,7 @@ static const struct channel {
 
 enum { CHANNEL_COUNT = sizeof channels / sizeof channels[0], WORDS_MOST = 8 };
 
-/* How many words there are; further ones are not kept. */
+/* Returns the number of all words, but stores only the first WORDS_MOST. */
 static size_t split(char *text, char *words[WORDS_MOST])
 {
     size_t count = 0;
@@ -65,7 +65,8 @@ static bool read_address(struct redis_address *out, char *const words[2])
     return out->port != 0 && snprintf(out->host, sizeof out->host, "%s", words[0]) < (int)sizeof out->host;
 }
 
-static void take(const struct redis_sentinels *all, const struct channel *channel, const char *message)
+static void handle_failover_message(const struct redis_sentinels *all, const struct channel *channel,
+                                    const char *message)
 {
     char text[1024];
     char *words[WORDS_MOST];
@@ -83,7 +84,7 @@ static void on_message(void *data, const char *channel, const char *message)
     const struct sentinel *sentinel = data;
     for (size_t i = 0; i < CHANNEL_COUNT; i++) {
         if (strcmp(channel, channels[i].name) == 0) {
-            take(sentinel->all, &channels[i], message);
+            handle_failover_message(sentinel->all, &channels[i], message);
         }
     }
 }
@@ -106,7 +107,7 @@ static void on_up(void *data)
     for (size_t i = 0; i < CHANNEL_COUNT; i++) {
         qvt_status status =
             redis_conn_ask(sentinel->conn, 0, on_subscribed, sentinel, "SUBSCRIBE %s", channels[i].name);
-        (void)status; /* without memory, this one tells nothing; the others do */
+        (void)status; /* without memory, this Sentinel reports nothing, but the others do */
     }
 }
 
@@ -145,6 +146,7 @@ static qvt_status connect_one(struct redis_sentinels *all, const struct redis_co
     struct sentinel *sentinel = &all->items[index];
     sentinel->all = all;
     make_url(&sentinel->url, options->url, index);
+
     const struct redis_conn_options conn = {
         .loop = options->loop,
         .url = &sentinel->url,
@@ -156,6 +158,7 @@ static qvt_status connect_one(struct redis_sentinels *all, const struct redis_co
         .on_message = on_message,
         .data = sentinel,
     };
+
     QVT_TRY(redis_conn_new(&sentinel->conn, &conn));
     all->count++;
     all->open++;
@@ -175,10 +178,12 @@ qvt_status redis_sentinels_new(struct redis_sentinels **out, const struct redis_
     if (all == NULL) {
         return QVT_NO_MEMORY;
     }
+
     memcpy(all->master, url->master, sizeof all->master);
     all->log = options->log;
     all->on_master = on_master;
     all->data = data;
+
     for (uint32_t i = 0; i < url->count; i++) {
         if (connect_one(all, options, i) != QVT_OK) {
             if (all->count == 0) {
@@ -189,6 +194,7 @@ qvt_status redis_sentinels_new(struct redis_sentinels **out, const struct redis_
             return QVT_NO_MEMORY;
         }
     }
+
     *out = all;
     return QVT_OK;
 }

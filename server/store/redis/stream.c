@@ -57,17 +57,19 @@ static void start_write(struct redis_stream *stream, struct buf *from)
     if (stream->writing.len > 0 || from->len == 0) {
         return;
     }
+
     if (stream->writing.cap > KEPT_BYTES) {
         buf_deinit(&stream->writing);
     }
     struct buf out = *from;
     *from = stream->writing;
     stream->writing = out;
+
     uv_buf_t bytes = uv_buf_init((char *)out.data, (unsigned)out.len);
     (void)uv_write(&stream->write, (uv_stream_t *)&stream->tcp, &bytes, 1, on_written);
 }
 
-/* Ends the connection so that reading tells of it. */
+/* Shuts the socket down, so that the next read reports the loss. */
 static void cut(const struct redis_stream *stream)
 {
     uv_os_fd_t fd;
@@ -82,6 +84,7 @@ void redis_stream_flush(struct redis_stream *stream)
         start_write(stream, &stream->out);
         return;
     }
+
     if (stream->writing.len == 0 && stream->tls->open && stream->out.len > 0) {
         if (tls_session_write(stream->tls, buf_slice(&stream->out), &stream->sealed) != QVT_OK) {
             cut(stream);
@@ -109,6 +112,7 @@ static void handshake(struct redis_stream *stream, qvt_slice *bytes)
         lose_session(stream);
         return;
     }
+
     start_write(stream, &stream->sealed);
     if (stream->tls->open) {
         stream->events->on_open(stream->data);
@@ -121,6 +125,7 @@ static void decrypt(struct redis_stream *stream, qvt_slice bytes)
     if (!stream->tls->open) {
         handshake(stream, &bytes);
     }
+
     while (!is_closing(stream) && stream->tls->open && len > 0) {
         if (tls_session_read(stream->tls, &bytes, stream->plain, TLS_RECORD_BYTES, &len, &stream->sealed) != QVT_OK) {
             lose_session(stream);
@@ -130,6 +135,7 @@ static void decrypt(struct redis_stream *stream, qvt_slice bytes)
             stream->events->on_bytes(stream->data, qvt_slice_make(stream->plain, len));
         }
     }
+
     if (!is_closing(stream)) {
         start_write(stream, &stream->sealed);
     }
@@ -156,10 +162,12 @@ static void on_connect(uv_connect_t *connect, int status)
     if (is_closing(stream)) {
         return;
     }
+
     if (status != 0 || uv_read_start((uv_stream_t *)&stream->tcp, give_room, on_read) != 0) {
         stream->events->on_lost(stream->data, "it cannot be reached");
         return;
     }
+
     (void)uv_tcp_nodelay(&stream->tcp, 1);
     (void)uv_tcp_keepalive(&stream->tcp, 1, KEEPALIVE_S);
     if (stream->tls != NULL) {
@@ -173,17 +181,20 @@ qvt_status redis_stream_new(struct redis_stream **out, uv_loop_t *loop, qvt_rpc_
                             const struct redis_stream_events *events, void *data)
 {
     struct redis_stream *stream = calloc(1, sizeof *stream + (tls == NULL ? 0 : TLS_RECORD_BYTES));
-    qvt_status status = stream == NULL ? QVT_NO_MEMORY : QVT_OK;
-    if (status == QVT_OK && tls != NULL) {
+    if (stream == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
+    qvt_status status = QVT_OK;
+    if (tls != NULL) {
         status = tls_session_new(&stream->tls, tls, TLS_NAMELESS, host);
     }
     if (status != QVT_OK || uv_tcp_init(loop, &stream->tcp) != 0) {
-        if (stream != NULL) {
-            tls_session_free(stream->tls);
-        }
+        tls_session_free(stream->tls);
         free(stream);
         return QVT_NO_MEMORY;
     }
+
     stream->events = events;
     stream->data = data;
     stream->tcp.data = stream->connect.data = stream->write.data = stream;

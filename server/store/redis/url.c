@@ -68,6 +68,7 @@ static qvt_status copy_name(char *out, size_t cap, qvt_slice text, const char *w
     if (text.len >= cap) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "the %s is longer than %zu bytes", what, cap - 1);
     }
+
     memcpy(out, text.data, text.len);
     out[text.len] = '\0';
     if (strpbrk(out, " \t\r\n\"'") != NULL) {
@@ -93,12 +94,14 @@ static bool parse_number(qvt_slice text, uint32_t min, uint32_t max, uint32_t *o
     if (text.len == 0 || text.len > 5) {
         return false;
     }
+
     for (size_t i = 0; i < text.len; i++) {
         if (text.data[i] < '0' || text.data[i] > '9') {
             return false;
         }
         value = value * 10 + (uint32_t)(text.data[i] - '0');
     }
+
     *out = value;
     return value >= min && value <= max;
 }
@@ -108,7 +111,7 @@ static const uint8_t *find(qvt_slice text, char c)
     return text.len == 0 ? NULL : memchr(text.data, c, text.len);
 }
 
-/* What stands before the first `c`, which is cut off with it; everything where there is none. */
+/* Returns what stands before the first `c`, and removes both from *rest. Without a `c`, it returns all of *rest. */
 static qvt_slice cut(qvt_slice *rest, char c, bool *found)
 {
     const uint8_t *at = find(*rest, c);
@@ -118,6 +121,7 @@ static qvt_slice cut(qvt_slice *rest, char c, bool *found)
         *rest = qvt_slice_make(rest->data + rest->len, 0);
         return head;
     }
+
     head.len = (size_t)(at - rest->data);
     *rest = qvt_slice_make(at + 1, rest->len - head.len - 1);
     return head;
@@ -143,6 +147,7 @@ static qvt_status parse_address(struct redis_address *out, qvt_slice text, uint1
     } else {
         host = cut(&rest, ':', &found);
     }
+
     if (found && !parse_number(rest, 1, 65535, &number)) {
         return wrong(error, "a port is a number from 1 to 65535");
     }
@@ -161,6 +166,7 @@ static qvt_status parse_addresses(struct redis_url *out, qvt_slice text, uint16_
         QVT_TRY(parse_address(&out->addresses[out->count], one, port, error));
         out->count++;
     }
+
     if (out->kind == REDIS_SINGLE && out->count > 1) {
         return wrong(error, "redis:// takes one address; several need redis+sentinel:// or redis+cluster://");
     }
@@ -190,16 +196,27 @@ static qvt_status parse_path(struct redis_url *out, qvt_slice path, bool has_pat
 {
     bool more = false;
     if (out->kind == REDIS_CLUSTER) {
-        return has_path ? wrong(error, "redis+cluster:// takes no database: a Redis Cluster has one") : QVT_OK;
+        if (has_path) {
+            return wrong(error, "redis+cluster:// takes no database: a Redis Cluster has one");
+        }
+        return QVT_OK;
     }
+
     if (out->kind == REDIS_SINGLE) {
-        return has_path && path.len > 0 ? parse_database(out, path, error) : QVT_OK;
+        if (has_path && path.len > 0) {
+            return parse_database(out, path, error);
+        }
+        return QVT_OK;
     }
+
     if (!has_path) {
         return wrong(error, "redis+sentinel:// ends with /MASTER, the name that the Sentinels know");
     }
     QVT_TRY(copy_name(out->master, sizeof(out->master), cut(&path, '/', &more), "name of the master", error));
-    return more ? parse_database(out, path, error) : QVT_OK;
+    if (more) {
+        return parse_database(out, path, error);
+    }
+    return QVT_OK;
 }
 
 /* Other clients take options, as in HOST,password=… and HOST?password=…. These must not become the name of a host or a

@@ -21,7 +21,7 @@ struct redis_address {
 struct redis_url {
     enum redis_kind kind;
     bool tls;                                            /* to Redis and to the Sentinels */
-    struct redis_address addresses[REDIS_ADDRESSES_MAX]; /* of Redis, of Sentinels, or of some nodes */
+    struct redis_address addresses[REDIS_ADDRESSES_MAX]; /* where Redis, the Sentinels, or some nodes are */
     uint32_t count;
     uint32_t database;
     char master[REDIS_HOST_MAX];     /* SENTINEL: the name of the group */
@@ -33,12 +33,13 @@ struct redis_url {
     const char *sentinel_password_file;
 };
 
-/* Whether the text begins as one of ours does. */
+/* Whether the text begins with the protocol redis, rediss, valkey or valkeys. */
 bool redis_url_matches(const char *text);
 
 /* Reads redis://[user:pass@]host[:port][/db], redis+sentinel://[user:pass@]host[:port],…/master[/db] or
  * redis+cluster://[user:pass@]host[:port],…; with rediss in the place of redis, the same over TLS. valkey and valkeys
- * mean redis and rediss. User and password are percent-decoded. INVALID_ARGUMENT; no error repeats what may be a secret. */
+ * mean redis and rediss. User and password are percent-decoded. INVALID_ARGUMENT; no error repeats what may be a
+ * secret. */
 QVT_MUST_CHECK qvt_status redis_url_parse(struct redis_url *out, const char *text, qvt_error *error);
 
 #endif

@@ -23,8 +23,8 @@ struct value_copy {
     size_t refs;      /* that list, and each collection in flight that has named the digest */
     int64_t used_us;
     uint64_t key_hash;
-    uint64_t name_hash; /* of the key and the replica */
-    uint64_t digest;    /* of the key, the replica and the value */
+    uint64_t name_hash; /* covers the key and the replica */
+    uint64_t digest;    /* covers the key, the replica and the value */
     size_t len;
     uint8_t bytes[];
 };

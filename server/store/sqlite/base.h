@@ -27,7 +27,7 @@ struct sqlite_store {
     struct list running; /* on the pool; empty during a checkpoint and while the file is closed */
     uv_work_t work;
     bool busy;
-    qvt_status status; /* of the jobs that run */
+    qvt_status status; /* the result of the running jobs */
     qvt_error error;
     bool closing;
     void (*on_closed)(void *data);

@@ -40,6 +40,7 @@ static qvt_status describe_failure(const struct sqlite_file *file, int result, q
     case SQLITE_NOTADB: return qvt_error_set(error, QVT_DATA_LOSS, NULL, "%s is damaged", file->path);
     default: break;
     }
+
     /* A failed COMMIT leaves the fault of its system call in errno alone. */
     int fault = sqlite3_system_errno(file->db) != 0 ? sqlite3_system_errno(file->db) : errno;
     if (result == SQLITE_IOERR_WRITE && (fault == EFBIG || fault == EDQUOT)) {
@@ -109,6 +110,7 @@ bool sqlite_file_next(const struct sqlite_file *file, sqlite3_stmt *statement, q
     if (result == SQLITE_ROW) {
         return true;
     }
+
     if (result != SQLITE_DONE) {
         *status = describe_failure(file, result, error);
     }
@@ -135,7 +137,7 @@ void sqlite_file_rollback(const struct sqlite_file *file)
 /* ---- opening it ---- */
 
 #define APPLICATION_ID 0x71767431 /* "qvt1" */
-#define FORMAT_VERSION 2          /* of a new file; the first record of a newer format raises it */
+#define FORMAT_VERSION 2          /* a new file's format; the first record of a newer format raises it */
 #define IN_USE_RETRY_MS 50u
 #define TEXT_OF(number) TEXT_OF_VALUE(number)
 #define TEXT_OF_VALUE(number) #number
@@ -206,8 +208,8 @@ static int execute(const struct sqlite_file *file, const char *sql)
     return check_fsync(file, sqlite3_exec(file->db, sql, NULL, NULL, NULL));
 }
 
-/* The one number that a query answers with. */
-static int ask(const struct sqlite_file *file, const char *sql, int *out)
+/* Runs a query whose result is one number. */
+static int query_int(const struct sqlite_file *file, const char *sql, int *out)
 {
     sqlite3_stmt *statement = NULL;
     int result = sqlite3_prepare_v2(file->db, sql, -1, &statement, NULL);
@@ -227,16 +229,17 @@ static qvt_status identify(const struct sqlite_file *file, bool *fresh, qvt_erro
     int application = 0;
     int version = 0;
     int tables = 0;
-    int result = ask(file, "SELECT count(*) FROM sqlite_schema", &tables);
+    int result = query_int(file, "SELECT count(*) FROM sqlite_schema", &tables);
     if (result == SQLITE_OK) {
-        result = ask(file, "PRAGMA application_id", &application);
+        result = query_int(file, "PRAGMA application_id", &application);
     }
     if (result == SQLITE_OK) {
-        result = ask(file, "PRAGMA user_version", &version);
+        result = query_int(file, "PRAGMA user_version", &version);
     }
     if (result != SQLITE_OK) {
         return open_error(file, result, error);
     }
+
     *fresh = tables == 0 && application == 0 && version == 0;
     if (!*fresh && application != APPLICATION_ID) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "%s is not a qvt store", file->path);
@@ -266,10 +269,12 @@ static int prepare(struct sqlite_file *file)
     if (result == SQLITE_OK) {
         result = execute(file, "BEGIN IMMEDIATE; COMMIT");
     }
+
     for (int i = 0; result == SQLITE_OK && i < STATEMENT_COUNT; i++) {
         result =
             sqlite3_prepare_v3(file->db, statement_sql[i], -1, SQLITE_PREPARE_PERSISTENT, &file->statements[i], NULL);
     }
+
     (void)sqlite3_wal_hook(file->db, count_pages, file);
     file->checkpoint_at = SQLITE_CHECKPOINT_PAGES;
     return result;
@@ -278,7 +283,7 @@ static int prepare(struct sqlite_file *file)
 static qvt_status check_journal(const struct sqlite_file *file, qvt_error *error)
 {
     int logged = 0;
-    int result = ask(file, "SELECT journal_mode = 'wal' FROM pragma_journal_mode", &logged);
+    int result = query_int(file, "SELECT journal_mode = 'wal' FROM pragma_journal_mode", &logged);
     if (result != SQLITE_OK) {
         return open_error(file, result, error);
     }
@@ -289,25 +294,31 @@ static qvt_status check_journal(const struct sqlite_file *file, qvt_error *error
 }
 
 /* Until the file is known to be a qvt store, closing it must not move its write-ahead log into it. */
-static qvt_status take(struct sqlite_file *file, qvt_error *error)
+static qvt_status lock_and_prepare(struct sqlite_file *file, qvt_error *error)
 {
     bool fresh = false;
     QVT_TRY(check_writable(file, error));
+
     (void)sqlite3_db_config(file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
     (void)sqlite3_db_config(file->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
     int result = execute(file, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL");
     if (result != SQLITE_OK) {
         return open_error(file, result, error);
     }
+
     QVT_TRY(identify(file, &fresh, error));
     (void)sqlite3_db_config(file->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, NULL);
+
     if (fresh) {
         result = execute(file, create_sql);
     }
     if (result == SQLITE_OK) {
         result = prepare(file);
     }
-    return result == SQLITE_OK ? check_journal(file, error) : open_error(file, result, error);
+    if (result != SQLITE_OK) {
+        return open_error(file, result, error);
+    }
+    return check_journal(file, error);
 }
 
 qvt_status sqlite_file_open(struct sqlite_file *file, const char *path, qvt_error *error)
@@ -316,6 +327,7 @@ qvt_status sqlite_file_open(struct sqlite_file *file, const char *path, qvt_erro
     if (file->path == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     qvt_status status = create_private(path, error);
     if (status == QVT_OK) {
         int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
@@ -323,8 +335,13 @@ qvt_status sqlite_file_open(struct sqlite_file *file, const char *path, qvt_erro
          * process can turn it off. */
         (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
         int result = sqlite3_open_v2(path, &file->db, flags, NULL);
-        status = result == SQLITE_OK ? take(file, error) : open_error(file, result, error);
+        if (result == SQLITE_OK) {
+            status = lock_and_prepare(file, error);
+        } else {
+            status = open_error(file, result, error);
+        }
     }
+
     if (status != QVT_OK) {
         release_file(file);
     }
@@ -333,12 +350,19 @@ qvt_status sqlite_file_open(struct sqlite_file *file, const char *path, qvt_erro
 
 qvt_status sqlite_file_raise_format(const struct sqlite_file *file, enum record_format format, qvt_error *error)
 {
+    if (format <= FORMAT_VERSION) {
+        return QVT_OK;
+    }
+
     int version = FORMAT_VERSION;
-    int result = format > FORMAT_VERSION ? ask(file, "PRAGMA user_version", &version) : SQLITE_OK;
+    int result = query_int(file, "PRAGMA user_version", &version);
     if (result == SQLITE_OK && (int)format > version) {
         char sql[sizeof "PRAGMA user_version = -2147483648"];
         (void)snprintf(sql, sizeof sql, "PRAGMA user_version = %d", (int)format);
         result = execute(file, sql);
     }
-    return result == SQLITE_OK ? QVT_OK : describe_failure(file, result, error);
+    if (result != SQLITE_OK) {
+        return describe_failure(file, result, error);
+    }
+    return QVT_OK;
 }

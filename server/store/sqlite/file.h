@@ -46,8 +46,8 @@ struct sqlite_file {
     sqlite3 *db;
     char *path;
     sqlite3_stmt *statements[STATEMENT_COUNT];
-    int log_pages;     /* in the write-ahead log since the last checkpoint */
-    int checkpoint_at; /* so many make the next one due */
+    int log_pages;     /* pages in the write-ahead log since the last checkpoint */
+    int checkpoint_at; /* the next checkpoint is due at this number of pages */
 };
 
 /* As store_sqlite_new says. A file that is refused stays as it was. */
@@ -56,7 +56,8 @@ QVT_MUST_CHECK qvt_status sqlite_file_open(struct sqlite_file *file, const char 
 /* Moves the write-ahead log into the file, as far as the disk allows, and closes it. */
 void sqlite_file_close(struct sqlite_file *file);
 
-/* Keeps trackers from opening the file if they do not know the format. Call it in the transaction that writes such records. */
+/* Keeps trackers from opening the file if they do not know the format. Call it in the transaction that writes such
+ * records. */
 QVT_MUST_CHECK qvt_status sqlite_file_raise_format(const struct sqlite_file *file, enum record_format format,
                                                    qvt_error *error);
 
@@ -74,7 +75,8 @@ void sqlite_file_bind(sqlite3_stmt *statement, int parameter, qvt_slice bytes);
 /* Borrowed until the next step. */
 qvt_slice sqlite_file_column(sqlite3_stmt *statement, int column);
 
-/* Steps; true: there is a row. false: none further, or *status and *error say what failed; reset already. */
+/* Steps the statement, and returns whether there is a row. If there is none, the statement is reset. If the step has
+ * failed, *status and *error say why. */
 bool sqlite_file_next(const struct sqlite_file *file, sqlite3_stmt *statement, qvt_status *status, qvt_error *error);
 
 /* Steps to the end and resets; statuses of describe_failure. */

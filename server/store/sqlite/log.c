@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/store.fields.h"
 #include "server/store/sqlite/base.h"
@@ -32,7 +33,7 @@ enum { SQLITE_CHANGE_BITS = 45 };
 static inline int64_t sqlite_change_id(const struct sqlite_row *row, uint64_t revision)
 {
     uint64_t number = revision > row->base ? revision - row->base : 0;
-    uint64_t within = number < SQLITE_CHANGES_MAX ? number : SQLITE_CHANGES_MAX;
+    uint64_t within = min_u64(number, SQLITE_CHANGES_MAX);
     return (int64_t)((uint64_t)row->id << SQLITE_CHANGE_BITS | within);
 }
 
@@ -44,12 +45,14 @@ static qvt_status find_log(const struct sqlite_file *file, const char *name, str
     qvt_status status = QVT_OK;
     *out = (struct sqlite_row){.id = 0};
     (void)sqlite3_bind_text(statement, 1, name, -1, SQLITE_STATIC);
+
     while (sqlite_file_next(file, statement, &status, error)) {
         qvt_slice store_id = sqlite_file_column(statement, 1);
         if (store_id.len != STORE_ID_LEN) {
             (void)sqlite3_reset(statement);
             return qvt_error_set(error, QVT_DATA_LOSS, NULL, "%s: cluster %s is damaged", file->path, name);
         }
+
         memcpy(out->head.store_id, store_id.data, STORE_ID_LEN);
         out->id = sqlite3_column_int64(statement, 0);
         out->head.revision = (uint64_t)sqlite3_column_int64(statement, 2);
@@ -84,6 +87,7 @@ static qvt_status read_changes(const struct sqlite_file *file, const struct sqli
     qvt_status status = QVT_OK;
     (void)sqlite3_bind_int64(statement, 1, sqlite_change_id(row, 0));
     (void)sqlite3_bind_int64(statement, 2, sqlite_change_id(row, UINT64_MAX));
+
     while (sqlite_file_next(file, statement, &status, error)) {
         status = add_append(changes, sqlite_file_column(statement, 0), row->kept_from);
         if (status != QVT_OK) {
@@ -106,7 +110,7 @@ struct load_job {
     struct sqlite_row row;
     struct changes history;
     struct images records;
-    struct image **list; /* of the records */
+    struct image **list; /* the records as an array */
 };
 
 static qvt_status no_memory(qvt_error *error)
@@ -157,6 +161,7 @@ static qvt_status run_load(struct sqlite_job *base, struct sqlite_file *file, qv
     struct load_job *job = (struct load_job *)(void *)base;
     const char *name = local_log_of(job->log)->cluster->name;
     QVT_TRY(find_log(file, name, &job->row, error));
+
     if (job->row.id != 0) {
         QVT_TRY(read_changes(file, &job->row, &job->history, error));
         if (!is_whole(job)) {
@@ -165,11 +170,13 @@ static qvt_status run_load(struct sqlite_job *base, struct sqlite_file *file, qv
         }
         QVT_TRY(read_records(job, file, error));
     }
+
     for (size_t i = 0; i < job->history.count; i++) {
         if (change_apply(job->history.items[i], &job->records) != QVT_OK) {
             return no_memory(error);
         }
     }
+
     job->list = malloc((job->records.table.count + 1) * sizeof(struct image *));
     if (job->list == NULL) {
         return no_memory(error);
@@ -191,6 +198,7 @@ static void finish_load(struct sqlite_job *base, qvt_status status, const qvt_er
         error = status == QVT_OK ? NULL : &failure;
         (void)no_memory(&failure);
     }
+
     struct store_snapshot snapshot = {
         .head = job->row.head,
         .records = job->list,
@@ -199,6 +207,7 @@ static void finish_load(struct sqlite_job *base, qvt_status status, const qvt_er
         .history_count = job->history.count,
     };
     job->on_load(job->data, status, status == QVT_OK ? &snapshot : NULL, error);
+
     free(job->list);
     images_deinit(&job->records);
     changes_clear(&job->history);
@@ -269,6 +278,7 @@ static qvt_status put_head(struct append_job *job, const struct sqlite_file *fil
         (void)sqlite3_bind_int64(statement, 5, job->row.id);
         QVT_TRY(sqlite_file_run(file, statement, error));
     }
+
     if (job->row.id > SQLITE_LOGS_MAX || head->revision - job->row.base > SQLITE_CHANGES_MAX) {
         return qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, NULL, "%s cannot number more changes", file->path);
     }
@@ -310,6 +320,7 @@ static qvt_status write_records(const struct append_job *job, const struct sqlit
             QVT_TRY(put_record(job, file, image, error));
         }
     }
+
     for (size_t i = 0; i < change->delete_count; i++) {
         const struct change_key *gone = &change->deletes[i];
         if (images_find(newest, gone->kind, gone->key) == NULL) {
@@ -324,10 +335,10 @@ static qvt_status shorten_history(struct append_job *job, const struct sqlite_fi
 {
     const struct history *history = &job->cluster->history;
     size_t most = job->append->change_count + LEAVE_MAX;
-    uint64_t end = history->first_revision + (history->count < most ? history->count : most);
-    end = end < job->append->keep_from ? end : job->append->keep_from;
-    bool begun = job->row.kept_from > history->first_revision; /* by another append in this transaction */
-    for (uint64_t revision = begun ? job->row.kept_from : history->first_revision; revision < end; revision++) {
+    uint64_t end = min_u64(history->first_revision + min_size(history->count, most), job->append->keep_from);
+
+    /* Another append in this transaction may have raised kept_from already. */
+    for (uint64_t revision = max_u64(job->row.kept_from, history->first_revision); revision < end; revision++) {
         QVT_TRY(write_records(job, file, history_at(history, revision), error));
         job->row.kept_from = revision + 1;
     }
@@ -347,6 +358,7 @@ static qvt_status put_append(struct append_job *job, const struct sqlite_file *f
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "the store is out of memory");
     }
+
     sqlite3_stmt *statement = sqlite_file_statement(file, STATEMENT_PUT_APPEND);
     uint64_t first = job->append->changes[0]->position.revision;
     (void)sqlite3_bind_int64(statement, 1, sqlite_change_id(&job->row, first));
@@ -370,16 +382,22 @@ static qvt_status run_append(struct sqlite_job *base, struct sqlite_file *file, 
     if (!job->cluster->known) {
         QVT_TRY(read_changes(file, &job->row, &job->learned, error));
     }
+
     if (!position_equal(&job->row.head, job->append->expected)) {
         job->conflict = true;
         return QVT_OK;
     }
+
     uint64_t kept_from = job->row.kept_from;
     QVT_TRY(shorten_history(job, file, error));
     QVT_TRY(put_head(job, file, error));
     QVT_TRY(put_append(job, file, error));
     QVT_TRY(sqlite_file_raise_format(file, changes_format(job->append->changes, job->append->change_count), error));
-    return job->row.kept_from == kept_from ? QVT_OK : trim(job, file, error);
+
+    if (job->row.kept_from == kept_from) {
+        return QVT_OK;
+    }
+    return trim(job, file, error);
 }
 
 /* ---- appending: back on the loop ---- */
@@ -394,7 +412,7 @@ static void drop_images(struct images *newest, const struct change *change)
     }
 }
 
-static void note_kept(const struct append_job *job)
+static void update_history(const struct append_job *job)
 {
     struct sqlite_cluster *cluster = job->cluster;
     struct history *history = &cluster->history;
@@ -422,16 +440,18 @@ static void finish_append(struct sqlite_job *base, qvt_status status, const qvt_
 {
     struct append_job *job = (struct append_job *)(void *)base;
     hold_lapsed(job, false);
+
     if (status != QVT_OK) {
         job->on_append(job->data, STORE_FAILED, NULL, 0, error);
     } else {
-        note_kept(job);
+        update_history(job);
         if (job->conflict) {
             local_refuse(&job->cluster->history, job->append, job->on_append, job->data);
         } else {
             local_commit(job->log, job->append, job->on_append, job->data);
         }
     }
+
     changes_clear(&job->learned);
     buf_deinit(&job->change);
     buf_deinit(&job->encoded);
@@ -444,12 +464,14 @@ void sqlite_append(struct store_log *log, const struct store_append *append, sto
         on_append(data, STORE_UNMET, NULL, 0, NULL);
         return;
     }
+
     struct append_job *job = malloc(sizeof *job);
     if (job == NULL || leases_reserve(log->leases, append->grant_count) != QVT_OK) {
         free(job);
         local_fail(on_append, data);
         return;
     }
+
     *job = (struct append_job){.base = {.writes = true, .run = run_append, .finish = finish_append},
                                .log = log,
                                .cluster = sqlite_cluster_of(log),
@@ -480,16 +502,20 @@ static qvt_status run_forget(struct sqlite_job *base, struct sqlite_file *file, 
     if (job->row.id == 0 || !position_equal(&job->row.head, &job->seen)) {
         return QVT_OK;
     }
+
     sqlite3_stmt *records = sqlite_file_statement(file, STATEMENT_FORGET_RECORDS);
     (void)sqlite3_bind_int64(records, 1, job->row.id);
     QVT_TRY(sqlite_file_run(file, records, error));
+
     sqlite3_stmt *appends = sqlite_file_statement(file, STATEMENT_FORGET_APPENDS);
     (void)sqlite3_bind_int64(appends, 1, sqlite_change_id(&job->row, 0));
     (void)sqlite3_bind_int64(appends, 2, sqlite_change_id(&job->row, UINT64_MAX));
     QVT_TRY(sqlite_file_run(file, appends, error));
+
     sqlite3_stmt *log = sqlite_file_statement(file, STATEMENT_FORGET_LOG);
     (void)sqlite3_bind_int64(log, 1, job->row.id);
     QVT_TRY(sqlite_file_run(file, log, error));
+
     job->row.head = (struct position){.revision = 0};
     return QVT_OK;
 }
@@ -512,6 +538,7 @@ void sqlite_forget(struct store_log *log, const struct position *seen, store_on_
         on_head(data, QVT_NO_MEMORY, NULL);
         return;
     }
+
     *job = (struct forget_job){.base = {.writes = true, .run = run_forget, .finish = finish_forget},
                                .cluster = sqlite_cluster_of(log),
                                .seen = *seen,
@@ -535,6 +562,7 @@ static qvt_status run_list(struct sqlite_job *base, struct sqlite_file *file, qv
     struct list_job *job = (struct list_job *)(void *)base;
     sqlite3_stmt *statement = sqlite_file_statement(file, STATEMENT_LIST_CLUSTERS);
     qvt_status status = QVT_OK;
+
     while (sqlite_file_next(file, statement, &status, error)) {
         qvt_slice name = sqlite_file_column(statement, 0);
         if (buf_append_slice(&job->names, name) != QVT_OK || buf_append_byte(&job->names, 0) != QVT_OK) {
@@ -558,6 +586,7 @@ static void finish_list(struct sqlite_job *base, qvt_status status, const qvt_er
         names[i] = name;
         name += strlen(name) + 1;
     }
+
     job->on_list(job->data, status, status == QVT_OK ? names : NULL, status == QVT_OK ? job->count : 0, error);
     free(names);
     buf_deinit(&job->names);

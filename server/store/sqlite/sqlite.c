@@ -15,11 +15,13 @@ static qvt_status run_group(struct sqlite_store *store)
 {
     struct sqlite_file *file = &store->file;
     QVT_TRY(sqlite_file_run(file, sqlite_file_statement(file, STATEMENT_BEGIN), &store->error));
+
     qvt_status status = QVT_OK;
     for (struct list *node = store->running.next; status == QVT_OK && node != &store->running; node = node->next) {
         struct sqlite_job *job = LIST_ENTRY(node, struct sqlite_job, link);
         status = job->run(job, file, &store->error);
     }
+
     if (status == QVT_OK) {
         status = sqlite_file_run(file, sqlite_file_statement(file, STATEMENT_COMMIT), &store->error);
     }
@@ -34,12 +36,18 @@ static void run_on_pool(uv_work_t *work)
         sqlite_file_checkpoint(&store->file);
         return;
     }
+
     struct sqlite_job *first = LIST_ENTRY(store->running.next, struct sqlite_job, link);
     qvt_error_clear(&store->error);
-    store->status = first->writes ? run_group(store) : first->run(first, &store->file, &store->error);
+    if (first->writes) {
+        store->status = run_group(store);
+    } else {
+        store->status = first->run(first, &store->file, &store->error);
+    }
 }
 
-static void take_jobs(struct sqlite_store *store)
+/* Moves the next group to store->running: one job that reads, or consecutive jobs that write. */
+static void dequeue_group(struct sqlite_store *store)
 {
     bool more = true;
     for (size_t count = 0; more && count < GROUP_MAX && !list_is_empty(&store->waiting); count++) {
@@ -64,6 +72,7 @@ static void on_pool_done(uv_work_t *work, int result)
         list_remove(&job->link);
         job->finish(job, store->status, store->status == QVT_OK ? NULL : &store->error);
     }
+
     /* What the callers asked for meanwhile joins the next group. */
     store->busy = false;
     start(store);
@@ -98,10 +107,11 @@ static void start(struct sqlite_store *store)
     if (store->busy) {
         return;
     }
+
     if (sqlite_file_wants_checkpoint(&store->file)) {
         work_on(store, run_on_pool, on_pool_done);
     } else if (!list_is_empty(&store->waiting)) {
-        take_jobs(store);
+        dequeue_group(store);
         work_on(store, run_on_pool, on_pool_done);
     } else if (store->closing) {
         QVT_ASSERT(store->clusters.count == 0);
@@ -181,16 +191,19 @@ qvt_status store_sqlite_new(struct store **out, uv_loop_t *loop, const char *pat
     if (store == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     store->base = (struct store){.ops = &sqlite_ops, .clock = clock, .began_us = clock_monotonic_us(clock)};
     store->loop = loop;
     store->work.data = store;
     list_init(&store->waiting);
     list_init(&store->running);
+
     qvt_status status = sqlite_file_open(&store->file, path, error);
     if (status != QVT_OK) {
         free(store);
         return status;
     }
+
     *out = &store->base;
     return QVT_OK;
 }
