@@ -9,10 +9,12 @@ static void fill(void *data, void *out, size_t len)
         entropy_fill(entropy_system(), out, len);
         return;
     }
+
     if (len > pool->left) {
         entropy_fill(entropy_system(), pool->bytes, ENTROPY_POOL_BYTES);
         pool->left = ENTROPY_POOL_BYTES;
     }
+
     pool->left -= len;
     memcpy(out, pool->bytes + pool->left, len);
     memset(pool->bytes + pool->left, 0, len);

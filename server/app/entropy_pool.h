@@ -8,7 +8,7 @@
 
 enum { ENTROPY_POOL_BYTES = 1024 };
 
-/* Bytes are given once and erased. One thread. */
+/* The pool hands out each byte once, and then erases it. Only one thread may use a pool. */
 struct entropy_pool {
     struct entropy entropy; /* what users get; points into this struct */
     uint8_t bytes[ENTROPY_POOL_BYTES];

@@ -300,15 +300,20 @@ void flag_variable(const struct flag *flag, char out[FLAG_NAME_MAX])
 {
     snprintf(out, FLAG_NAME_MAX, "QVT_%s", flag->name);
     for (char *at = out; *at != '\0'; at++) {
-        *at = *at == '-' ? '_' : (char)toupper((unsigned char)*at);
+        if (*at == '-') {
+            *at = '_';
+        } else {
+            *at = (char)toupper((unsigned char)*at);
+        }
     }
 }
 
 const char *flag_advice(const struct flag *flag)
 {
-    return flag->offset == offsetof(struct settings, auth_file)
-               ? "; to serve without identity, leave auth-file out: anyone may then do everything"
-               : "";
+    if (flag->offset == offsetof(struct settings, auth_file)) {
+        return "; to serve without identity, leave auth-file out: anyone may then do everything";
+    }
+    return "";
 }
 
 const struct flag *flag_find(const char *name, size_t len)

@@ -32,8 +32,8 @@ struct flag {
     enum flag_kind kind;
     const char *value; /* the placeholder for the value in the help; "": a switch */
     const char *help;
-    size_t offset; /* of the member of struct settings that has the value */
-    size_t size;   /* of this member */
+    size_t offset; /* where struct settings has the flag's member */
+    size_t size;   /* the size of that member */
     uint64_t min;
     uint64_t max;
     const char *const *choices; /* NULL-terminated; NULL for other kinds than FLAG_CHOICE and FLAG_SWITCH */
@@ -60,8 +60,8 @@ const char *flag_advice(const struct flag *flag);
 /* Whether the flag's value is a text, which may not be empty. */
 bool flag_is_text(const struct flag *flag);
 
-/* Reads the text, as trim_value leaves it, into the flag's member of settings, which may point into it. INVALID_ARGUMENT:
- * the message has the value and the rule, but not the flag's name. */
+/* Reads the text, as trim_value leaves it, into the flag's member of settings, which may point into it.
+ * INVALID_ARGUMENT: the message has the value and the rule, but not the flag's name. */
 QVT_MUST_CHECK qvt_status flag_read(const struct flag *flag, char *text, struct settings *settings, qvt_error *error);
 
 /* Writes the flag's value in settings as a user would write it; "" for a text that is not set. */

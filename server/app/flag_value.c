@@ -64,6 +64,7 @@ static bool parse_number(const char *text, const struct unit *units, uint64_t *o
     if (at == text) {
         return false;
     }
+
     for (const struct unit *unit = units; unit->name != NULL; unit++) {
         if (strcmp(at + strspn(at, " "), unit->name) == 0) {
             *out = number * unit->factor;
@@ -98,10 +99,16 @@ static void print_number(enum flag_kind kind, uint64_t number, char *out, size_t
 static qvt_status read_number(const struct flag *flag, const char *text, uint64_t *out, qvt_error *error)
 {
     uint64_t number = 0;
-    bool is_duration = flag->kind == FLAG_DURATION || flag->kind == FLAG_DURATION_US;
-    if (!(is_duration ? parse_duration : parse_number)(text, units_of(flag->kind), &number)) {
+    bool is_parsed;
+    if (flag->kind == FLAG_DURATION || flag->kind == FLAG_DURATION_US) {
+        is_parsed = parse_duration(text, units_of(flag->kind), &number);
+    } else {
+        is_parsed = parse_number(text, units_of(flag->kind), &number);
+    }
+    if (!is_parsed) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "\"%s\" is not %s", text, shape_of(flag->kind));
     }
+
     if (number < flag->min || number > flag->max) {
         char min[32];
         char max[32];
@@ -109,6 +116,7 @@ static qvt_status read_number(const struct flag *flag, const char *text, uint64_
         print_number(flag->kind, flag->max, max, sizeof(max));
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s is not within %s and %s", text, min, max);
     }
+
     *out = number;
     return QVT_OK;
 }
@@ -124,6 +132,7 @@ static qvt_status read_choice(const struct flag *flag, const char *text, uint64_
         size_t len = strlen(list);
         snprintf(list + len, sizeof(list) - len, "%s%s", i == 0 ? "" : ", ", flag->choices[i]);
     }
+
     return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "\"%s\" is not one of %s", text, list);
 }
 
@@ -153,7 +162,9 @@ static void close_gaps(char *list)
     for (const char *at = list; *at != '\0'; at++) {
         size_t blanks = strspn(at, " \t");
         bool is_gap = blanks > 0 && (at[blanks] == ',' || (out > list && out[-1] == ','));
-        at += is_gap ? blanks : 0;
+        if (is_gap) {
+            at += blanks;
+        }
         if (*at != '"' && *at != '\'') {
             *out++ = *at;
         }
@@ -191,7 +202,11 @@ static bool is_origin(const char *entry, size_t len)
 {
     static const char HOST[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._[:]";
     bool is_secure = strncasecmp(entry, "https://", 8) == 0;
-    size_t scheme = is_secure ? 8 : strncasecmp(entry, "http://", 7) == 0 ? 7 : len;
+    if (!is_secure && strncasecmp(entry, "http://", 7) != 0) {
+        return false;
+    }
+
+    size_t scheme = strlen(is_secure ? "https://" : "http://");
     const char *port = is_secure ? ":443" : ":80";
     size_t port_len = strlen(port);
     return len > scheme && strspn(entry + scheme, HOST) >= len - scheme && entry[len - 1] != ':' &&
@@ -203,6 +218,7 @@ static qvt_status check_origins(const char *text, qvt_error *error)
     if (strcmp(text, "*") == 0) {
         return QVT_OK;
     }
+
     for (const char *at = text;; at++) {
         size_t len = strcspn(at, ",");
         if (!is_origin(at, len)) {
@@ -224,6 +240,7 @@ static qvt_status check_text(const struct flag *flag, char *text, qvt_error *err
     if (!is_list && (*text == '"' || *text == '\'')) { /* The text is not repeated: it may hold a password. */
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "a quote begins the value and does not end it");
     }
+
     switch (flag->kind) {
     case FLAG_NAMES: close_gaps(text); return check_names(text, error);
     case FLAG_ORIGINS: close_gaps(text); return check_origins(text, error);
@@ -243,11 +260,13 @@ qvt_status flag_read(const struct flag *flag, char *text, struct settings *setti
 {
     void *member = (char *)settings + flag->offset;
     uint64_t number = 0;
+
     if (flag_is_text(flag)) {
         QVT_TRY(check_text(flag, text, error));
         *(const char **)member = text;
         return QVT_OK;
     }
+
     QVT_TRY(read_value(flag, text, &number, error));
     switch (flag->size) {
     case sizeof(bool): *(bool *)member = number != 0; break;

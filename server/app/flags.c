@@ -25,8 +25,8 @@ extern char **environ;
 
 enum { CONFIG_FILE_MAX = 1 << 20 };
 
-/* How much of an unknown word an error repeats. The word may be a misplaced value of --store, so the error stops where a
- * password can begin. */
+/* How much of an unknown word an error repeats. The word may be a misplaced value of --store, so the error stops where
+ * a password can begin. */
 static int shown_len(const char *word)
 {
     return (int)strcspn(word, ":=");
@@ -52,7 +52,11 @@ static void cut_comment(char *line)
 {
     const char *equals = strchr(line, '=');
     const char *value = equals == NULL ? "" : equals + 1 + strspn(equals + 1, " \t");
-    const char *end = *value == '"' || *value == '\'' ? strchr(value + 1, *value) : NULL;
+    const char *end = NULL;
+    if (*value == '"' || *value == '\'') {
+        end = strchr(value + 1, *value);
+    }
+
     for (char *at = line; *at != '\0'; at++) {
         bool is_quoted = end != NULL && at > value && at < end;
         if (*at == '#' && !is_quoted && ends_blank(line, at)) {
@@ -72,10 +76,12 @@ static qvt_status set_flag(struct config *config, const struct flag *flag, char 
                              flag->name, *first);
     }
     *first = config->line;
+
     if (*value == '\0') {
         return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: \"%s\" needs a value (%s)%s",
                              config->path, config->line, flag->name, flag->value, flag_advice(flag));
     }
+
     if (flag_read(flag, value, config->settings, &fault) != QVT_OK) {
         return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: %s: %s", config->path, config->line,
                              flag->name, fault.message);
@@ -88,10 +94,14 @@ static const struct flag *find_key(const char *key)
 {
     char name[FLAG_NAME_MAX];
     size_t len = strlen(key);
-    for (size_t i = 0; i < len && len < sizeof(name); i++) {
+    if (len >= sizeof(name)) {
+        return NULL;
+    }
+
+    for (size_t i = 0; i < len; i++) {
         name[i] = key[i] == '_' ? '-' : (char)tolower((unsigned char)key[i]);
     }
-    return len < sizeof(name) ? flag_find(name, len) : NULL;
+    return flag_find(name, len);
 }
 
 static qvt_status read_line(struct config *config, char *line)
@@ -101,11 +111,13 @@ static qvt_status read_line(struct config *config, char *line)
     if (*key == '\0' || *key == ';') {
         return QVT_OK;
     }
+
     char *equals = strchr(key, '=');
     if (equals == NULL) { /* The line is not repeated: it may hold a password. */
         return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: the line is not \"key = value\"",
                              config->path, config->line);
     }
+
     *equals = '\0';
     key = trim_value(key);
     const struct flag *flag = find_key(key);
@@ -113,6 +125,7 @@ static qvt_status read_line(struct config *config, char *line)
         return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: unknown key \"%.*s\"; see qvtd --help",
                              config->path, config->line, shown_len(key), key);
     }
+
     return set_flag(config, flag, trim_value(equals + 1));
 }
 
@@ -153,9 +166,13 @@ static const char *find_mention(const char *message, const struct flag *flag, co
     if (at != NULL && at[strlen(name)] != '-' && !isalnum((unsigned char)at[strlen(name)])) {
         return at;
     }
+
     flag_print(flag, settings, value, sizeof(value));
     const char *path = strncmp(value, "sqlite:", strlen("sqlite:")) == 0 ? value + strlen("sqlite:") : value;
-    return flag_is_text(flag) && *path != '\0' ? strstr(message, path) : NULL;
+    if (!flag_is_text(flag) || *path == '\0') {
+        return NULL;
+    }
+    return strstr(message, path);
 }
 
 void flags_locate_error(const struct settings *settings, qvt_error *error)
@@ -163,12 +180,16 @@ void flags_locate_error(const struct settings *settings, qvt_error *error)
     const char *first = NULL;
     uint32_t line = 0;
     for (size_t i = 0; i < flag_count; i++) {
-        const char *at = settings->config_lines[i] == 0 ? NULL : find_mention(error->message, &flag_table[i], settings);
+        if (settings->config_lines[i] == 0) {
+            continue;
+        }
+        const char *at = find_mention(error->message, &flag_table[i], settings);
         if (at != NULL && (first == NULL || at < first)) {
             first = at;
             line = settings->config_lines[i];
         }
     }
+
     if (line > 0) {
         const qvt_error fault = *error;
         (void)qvt_error_set(error, fault.status, fault.reason, "%s:%" PRIu32 ": %s", settings->config, line,
@@ -182,26 +203,31 @@ void flags_locate_error(const struct settings *settings, qvt_error *error)
 static char *copy_value(struct settings *settings, const char *text)
 {
     char *copy = arena_copy_text(&settings->texts, qvt_slice_text(text));
-    return copy == NULL ? NULL : trim_value(copy);
+    if (copy == NULL) {
+        return NULL;
+    }
+    return trim_value(copy);
 }
 
 static qvt_status read_value(const struct flag *flag, const char *source, const char *text, struct settings *settings,
                              qvt_error *error)
 {
-    qvt_error fault;
     char *value = copy_value(settings, text);
     if (value == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     if (flag_is_text(flag) && *value == '\0') {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s needs a value (%s)%s", source, flag->value,
                              flag_advice(flag));
     }
-    if (flag_read(flag, value, settings, &fault) == QVT_OK) {
-        settings->config_lines[flag - flag_table] = 0;
-        return QVT_OK;
+
+    qvt_error fault;
+    if (flag_read(flag, value, settings, &fault) != QVT_OK) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s: %s", source, fault.message);
     }
-    return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s: %s", source, fault.message);
+    settings->config_lines[flag - flag_table] = 0;
+    return QVT_OK;
 }
 
 static bool is_blank(const char *text)
@@ -259,6 +285,7 @@ static qvt_status read_flag(int argc, char *const *argv, int *at, bool *is_given
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "unexpected argument \"%.*s\"; see qvtd --help",
                              shown_len(word), word);
     }
+
     const char *equals = strchr(word, '=');
     size_t len = equals == NULL ? strlen(word) : (size_t)(equals - word);
     const struct flag *flag = flag_find(word + 2, len - 2);
@@ -266,20 +293,27 @@ static qvt_status read_flag(int argc, char *const *argv, int *at, bool *is_given
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "unknown flag %.*s; see qvtd --help", shown_len(word),
                              word);
     }
+
     if (is_given[flag - flag_table]) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--%s is given twice", flag->name);
     }
     is_given[flag - flag_table] = true;
+
     char source[FLAG_NAME_MAX];
     snprintf(source, sizeof(source), "--%s", flag->name);
-    if (equals == NULL && flag->kind == FLAG_SWITCH) {
+    if (equals != NULL) {
+        return read_value(flag, source, equals + 1, settings, error);
+    }
+    if (flag->kind == FLAG_SWITCH) {
         return read_value(flag, source, "true", settings, error);
     }
-    if (equals == NULL && *at + 1 >= argc) {
+
+    if (*at + 1 >= argc) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s needs a value (%s)%s", word, flag->value,
                              flag_advice(flag));
     }
-    return read_value(flag, source, equals == NULL ? argv[++*at] : equals + 1, settings, error);
+    (*at)++;
+    return read_value(flag, source, argv[*at], settings, error);
 }
 
 static enum flags_action find_action(int argc, char *const *argv)
@@ -304,11 +338,13 @@ static qvt_status read_all(struct settings *settings, int argc, char *const *arg
             QVT_TRY(read_config_file(settings->config, settings, error));
         }
         QVT_TRY(read_environment(settings, environment, error));
+
         bool is_given[FLAG_TABLE_MAX] = {false};
         for (int at = 1; at < argc; at++) {
             QVT_TRY(read_flag(argc, argv, &at, is_given, settings, error));
         }
     }
+
     if (settings->api.limits.lease_min_ms > settings->api.limits.lease_max_ms) {
         qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--min-lease-ttl is above --max-lease-ttl");
         flags_locate_error(settings, error);
@@ -322,10 +358,12 @@ qvt_status flags_parse(struct settings *settings, int argc, char *const *argv, c
 {
     *settings = settings_default;
     arena_init(&settings->texts, SIZE_MAX);
+
     *action = find_action(argc, argv);
     if (*action != FLAGS_SERVE) {
         return QVT_OK;
     }
+
     qvt_status status = read_all(settings, argc, argv, environment, error);
     if (status != QVT_OK) {
         settings_deinit(settings);
@@ -365,7 +403,7 @@ static const char HELP_EXAMPLES[] =
     "       \"port\": 9000, \"actorTypeVersions\": {\"Order\": {\"version\": \"1.2.0\"}}}}'\n"
     "  curl 'localhost:7080/v1/actor-types/Order/compatible-silos?version=1.2.0'\n";
 
-/* Prints the words of the text, indented and wrapped. The line has `column` characters so far. Returns the new column. */
+/* Prints the text, indented and wrapped. The line has `column` characters so far. Returns the new column. */
 static int print_wrapped(FILE *out, int column, const char *text)
 {
     while (*text != '\0') {

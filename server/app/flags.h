@@ -10,9 +10,8 @@
 enum flags_action { FLAGS_SERVE, FLAGS_HELP, FLAGS_VERSION };
 
 /* Fills settings. A later source replaces an earlier one: defaults, the file of --config or QVT_CONFIG, QVT_…
- * variables, the command line (`--name value` or `--name=value`). `environment` works like getenv. *action says what the
- * user wants. --help and --version work even if other flags are wrong. Free
- * settings with settings_deinit.
+ * variables, the command line (`--name value` or `--name=value`). `environment` works like getenv. *action says what
+ * the user wants. --help and --version work even if other flags are wrong. Free settings with settings_deinit.
  *   INVALID_ARGUMENT  the message names the flag, or the file and the line, and also the value and the rule
  *   UNAVAILABLE       the file cannot be read
  *   NO_MEMORY */
@@ -20,8 +19,8 @@ QVT_MUST_CHECK qvt_status flags_parse(struct settings *settings, int argc, char 
                                       char *(*environment)(const char *name), enum flags_action *action,
                                       qvt_error *error);
 
-/* Puts FILE:LINE: in front of the message if the first setting that it mentions is from the file. This is for errors that
- * come up when qvtd uses the settings. */
+/* Puts FILE:LINE: in front of the message if the first setting that it mentions is from the file. This is for errors
+ * that come up when qvtd uses the settings. */
 void flags_locate_error(const struct settings *settings, qvt_error *error);
 
 /* Logs each QVT_… variable of the environment that no program of the project reads: somebody may have misspelt a

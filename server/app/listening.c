@@ -25,6 +25,7 @@ int listening_hold(char out[LISTENING_ADDRESS_MAX], const char *text)
         errno = EINVAL;
         return -1;
     }
+
     socklen_t len = address.ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
     int on = 1;
     int fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -34,6 +35,7 @@ int listening_hold(char out[LISTENING_ADDRESS_MAX], const char *text)
         net_address_format(out, &address);
         return fd;
     }
+
     int why = errno;
     if (fd >= 0) {
         close(fd);
@@ -69,10 +71,14 @@ qvt_status listening_check(const struct settings *settings, qvt_error *error)
     if (settings->insecure || (is_private && is_guarded)) {
         return QVT_OK;
     }
+
     if (is_exposed(settings->grpc_listen)) {
         return refuse(settings, "grpc-listen", settings->grpc_listen, error);
     }
-    return is_exposed(settings->http_listen) ? refuse(settings, "http-listen", settings->http_listen, error) : QVT_OK;
+    if (is_exposed(settings->http_listen)) {
+        return refuse(settings, "http-listen", settings->http_listen, error);
+    }
+    return QVT_OK;
 }
 
 bool listening_is_open_to_pages(const struct settings *settings)

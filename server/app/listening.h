@@ -12,9 +12,9 @@ enum { LISTENING_ADDRESS_MAX = 256 };
 /* Writes the address that the user gave, with 127.0.0.1 for "localhost". A text that is too long is cut. */
 void listening_address(char out[LISTENING_ADDRESS_MAX], const char *text);
 
-/* Takes the port of the address without listening: clients are refused, and no other process gets it. out is the address
- * with its real port. Returns a descriptor, which holds the port until it is closed, and does not keep qvtd itself from
- * listening there. -1: errno says why. */
+/* Takes the port of the address without listening: clients are refused, and no other process gets it. out is the
+ * address with its real port. Returns a descriptor, which holds the port until it is closed, and does not keep qvtd
+ * itself from listening there. -1: errno says why. */
 int listening_hold(char out[LISTENING_ADDRESS_MAX], const char *text);
 
 /* FAILED_PRECONDITION if an address to listen on is beyond loopback, and strangers could use it. TLS with

@@ -48,9 +48,12 @@ int main(int argc, char **argv)
     enum flags_action action;
     qvt_error error;
     if (flags_parse(&settings, argc, argv, getenv, &action, &error) != QVT_OK) {
-        error.status = error.status == QVT_NO_MEMORY ? QVT_NO_MEMORY : QVT_INVALID_ARGUMENT;
+        if (error.status != QVT_NO_MEMORY) {
+            error.status = QVT_INVALID_ARGUMENT;
+        }
         return fail(&error);
     }
+
     if (action == FLAGS_HELP) {
         flags_help(stdout);
         return 0;
@@ -59,16 +62,19 @@ int main(int argc, char **argv)
         puts("qvtd " QVT_VERSION);
         return 0;
     }
+
     log_sink sink = systemd_journal_reads(stderr) ? systemd_journal_sink : log_sink_file;
     const struct log log = {settings.log_level, settings.log_format, sink, stderr, clock_system()};
     ignore_write_signals();
     raise_file_limit();
     portable_heap_tune();
+
     int code = 0;
     if (server_run(&settings, &log, &error) != QVT_OK) {
         flags_locate_error(&settings, &error);
         code = fail(&error);
     }
+
     settings_deinit(&settings);
     return code;
 }

@@ -1,7 +1,7 @@
 /* Opens the store that --store names: memory, a SQLite file, or Redis.
  *
- * For SQLite, it takes quotes and blanks off the path. It creates no database whose name looks like a slip, such as a path
- * with a comment behind it. For Redis, it reads the passwords and the TLS files first.
+ * For SQLite, it takes quotes and blanks off the path. It creates no database whose name looks like a slip, such as a
+ * path with a comment behind it. For Redis, it reads the passwords and the TLS files first.
  *
  * Each failure is one line that names the cause, and never a password. */
 #include "server/app/open_store.h"
@@ -34,6 +34,7 @@ qvt_status open_store_check(const char *name, qvt_error *error)
         (strncmp(name, SQLITE, sizeof(SQLITE) - 1) == 0 && name[sizeof(SQLITE) - 1] != '\0')) {
         return QVT_OK;
     }
+
     if (redis_url_matches(name)) {
         struct redis_url url;
         qvt_status status = redis_url_parse(&url, name, error);
@@ -46,8 +47,8 @@ qvt_status open_store_check(const char *name, qvt_error *error)
                          "the value is neither memory, sqlite:PATH nor a redis:// URL");
 }
 
-/* Copies the path without the blanks and quotes around it. If something exists under the very name that was given, the name
- * stays, because the data may be there. False: the path is too long. */
+/* Copies the path without the blanks and quotes around it. If something exists under the very name that was given, the
+ * name stays, because the data may be there. False: the path is too long. */
 static bool copy_path(char out[PATH_CAP], const char *given)
 {
     if (!utf8_format(out, PATH_CAP, "%s", given)) {
@@ -87,6 +88,7 @@ static const char *find_slip(const char *path)
 {
     const char *slash = strrchr(path, '/');
     const char *name = slash == NULL ? path : slash + 1;
+
     if (!utf8_is_printable(qvt_slice_text(name))) {
         return "has a control character";
     }
@@ -96,6 +98,7 @@ static const char *find_slip(const char *path)
     if (has_quote_at_an_end(name)) {
         return "has a quote at one end";
     }
+
     bool has_host = strncmp(path, "//", 2) == 0 && name == path + 2; /* sqlite://qvt.db would be /qvt.db */
     if (has_host || strpbrk(name, "?$") != NULL || strncmp(path, "file:", 5) == 0 || path[0] == ':') {
         return "looks like a URI or a variable, and qvtd takes only a plain path";
@@ -152,23 +155,34 @@ qvt_status open_store_default_path(char *path, size_t cap, char *(*environment)(
 {
     const char *state = environment("XDG_STATE_HOME");
     const char *home = environment("HOME");
-    char base[PATH_CAP];
-    int len = -1;
+    const char *given;
+    const char *below;
     if (state != NULL && state[0] == '/') {
-        len = copy_path(base, state) ? snprintf(path, cap, "%s/qvt/qvt.db", base) : -1;
+        given = state;
+        below = "qvt/qvt.db";
     } else if (home != NULL && home[0] == '/') {
-        len = copy_path(base, home) ? snprintf(path, cap, "%s/.local/state/qvt/qvt.db", base) : -1;
+        given = home;
+        below = ".local/state/qvt/qvt.db";
     } else {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL,
                              "no state directory: set HOME or XDG_STATE_HOME, or give --store");
     }
+
+    char base[PATH_CAP];
+    int len = -1;
+    if (copy_path(base, given)) {
+        len = snprintf(path, cap, "%s/%s", base, below);
+    }
     if (len < 0 || (size_t)len >= cap) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, NULL, "the state directory's path is too long");
     }
+
     const int failure = folders_make_for(path);
-    return failure == 0 ? QVT_OK
-                        : qvt_error_set(error, QVT_UNAVAILABLE, NULL, "cannot create the directory of %s: %s", path,
-                                        strerror(failure));
+    if (failure != 0) {
+        return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "cannot create the directory of %s: %s", path,
+                             strerror(failure));
+    }
+    return QVT_OK;
 }
 
 /* The error does not repeat the path: it may be the password itself. */
@@ -197,6 +211,7 @@ static qvt_status read_sentinel_login(struct redis_url *url, const struct settin
                              "--redis-sentinel-user: needs --redis-sentinel-password-file, and at most %u bytes",
                              REDIS_SECRET_MAX - 1);
     }
+
     snprintf(url->sentinel_user, sizeof url->sentinel_user, "%s", user == NULL ? "" : user);
     url->sentinel_password_file = path;
     return check_password_file("redis-sentinel-password-file", path, error);
@@ -208,12 +223,14 @@ static qvt_status read_tls(struct redis_tls **out, const struct redis_url *url, 
     const qvt_rpc_tls_client_options *tls = &settings->redis_tls;
     bool asked = tls->authority_file != NULL || tls->certificate_file != NULL || tls->key_file != NULL ||
                  tls->server_name != NULL;
-    if (!url->tls) {
-        return asked
-                   ? qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                                   "--redis-tls-...: needs a --store that begins with rediss or valkeys, which use TLS")
-                   : QVT_OK;
+    if (!url->tls && asked) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                             "--redis-tls-...: needs a --store that begins with rediss or valkeys, which use TLS");
     }
+    if (!url->tls) {
+        return QVT_OK;
+    }
+
     if ((tls->certificate_file == NULL) != (tls->key_file == NULL)) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--redis-tls-cert and --redis-tls-key need each other");
     }
@@ -233,14 +250,19 @@ static qvt_status open_redis(struct store **out, uv_loop_t *loop, const struct s
         .replicas = settings->redis_wait,
         .waits_for_replica = settings->redis_wait_decisions,
     };
+
     QVT_TRY(redis_url_parse(&options.url, settings->store, error));
     QVT_TRY(check_password_file("redis-password-file", settings->redis_password_file, error));
     options.url.password_file = settings->redis_password_file;
     QVT_TRY(read_sentinel_login(&options.url, settings, error));
     QVT_TRY(read_tls(&options.tls, &options.url, settings, error));
+
     qvt_status status = store_redis_new(out, &options);
     secrets_wipe(&options.url, sizeof options.url);
-    return status == QVT_OK ? QVT_OK : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    if (status != QVT_OK) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    }
+    return QVT_OK;
 }
 
 qvt_status open_store(struct store **out, uv_loop_t *loop, const struct settings *settings,
@@ -252,11 +274,16 @@ qvt_status open_store(struct store **out, uv_loop_t *loop, const struct settings
         QVT_TRY(open_store_default_path(path, sizeof(path), getenv, error));
         return store_sqlite_new(out, loop, path, standstill_clock(), error);
     }
+
     if (strcasecmp(name, "memory") == 0) {
-        return store_memory_new(out, standstill_clock()) == QVT_OK
-                   ? QVT_OK
-                   : qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+        if (store_memory_new(out, standstill_clock()) != QVT_OK) {
+            return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+        }
+        return QVT_OK;
     }
-    return redis_url_matches(name) ? open_redis(out, loop, settings, entropy, log, error)
-                                   : open_sqlite(out, loop, name + sizeof(SQLITE) - 1, error);
+
+    if (redis_url_matches(name)) {
+        return open_redis(out, loop, settings, entropy, log, error);
+    }
+    return open_sqlite(out, loop, name + sizeof(SQLITE) - 1, error);
 }

@@ -10,8 +10,8 @@
 #include "server/app/settings.h"
 #include "server/store/store.h"
 
-/* Whether the text names a store: "memory", "sqlite:PATH" or a redis URL. INVALID_ARGUMENT: *error has the rule; never a
- * password. */
+/* Whether the text names a store: "memory", "sqlite:PATH" or a redis URL. INVALID_ARGUMENT: *error has the rule; never
+ * a password. */
 QVT_MUST_CHECK qvt_status open_store_check(const char *name, qvt_error *error);
 
 /* settings->store is a text that open_store_check allows, or NULL for sqlite in the user's state directory. The log may

@@ -13,13 +13,13 @@
 
 /* ---- --auth-file ---- */
 
-/* Leaves *out as it is without --auth-file. The caller frees *out also after an error: UNAVAILABLE or INVALID_ARGUMENT
- * for the file, *error says where and why; NO_MEMORY. */
+/* Creates the authorizer from --auth-file. Leaves *out as it is without that flag. The caller frees *out even after an
+ * error. UNAVAILABLE, INVALID_ARGUMENT: the file is bad, and *error says where and why. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status security_start_authorizer(struct authorizer **out, const struct settings *settings,
                                                     const struct log *log, qvt_error *error);
 
-/* Reads the file again. True: the authorizer has the new credentials. False: the file is broken, which is logged, and the
- * authorizer keeps the old ones. */
+/* Reads the file again. True: the authorizer has the new credentials. False: the file is broken, which is logged, and
+ * the authorizer keeps the old ones. */
 bool security_reload_authorizer(struct authorizer *authorizer, const struct settings *settings, const struct log *log);
 
 /* ---- the files of TLS ---- */
@@ -39,19 +39,19 @@ enum { FILE_WATCH_MAX = 3 };
 /* Files that belong together, such as a certificate and its key. */
 struct file_watch {
     const char *paths[FILE_WATCH_MAX]; /* each may be NULL; they outlive the watch */
-    uint64_t read;                     /* their stamp when they were last read */
-    uint64_t seen;                     /* and at the last look */
-    unsigned retry_in;                 /* looks until a reading that failed is repeated; 0: none failed */
+    uint64_t read;                     /* the stamp of the files when they were last read */
+    uint64_t seen;                     /* their stamp at the last check */
+    unsigned retry_in;                 /* checks until a failed read is repeated; 0: none failed */
 };
 
 /* Call it right before each reading of the files. */
-void file_watch_note_read(struct file_watch *watch);
+void file_watch_record_read(struct file_watch *watch);
 
-/* The reading failed. The files become due again after some looks, because the reason may pass. */
-void file_watch_note_failure(struct file_watch *watch);
+/* Records that reading failed. The files become due again after some checks, because the cause may pass. */
+void file_watch_record_failure(struct file_watch *watch);
 
-/* Looks at the files. True if they have changed since they were read, but not since the last look: whoever writes them has
- * probably finished. */
+/* Checks the files. True if they have changed since they were read, but not since the last check: whoever writes them
+ * has probably finished. */
 bool file_watch_is_due(struct file_watch *watch);
 
 #endif

@@ -32,7 +32,7 @@
 #include "server/app/start_wait.h"
 #include "server/app/systemd.h"
 
-enum { DRAIN_LOOK_MS = 10, SIGNALS = 3 };
+enum { DRAIN_CHECK_MS = 10, SIGNALS = 3 };
 
 static const int SIGNAL_NUMBERS[SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 
@@ -59,13 +59,13 @@ struct server {
     qvt_rpc_tls *tls; /* NULL: cleartext */
     uint64_t drain_until_ms;
     char grpc_address[LISTENING_ADDRESS_MAX];
-    int held_port; /* the gRPC port before it is opened; -1: it is open, or is not there yet */
-    int signal;    /* that asked to stop */
+    int held_port; /* the socket that reserves the gRPC port; -1: the port is open, or not reserved yet */
+    int signal;    /* the signal that asked the server to stop */
     bool ready;
     bool leaving;
     bool draining;
     bool grpc_closed;
-    qvt_error *error; /* why it could not start; OK: it did */
+    qvt_error *error; /* why the server could not start; OK: it has started */
 };
 
 static void fail(struct server *server, const qvt_error *error);
@@ -76,11 +76,11 @@ static void on_wake(void *data)
     driver_wake(&server->driver);
 }
 
-static void tell_health(void *data)
+static void update_health(void *data)
 {
     struct server *server = data;
     bool answers = server->ready && !server->leaving;
-    standard_tell(&server->standard, answers, answers && api_is_writable(server->api));
+    standard_set_health(&server->standard, answers, answers && api_is_writable(server->api));
 }
 
 static void release_port(struct server *server)
@@ -101,6 +101,7 @@ static qvt_status hold_or_open_port(struct server *server, qvt_error *error)
     if (server->held_port >= 0) {
         return QVT_OK;
     }
+
     listening_address(server->grpc_address, server->settings->grpc_listen);
     return qvt_rpc_server_listen(server->grpc, server->grpc_address, error);
 }
@@ -122,9 +123,11 @@ static void on_loaded(void *data, const qvt_error *error)
         fail(server, &failure);
         return;
     }
+
     flags_warn(server->log);
     server->ready = true;
-    tell_health(server);
+    update_health(server);
+
     systemd_notify("READY=1", "serving gRPC on %s and HTTP on %s", qvt_rpc_server_address(server->grpc),
                    gateway_address(server->gateway));
     printf("ready grpc=%s http=%s\n", qvt_rpc_server_address(server->grpc), gateway_address(server->gateway));
@@ -146,6 +149,7 @@ static void on_store_closed(void *data)
     /* Without a handle a signal has its default action again, and a second SIGTERM would kill the process at its
      * end. */
     (void)pthread_sigmask(SIG_BLOCK, &blocked, NULL);
+
     for (size_t i = 0; i < SIGNALS; i++) {
         uv_close((uv_handle_t *)&server->signals[i], NULL);
     }
@@ -173,7 +177,7 @@ static void on_api_closed(void *data)
 }
 
 /* Closes the API when the open calls have ended, or when their time is over. */
-static void on_drain_look(uv_timer_t *timer)
+static void on_drain_timer(uv_timer_t *timer)
 {
     struct server *server = timer->data;
     bool http_idle = server->gateway == NULL || gateway_is_idle(server->gateway);
@@ -199,14 +203,17 @@ static void drain(struct server *server)
     if (server->draining) {
         return;
     }
+
     server->draining = server->leaving = true;
     systemd_notify("STOPPING=1", "letting open calls end");
     server->drain_until_ms = uv_now(&server->loop) + server->settings->drain_grace_ms;
+
     if (server->gateway != NULL) {
         gateway_drain(server->gateway);
     }
     standard_drain(&server->standard);
     health_port_close(&server->health_port, server->settings->drain_grace_ms);
+
     /* Clients first learn that the connection takes no new calls. So they connect elsewhere when their streams end. */
     if (server->grpc == NULL) {
         server->grpc_closed = true;
@@ -216,8 +223,9 @@ static void drain(struct server *server)
         qvt_rpc_server_shutdown(server->grpc, server->settings->drain_grace_ms, on_grpc_closed, server);
         qvt_rpc_server_end_streams(server->grpc, &error);
     }
+
     api_drain(server->api);
-    uv_timer_start(&server->drain_timer, on_drain_look, 0, DRAIN_LOOK_MS);
+    uv_timer_start(&server->drain_timer, on_drain_timer, 0, DRAIN_CHECK_MS);
 }
 
 /* libuv does nothing else while signals keep coming, so a flood of them would hold the drain up. */
@@ -228,26 +236,28 @@ static void drain_as_asked(struct server *server)
     if (server->draining) {
         return;
     }
+
     log_write(server->log, LOG_INFO, "draining", log_int("signal", server->signal),
               log_uint("grace_ms", server->settings->drain_grace_ms));
     drain(server);
 }
 
-static void on_left(uv_timer_t *timer)
+static void on_lame_duck_over(uv_timer_t *timer)
 {
     drain_as_asked(timer->data);
 }
 
 /* Load balancers learn that the tracker stops while it still serves. */
-static void leave(struct server *server)
+static void begin_lame_duck(struct server *server)
 {
     log_write(server->log, LOG_INFO, "leaving", log_int("signal", server->signal),
               log_uint("lame_duck_ms", server->settings->lame_duck_ms));
     systemd_notify("STOPPING=1", "serving on while load balancers turn to others");
+
     server->leaving = true;
     gateway_leave(server->gateway);
-    tell_health(server);
-    uv_timer_start(&server->drain_timer, on_left, server->settings->lame_duck_ms, 0);
+    update_health(server);
+    uv_timer_start(&server->drain_timer, on_lame_duck_over, server->settings->lame_duck_ms, 0);
 }
 
 static void fail(struct server *server, const qvt_error *error)
@@ -276,12 +286,14 @@ static void reload_tls(struct server *server)
     if (server->tls == NULL || server->draining || server->gateway == NULL) {
         return;
     }
-    file_watch_note_read(&server->tls_files);
+
+    file_watch_record_read(&server->tls_files);
     if (security_load_tls(&tls, &server->settings->tls, &error) != QVT_OK) {
         log_write(server->log, LOG_ERROR, "tls files not reloaded", log_text("reason", error.message));
-        file_watch_note_failure(&server->tls_files);
+        file_watch_record_failure(&server->tls_files);
         return;
     }
+
     use_tls(server, tls);
 }
 
@@ -290,15 +302,16 @@ static void reload_auth(struct server *server)
     if (server->authorizer == NULL) {
         return;
     }
-    file_watch_note_read(&server->auth_files);
+
+    file_watch_record_read(&server->auth_files);
     if (!security_reload_authorizer(server->authorizer, server->settings, server->log)) {
-        file_watch_note_failure(&server->auth_files);
+        file_watch_record_failure(&server->auth_files);
     } else if (server->api != NULL) {
         api_recheck(server->api);
     }
 }
 
-static void on_reload_look(uv_timer_t *timer)
+static void on_reload_timer(uv_timer_t *timer)
 {
     struct server *server = timer->data;
     if (file_watch_is_due(&server->auth_files)) {
@@ -317,9 +330,10 @@ static void on_signal(uv_signal_t *handle, int number)
         reload_tls(server);
         return;
     }
+
     server->signal = number;
     if (server->settings->lame_duck_ms > 0 && server->ready && !server->leaving) {
-        leave(server);
+        begin_lame_duck(server);
     } else {
         drain_as_asked(server);
     }
@@ -338,6 +352,7 @@ static qvt_status start_api(struct server *server, qvt_error *error)
     options.describe_caller = gateway_describe_caller;
     options.has_caller_gone = gateway_has_caller_gone;
     options.observer = (struct api_observer){on_wake, on_loaded, server};
+
     if (api_new(&server->api, &options) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
@@ -347,20 +362,22 @@ static qvt_status start_api(struct server *server, qvt_error *error)
 static qvt_status start_grpc(struct server *server, qvt_error *error)
 {
     qvt_rpc_runtime_options runtime = QVT_RPC_RUNTIME_OPTIONS_INIT;
-    qvt_rpc_server_options options = server->settings->grpc;
-    options.on_call_end = api_on_call_end;
-    options.on_headers = server->authorizer == NULL ? NULL : api_on_headers;
-    options.data = server->api;
     runtime.uv_loop = &server->loop;
     if (qvt_rpc_runtime_new(&server->runtime, &runtime) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
     runtime_use_log(server->runtime, server->log);
+
+    qvt_rpc_server_options options = server->settings->grpc;
+    options.on_call_end = api_on_call_end;
+    options.on_headers = server->authorizer == NULL ? NULL : api_on_headers;
+    options.data = server->api;
     if (qvt_rpc_server_new(&server->grpc, server->runtime, &options) != QVT_OK ||
         api_serve(server->api, server->grpc) != QVT_OK || standard_start(&server->standard, server->grpc) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
     qvt_rpc_server_use_tls(server->grpc, server->tls);
+
     QVT_TRY(hold_or_open_port(server, error));
     return health_port_open(&server->health_port, server->runtime, server->standard.health, server->settings, error);
 }
@@ -376,14 +393,17 @@ static qvt_status start_http(struct server *server, qvt_error *error)
     options.log = server->log;
     options.grpc = server->grpc;
     options.tls = server->tls;
+
     options.body_bytes_max = shared->max_message_bytes;
     options.unfinished_bytes_max = shared->max_unfinished_bytes;
     options.request_memory_max = shared->max_call_memory_bytes;
     options.unused_connections_max = shared->max_unused_connections;
     options.handshake_timeout_ms = shared->handshake_timeout_ms;
+
     if (options.hosts == NULL && listening_is_open_to_pages(server->settings)) {
         options.hosts = "";
     }
+
     listening_address(address, server->settings->http_listen);
     return gateway_new(&server->gateway, &options, address, error);
 }
@@ -395,12 +415,14 @@ static void init_handles(struct server *server)
         server->signals[i].data = server;
         uv_signal_start(&server->signals[i], on_signal, SIGNAL_NUMBERS[i]);
     }
+
     uv_timer_init(&server->loop, &server->drain_timer);
     uv_timer_init(&server->loop, &server->reload_timer);
     server->drain_timer.data = server->reload_timer.data = server;
+
     uint32_t every_ms = server->settings->reload_interval_ms;
     if (every_ms > 0 && (server->authorizer != NULL || server->tls != NULL)) {
-        uv_timer_start(&server->reload_timer, on_reload_look, every_ms, every_ms);
+        uv_timer_start(&server->reload_timer, on_reload_timer, every_ms, every_ms);
     }
 }
 
@@ -409,9 +431,10 @@ static void serve(struct server *server)
 {
     qvt_error error;
     entropy_pool_init(&server->entropy);
-    driver_init(&server->driver, &server->loop, server->store, tell_health, server);
+    driver_init(&server->driver, &server->loop, server->store, update_health, server);
     init_handles(server);
     start_wait_end(&server->start_wait);
+
     if (start_api(server, &error) != QVT_OK) {
         *server->error = error;
         on_gateway_closed(server);
@@ -421,6 +444,7 @@ static void serve(struct server *server)
         fail(server, &error);
         return;
     }
+
     driver_start(&server->driver, server->api);
     systemd_notify("", "loading records");
 }
@@ -428,9 +452,12 @@ static void serve(struct server *server)
 /* Turns each failure but NO_MEMORY into INVALID_ARGUMENT, because a setting is wrong, or a file that it names. */
 static qvt_status blame_settings(qvt_status status, qvt_error *error)
 {
-    bool is_fault = status != QVT_OK && status != QVT_NO_MEMORY;
-    error->status = is_fault ? QVT_INVALID_ARGUMENT : error->status;
-    return is_fault ? QVT_INVALID_ARGUMENT : status;
+    if (status == QVT_OK || status == QVT_NO_MEMORY) {
+        return status;
+    }
+
+    error->status = QVT_INVALID_ARGUMENT;
+    return QVT_INVALID_ARGUMENT;
 }
 
 /* Opens the store when no other process holds it or one of the ports. server->store is NULL if a signal ended the
@@ -439,18 +466,21 @@ static qvt_status open_store_when_free(struct server *server, qvt_error *error)
 {
     const struct settings *settings = server->settings;
     struct start_wait *start_wait = &server->start_wait;
-    qvt_status status;
+
     start_wait_for_port(start_wait, settings->grpc_listen);
     start_wait_for_port(start_wait, settings->http_listen);
     if (settings->health_listen != NULL) {
         start_wait_for_port(start_wait, settings->health_listen);
     }
-    start_wait->told = false;
+
+    qvt_status status;
+    start_wait->is_logged = false;
     do {
         qvt_error_clear(error);
-        status = start_wait->stopped
-                     ? QVT_OK
-                     : open_store(&server->store, &server->loop, settings, entropy_system(), server->log, error);
+        if (start_wait->stopped) {
+            return QVT_OK;
+        }
+        status = open_store(&server->store, &server->loop, settings, entropy_system(), server->log, error);
     } while (status != QVT_OK && error->retry_delay_ms > 0 && start_wait_sleep(start_wait, error->message));
     return start_wait->stopped ? QVT_OK : status;
 }
@@ -459,15 +489,18 @@ static qvt_status run(struct server *server, qvt_error *error)
 {
     QVT_TRY(
         blame_settings(security_start_authorizer(&server->authorizer, server->settings, server->log, error), error));
+
     start_wait_begin(&server->start_wait, server->log, server->settings->start_wait_ms);
     qvt_status status = open_store_when_free(server, error);
     if (status != QVT_OK || server->store == NULL) {
         start_wait_end(&server->start_wait);
         return status;
     }
+
     qvt_error_clear(error);
     serve(server);
     uv_run(&server->loop, UV_RUN_DEFAULT);
+
     release_port(server);
     qvt_rpc_server_free(server->grpc);
     health_port_free(&server->health_port);
@@ -483,8 +516,9 @@ qvt_status server_run(const struct settings *settings, const struct log *log, qv
     const qvt_rpc_tls_server_options *tls = &settings->tls;
     server.auth_files = (struct file_watch){.paths = {settings->auth_file}};
     server.tls_files = (struct file_watch){.paths = {tls->certificate_file, tls->key_file, tls->client_authority_file}};
-    file_watch_note_read(&server.auth_files);
-    file_watch_note_read(&server.tls_files);
+    file_watch_record_read(&server.auth_files);
+    file_watch_record_read(&server.tls_files);
+
     if (descriptors_prepare() != QVT_OK) {
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "no file descriptors are left to begin with");
     }
@@ -493,14 +527,17 @@ qvt_status server_run(const struct settings *settings, const struct log *log, qv
     if (server.tls != NULL) {
         security_warn_of_expiry(server.tls, log);
     }
+
     if (uv_loop_init(&server.loop) != 0) {
         qvt_rpc_tls_unref(server.tls);
         return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "cannot make an event loop");
     }
+
     qvt_status status = run(&server, error);
     authorizer_free(server.authorizer);
     qvt_rpc_tls_unref(server.tls);
     QVT_ASSERT(uv_loop_close(&server.loop) == 0);
+
     if (status == QVT_OK) {
         log_write(log, LOG_INFO, "ended", log_text("status", "drained"));
     }

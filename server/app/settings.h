@@ -14,9 +14,9 @@
 /* Filled by flags_parse. Texts are in `texts`, config_text or static storage; NULL: not set. */
 struct settings {
     const char *config;
-    char *config_text;                     /* owned: the file's, cut into words */
-    struct arena texts;                    /* owned: those of variables and flags */
-    uint32_t config_lines[FLAG_TABLE_MAX]; /* of the file, by flag; 0: the value is from elsewhere */
+    char *config_text;                     /* owned: the text of the file, cut into words */
+    struct arena texts;                    /* owned: the texts of variables and flags */
+    uint32_t config_lines[FLAG_TABLE_MAX]; /* each flag's line in the file; 0: its value is from elsewhere */
     const char *grpc_listen;
     const char *http_listen;
     const char *health_listen; /* NULL: no such port */

@@ -6,16 +6,16 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "server/app/listening.h"
 
-static qvt_status set(const struct standard *standard, const char *service, bool serves)
+static qvt_status set_health(const struct standard *standard, const char *service, bool serves)
 {
     return qvt_rpc_health_set(standard->health, service, serves ? QVT_RPC_HEALTH_SERVING : QVT_RPC_HEALTH_NOT_SERVING);
 }
 
 static qvt_status set_all(const struct standard *standard)
 {
-    QVT_TRY(set(standard, "", standard->answers));
-    QVT_TRY(set(standard, quark_version_v1_version_tracker.name, standard->answers));
-    return set(standard, "writes", standard->writes);
+    QVT_TRY(set_health(standard, "", standard->answers));
+    QVT_TRY(set_health(standard, quark_version_v1_version_tracker.name, standard->answers));
+    return set_health(standard, "writes", standard->writes);
 }
 
 static qvt_status start_reflection(struct standard *standard, qvt_rpc_server *server)
@@ -35,11 +35,12 @@ qvt_status standard_start(struct standard *standard, qvt_rpc_server *server)
     return start_reflection(standard, server);
 }
 
-void standard_tell(struct standard *standard, bool answers, bool writes)
+void standard_set_health(struct standard *standard, bool answers, bool writes)
 {
     if (answers == standard->answers && writes == standard->writes) {
         return;
     }
+
     standard->answers = answers;
     standard->writes = writes;
     qvt_status status = set_all(standard);
@@ -68,10 +69,12 @@ qvt_status health_port_open(struct health_port *port, qvt_rpc_runtime *runtime, 
     if (settings->health_listen == NULL) {
         return QVT_OK;
     }
+
     if (qvt_rpc_server_new(&port->server, runtime, &settings->grpc) != QVT_OK ||
         qvt_rpc_health_serve(health, port->server) != QVT_OK) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     listening_address(address, settings->health_listen);
     return qvt_rpc_server_listen(port->server, address, error);
 }

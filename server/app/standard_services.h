@@ -10,16 +10,16 @@
 struct standard {
     qvt_rpc_health *health;
     qvt_rpc_reflection *reflection;
-    bool answers; /* as told last */
+    bool answers; /* the states that were set last */
     bool writes;
 };
 
-/* Adds both services to the server. Nothing is healthy yet. NO_MEMORY. Free it also after an error. */
+/* Adds both services to the server. Nothing is healthy yet. NO_MEMORY. Call standard_free even after an error. */
 QVT_MUST_CHECK qvt_status standard_start(struct standard *standard, qvt_rpc_server *server);
 
-/* Says whether the tracker answers (the health services "" and quark.version.v1.VersionTracker) and whether it takes writes
- * ("writes"). Cheap if nothing has changed. */
-void standard_tell(struct standard *standard, bool answers, bool writes);
+/* Says whether the tracker answers (the health services "" and quark.version.v1.VersionTracker) and whether it takes
+ * writes ("writes"). Cheap if nothing has changed. */
+void standard_set_health(struct standard *standard, bool answers, bool writes);
 
 /* Says that the server is about to stop. May be called before standard_start. */
 void standard_drain(struct standard *standard);
@@ -37,7 +37,7 @@ struct health_port {
 
 /* Answers health checks that can show neither a certificate nor a token, such as those of Docker and Kubernetes.
  * Does nothing without settings->health_listen. The port has the limits of the gRPC port. The health service must
- * outlive it. NO_MEMORY, and the errors of qvt_rpc_server_listen. Free the port also after an error. */
+ * outlive it. NO_MEMORY, and the errors of qvt_rpc_server_listen. Free the port even after an error. */
 QVT_MUST_CHECK qvt_status health_port_open(struct health_port *port, qvt_rpc_runtime *runtime, qvt_rpc_health *health,
                                            const struct settings *settings, qvt_error *error);
 

@@ -37,6 +37,7 @@ static void postpone(uv_handle_t *handle, void *data)
     if (handle->type != UV_TIMER || !uv_is_active(handle)) {
         return;
     }
+
     uv_timer_t *timer = (uv_timer_t *)handle;
     if (uv_timer_get_due_in(timer) < AWAKE_GAP_MS) {
         uint64_t repeat_ms = uv_timer_get_repeat(timer);
@@ -46,9 +47,9 @@ static void postpone(uv_handle_t *handle, void *data)
     }
 }
 
-/* Runs when the loop has slept and called back for its sockets, and before its timers. libuv calls the oldest check last,
- * so nearly all work of the turn is done. The process may have been stopped during that work, so the loop reads the clock
- * again. */
+/* Runs when the loop has slept and called back for its sockets, and before its timers. libuv calls the oldest check
+ * last, so nearly all work of the turn is done. The process may have been stopped during that work, so the loop reads
+ * the clock again. */
 static void on_check(uv_check_t *check)
 {
     struct standstill *standstill = check->data;
@@ -67,6 +68,7 @@ void standstill_init(struct standstill *standstill, uv_loop_t *loop)
     uv_check_init(loop, &standstill->check);
     standstill->check.data = standstill;
     standstill->checked_ms = uv_now(loop);
+
     net_timer_stand_still();
     uv_timer_start(&standstill->look, on_look, AWAKE_LOOK_MS, AWAKE_LOOK_MS);
     uv_check_start(&standstill->check, on_check);

@@ -18,7 +18,8 @@ struct standstill {
 /* The clock for leases: monotonic_us stands still with the server. For the loop's thread. Static. */
 const struct clock *standstill_clock(void);
 
-/* Looks at the clocks all the time. Does not keep the loop alive. In the thread of the loop, one loop a thread. */
+/* Reads the clocks regularly, so that a gap shows a standstill. Does not keep the loop alive. Call this in the loop's
+ * thread. A thread may have only one such loop. */
 void standstill_init(struct standstill *standstill, uv_loop_t *loop);
 void standstill_close(struct standstill *standstill);
 

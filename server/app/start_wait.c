@@ -42,12 +42,14 @@ bool start_wait_sleep(struct start_wait *start_wait, const char *why)
     if (start_wait->stopped || clock_monotonic_us(clock_system()) >= start_wait->until_us) {
         return false;
     }
-    if (!start_wait->told) {
+
+    if (!start_wait->is_logged) {
         log_write(start_wait->log, LOG_WARN, "waiting to start", log_text("why", why),
                   log_uint("at_most_ms", start_wait->time_ms));
         systemd_notify("", "waiting to start: %s", why);
-        start_wait->told = true;
+        start_wait->is_logged = true;
     }
+
     list_stop_signals(&signals);
     start_wait->stopped = sigtimedwait(&signals, NULL, &pause) > 0;
     return !start_wait->stopped;
@@ -70,6 +72,6 @@ void start_wait_for_port(struct start_wait *start_wait, const char *listen)
     char why[LISTENING_ADDRESS_MAX + 32];
     listening_address(text, listen);
     snprintf(why, sizeof(why), "another process listens on %s", text);
-    start_wait->told = false;
+    start_wait->is_logged = false;
     while (is_taken(listen) && start_wait_sleep(start_wait, why)) {}
 }

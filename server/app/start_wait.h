@@ -13,8 +13,8 @@ struct start_wait {
     const struct log *log;
     int64_t until_us; /* clock_system, monotonic */
     uint32_t time_ms;
-    bool told;    /* the log says what the process waits for now */
-    bool stopped; /* SIGTERM or SIGINT came while it waited */
+    bool is_logged; /* the log says what the process waits for now */
+    bool stopped;   /* SIGTERM or SIGINT came while it waited */
     sigset_t mask;
 };
 

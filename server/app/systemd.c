@@ -21,6 +21,7 @@ static socklen_t make_address(struct sockaddr_un *out, const char *name)
     if ((name[0] != '/' && name[0] != '@') || len < 2 || len >= sizeof(out->sun_path)) {
         return 0;
     }
+
     *out = (struct sockaddr_un){.sun_family = AF_UNIX};
     memcpy(out->sun_path, name, len);
     if (name[0] == '@') {
@@ -41,17 +42,23 @@ static void send_state(const struct sockaddr_un *address, socklen_t address_len,
 void systemd_notify(const char *state, const char *status_format, ...)
 {
     const char *name = getenv("NOTIFY_SOCKET");
+    if (name == NULL) {
+        return;
+    }
+
     struct sockaddr_un address;
-    char status[STATUS_MAX] = "";
-    char text[STATUS_MAX + STATE_MAX];
-    va_list arguments;
-    socklen_t address_len = name == NULL ? 0 : make_address(&address, name);
+    socklen_t address_len = make_address(&address, name);
     if (address_len == 0) {
         return;
     }
+
+    char status[STATUS_MAX] = "";
+    va_list arguments;
     va_start(arguments, status_format);
     (void)utf8_vformat(status, sizeof(status), status_format, arguments);
     va_end(arguments);
+
+    char text[STATUS_MAX + STATE_MAX];
     (void)snprintf(text, sizeof(text), "%s%sSTATUS=%s", state, state[0] == '\0' ? "" : "\n", status);
     send_state(&address, address_len, text);
 }
@@ -63,6 +70,7 @@ bool systemd_journal_reads(FILE *file)
     if (stream == NULL || fstat(fileno(file), &status) != 0) {
         return false;
     }
+
     /* "DEVICE:INODE". A file that was redirected since has another inode. */
     char *end;
     uintmax_t device = strtoumax(stream, &end, 10);

@@ -16,8 +16,8 @@ void systemd_notify(const char *state, const char *status_format, ...) QVT_PRINT
 /* Whether what is written to the file goes straight to the journal (JOURNAL_STREAM). */
 bool systemd_journal_reads(FILE *file);
 
-/* A sink for the FILE in data whose lines begin with "<N>". The journal takes N for their priority and removes it, so JSON
- * lines are whole JSON there. */
+/* A sink for the FILE in data whose lines begin with "<N>". The journal takes N for their priority and removes it, so
+ * JSON lines are whole JSON there. */
 void systemd_journal_sink(void *data, enum log_level level, qvt_slice line);
 
 #endif

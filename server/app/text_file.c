@@ -17,7 +17,7 @@ static qvt_status cannot_read(const char *path, const char *why, qvt_error *erro
     return qvt_error_set(error, QVT_UNAVAILABLE, NULL, "cannot read %s: %s", path, why);
 }
 
-/* Neither a blank nor a line end: colours of a terminal, for example. */
+/* Blanks and line ends do not count. The colour codes of a terminal do, for example. */
 static bool has_control_character(const char *line, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
@@ -61,10 +61,14 @@ static qvt_status read_all(FILE *file, const char *path, size_t max, char *text,
     if (len > max) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s:1: the file is over %zu bytes", path, max);
     }
+
     text[len] = '\0';
     const char *rule = NULL;
     unsigned line = find_bad_line(text, len, &rule);
-    return line == 0 ? QVT_OK : qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: %s", path, line, rule);
+    if (line != 0) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: %s", path, line, rule);
+    }
+    return QVT_OK;
 }
 
 qvt_status text_file_read(const char *path, size_t max, char **out, qvt_error *error)
@@ -73,14 +77,20 @@ qvt_status text_file_read(const char *path, size_t max, char **out, qvt_error *e
     if (file == NULL) {
         return cannot_read(path, strerror(errno), error);
     }
+
     char *text = malloc(max + 1);
-    qvt_status status = text == NULL ? qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory")
-                                     : read_all(file, path, max, text, error);
+    if (text == NULL) {
+        fclose(file);
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    }
+
+    qvt_status status = read_all(file, path, max, text, error);
     fclose(file);
     if (status != QVT_OK) {
         free(text);
         return status;
     }
+
     *out = text;
     return QVT_OK;
 }
