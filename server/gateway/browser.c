@@ -7,8 +7,16 @@
 /* The length of the name in "NAME:PORT" or "[ADDRESS]:PORT". */
 static size_t name_length(const char *text, size_t len)
 {
-    const char *end = memchr(text, text[0] == '[' ? ']' : ':', len);
-    return end == NULL ? len : (size_t)(end - text) + (text[0] == '[' ? 1 : 0);
+    bool has_brackets = text[0] == '[';
+    const char *end = memchr(text, has_brackets ? ']' : ':', len);
+    if (end == NULL) {
+        return len;
+    }
+
+    if (has_brackets) {
+        end++;
+    }
+    return (size_t)(end - text);
 }
 
 static bool is_loopback(const char *name, size_t len)
@@ -26,7 +34,7 @@ static size_t whole_length(const char *text, size_t len)
     return len;
 }
 
-/* list: with commas between. compared: how much of an entry counts. */
+/* Whether the comma-separated list has the name. `compared` returns how much of an entry counts. */
 static bool is_among(const char *list, const char *name, size_t len, size_t (*compared)(const char *text, size_t len))
 {
     for (const char *at = list; *at != '\0';) {
@@ -34,7 +42,11 @@ static bool is_among(const char *list, const char *name, size_t len, size_t (*co
         if (compared(at, entry) == len && strncasecmp(at, name, len) == 0) {
             return true;
         }
-        at += entry + (at[entry] == ',' ? 1 : 0);
+
+        at += entry;
+        if (*at == ',') {
+            at++;
+        }
     }
     return false;
 }
@@ -46,6 +58,7 @@ bool browser_host_is_foreign(const struct request *request)
     if (names == NULL || host == NULL) {
         return false;
     }
+
     size_t len = name_length(host, strlen(host));
     return !is_among("localhost", host, len, name_length) && !is_loopback(host, len) &&
            !is_among(names, host, len, name_length);
@@ -60,6 +73,7 @@ bool browser_origin_is_foreign(const struct request *request)
     if (origin == NULL || (site != NULL && strcmp(site, "same-origin") == 0)) {
         return false;
     }
+
     const char *authority = strstr(origin, "://");
     return authority == NULL || host == NULL || strcasecmp(authority + 3, host) != 0;
 }
@@ -68,7 +82,11 @@ bool browser_origin_is_foreign(const struct request *request)
 static const char *find_allowed_origin(const struct request *request)
 {
     const char *origins = request->gateway->options.allowed_origins;
-    const char *origin = origins == NULL ? NULL : request_header(request, MHD_HTTP_HEADER_ORIGIN);
+    if (origins == NULL) {
+        return NULL;
+    }
+
+    const char *origin = request_header(request, MHD_HTTP_HEADER_ORIGIN);
     if (origin == NULL) {
         return NULL;
     }
@@ -106,5 +124,6 @@ void browser_answer_preflight(struct request *request)
                                       "Last-Event-ID, traceparent, tracestate");
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ACCESS_CONTROL_MAX_AGE, "600");
     }
+
     request_answer_with(request, MHD_HTTP_NO_CONTENT, response);
 }

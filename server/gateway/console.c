@@ -16,10 +16,14 @@ static bool accepts_html(const struct request *request)
 const struct console_file *console_find(const struct request *request)
 {
     static const char FOLDER[] = "/console/";
-    if (request_path_is(request, "/") ? !accepts_html(request)
-                                      : strncmp(request->target, FOLDER, sizeof(FOLDER) - 1) != 0) {
+    if (request_path_is(request, "/")) {
+        if (!accepts_html(request)) {
+            return NULL;
+        }
+    } else if (strncmp(request->target, FOLDER, sizeof(FOLDER) - 1) != 0) {
         return NULL;
     }
+
     for (const struct console_file *file = console_files; file->path != NULL; file++) {
         if (request_path_is(request, file->path)) {
             return file;

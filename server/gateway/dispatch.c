@@ -2,8 +2,8 @@
  *
  * After the checks for browsers, pages.c serves the paths that are no methods. For a method, the generated routes
  * match the path. The request message is filled from the body, the query, the path and the conditional headers. The
- * authorizer admits it, and the same handler runs as for gRPC. Watch goes to watch.c. A long answer is written in several
- * turns.
+ * authorizer admits it, and the same handler runs as for gRPC. Watch goes to watch.c. A long answer is written in
+ * several turns.
  *
  * Each failure is answered with google.rpc.Status as JSON: a foreign Host or Origin, a bad credential, an unknown
  * path or verb, a body that is not JSON, a malformed field, or the method's own error. */
@@ -32,7 +32,7 @@
 
 /* ---- the carrier of unary calls ---- */
 
-/* Takes the joined message if there is one; else it is copied. */
+/* Takes ownership of `joined`. If `joined` is empty, this first copies the message into it. */
 static qvt_status begin_long_answer(struct request *request, struct buf *joined, qvt_slice message)
 {
     if (joined->len == 0) {
@@ -48,17 +48,19 @@ void dispatch_on_turn(struct work_item *item)
     struct request *request = LIST_ENTRY(item, struct request, answer_item);
     struct buf body = BUF_INIT;
     if (request->targets != NULL) {
-        targets_go_on(request->targets);
+        targets_continue(request->targets);
         return;
     }
     if (request->metrics != NULL) {
-        metrics_go_on(request);
+        metrics_continue(request);
         return;
     }
+
     if (!long_json_write(request->long_answer)) {
         work_queue_add(&request->gateway->long_answers, item, WORK_QUEUE_BYTES_A_TURN);
         return;
     }
+
     qvt_status status = long_json_take(request->long_answer, &body);
     long_json_free(request->long_answer);
     request->long_answer = NULL;
@@ -74,6 +76,7 @@ static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_coun
     for (size_t i = 0; part_count > 1 && i < part_count && status == QVT_OK; i++) {
         status = buf_append_slice(&joined, parts[i]);
     }
+
     bool is_known = false;
     qvt_error error;
     qvt_error_clear(&error);
@@ -89,6 +92,7 @@ static void reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_coun
         }
     }
     buf_deinit(&joined);
+
     if (error.status != QVT_OK) {
         request_fail(request, &error);
         return;
@@ -111,7 +115,7 @@ static void *alloc(qvt_rpc_unary *unary, size_t size)
 
 /* ---- the request ---- */
 
-static void *take_memory(void *data, size_t size)
+static void *alloc_in_arena(void *data, size_t size)
 {
     return arena_alloc(data, size);
 }
@@ -127,11 +131,11 @@ struct reading {
 static qvt_status refuse_body_of_read(const struct request *request, qvt_error *error)
 {
     qvt_slice body = trim_blanks(buf_slice(&request->body));
-    return body.len == 0 || qvt_slice_equal(body, qvt_slice_text("{}"))
-               ? QVT_OK
-               : qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
-                               "%s takes its fields from the path and the query, and this one has a body",
-                               request->method);
+    if (body.len == 0 || qvt_slice_equal(body, qvt_slice_text("{}"))) {
+        return QVT_OK;
+    }
+    return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
+                         "%s takes its fields from the path and the query, and this one has a body", request->method);
 }
 
 /* The route of a DELETE has no body. If one comes anyway, it is read, because it may have an if_match. */
@@ -141,15 +145,18 @@ static qvt_status read_body(struct reading *reading, const struct json_route *ro
     const struct json_message_type *type = request->binding->request;
     struct json_value *body = NULL;
     protobuf_c_message_init(type->descriptor, reading->message);
+
     if (route->verb == JSON_VERB_GET) {
         return refuse_body_of_read(request, reading->reader.error);
     }
     if (request->body.len == 0) {
         return QVT_OK;
     }
+
     qvt_status status = json_reader_parse(&reading->reader, buf_slice(&request->body), &body);
     buf_deinit(&request->body);
     QVT_TRY(status);
+
     status = json_message_read_body(&reading->reader, type, route->body, body, reading->message);
     json_reader_deinit(&reading->reader);
     return status;
@@ -169,10 +176,13 @@ static bool is_plus(const char *name, const char *value, const char *blank)
     if (blank == value || blank[-1] == ' ' || blank[1] == '\0' || blank[1] == ' ') {
         return false;
     }
+
     bool is_range =
         strcmp(name, "range") == 0 || strcmp(name, "versionRange") == 0 || strcmp(name, "version_range") == 0;
-    return is_range ? isalpha((unsigned char)blank[1]) && strchr("vVxX", blank[1]) == NULL
-                    : strcmp(name, "version") == 0;
+    if (is_range) {
+        return isalpha((unsigned char)blank[1]) && strchr("vVxX", blank[1]) == NULL;
+    }
+    return strcmp(name, "version") == 0;
 }
 
 static qvt_status set_query_parameter(const char *name, const char *value, void *data)
@@ -181,11 +191,13 @@ static qvt_status set_query_parameter(const char *name, const char *value, void 
     if (strchr(value, ' ') == NULL) {
         return set_parameter(name, value, data);
     }
+
     size_t size = strlen(value) + 1;
     char *copy = json_reader_alloc(&reading->reader, size, 1);
     if (copy == NULL) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     for (size_t i = 0; i < size; i++) {
         copy[i] = (char)(value[i] == ' ' && is_plus(name, value, value + i) ? '+' : value[i]);
     }
@@ -199,6 +211,7 @@ static qvt_status check_path(const ProtobufCMessage *message, const char *name, 
     if (field == NULL || field->type != PROTOBUF_C_TYPE_STRING || field->label == PROTOBUF_C_LABEL_REPEATED) {
         return QVT_OK;
     }
+
     const char *other = *(char *const *)(const void *)((const char *)message + field->offset);
     if (other == NULL || *other == '\0' || strcmp(other, text) == 0) {
         return QVT_OK;
@@ -211,6 +224,7 @@ static qvt_status read_request(struct reading *reading, const struct json_match 
                                qvt_error *error)
 {
     QVT_TRY(read_body(reading, match->route));
+
     if (query != NULL) {
         qvt_status status = json_query_walk(query, set_query_parameter, reading);
         if (status != QVT_OK && error->status == QVT_OK) {
@@ -218,11 +232,13 @@ static qvt_status read_request(struct reading *reading, const struct json_match 
         }
         QVT_TRY(status);
     }
+
     reading->reader.given = NULL;
     for (size_t i = 0; i < match->capture_count; i++) {
         QVT_TRY(check_path(reading->message, match->captures[i].field, match->captures[i].text, error));
         QVT_TRY(set_parameter(match->captures[i].field, match->captures[i].text, reading));
     }
+
     return precondition_read(reading->request, reading->message, match->route->verb != JSON_VERB_GET, error);
 }
 
@@ -233,20 +249,26 @@ static void call_method(struct request *request, const struct json_match *match,
     struct reading reading = {.request = request};
     qvt_error error;
     qvt_error_clear(&error);
-    json_reader_init(&reading.reader, take_memory, &request->memory, &error);
+    json_reader_init(&reading.reader, alloc_in_arena, &request->memory, &error);
     reading.reader.ignore_unknown = request->gateway->options.ignore_unknown_fields;
     reading.reader.lists_zeros = true;
+
     reading.message = arena_alloc(&request->memory, request->binding->request->descriptor->sizeof_message);
-    qvt_status status = reading.message == NULL ? QVT_NO_MEMORY : read_request(&reading, match, query, &error);
+    qvt_status status = QVT_NO_MEMORY;
+    if (reading.message != NULL) {
+        status = read_request(&reading, match, query, &error);
+    }
     if (status != QVT_OK && error.status == QVT_OK) {
         (void)qvt_error_set(&error, status, NULL, "the request could not be read");
     }
+
     request->unary.carrier = &CARRIER;
     if (status != QVT_OK ||
         api_handlers()->admit(api, &request->unary, request->binding->method, reading.message, &error) != QVT_OK) {
         request_fail(request, &error);
         return;
     }
+
     request->served = true;
     bool is_known; /* a watch does not use it */
     if (match->route->method == QUARK_VERSION_V1_VERSION_TRACKER_WATCH &&
@@ -279,6 +301,7 @@ static bool is_json(const struct request *request)
     if (type == NULL || request->body.len == 0) {
         return true;
     }
+
     size_t len = strcspn(type, "; \t");
     return (len == 16 && strncasecmp(type, "application/json", len) == 0) ||
            (len > 17 && strncasecmp(type, "application/", 12) == 0 && strncasecmp(type + len - 5, "+json", 5) == 0) ||
@@ -288,11 +311,18 @@ static bool is_json(const struct request *request)
 /* How the body is compressed; NULL: it is not. */
 static const char *find_encoding(const struct request *request)
 {
-    const char *encoding = request->body.len == 0 ? NULL : request_header(request, MHD_HTTP_HEADER_CONTENT_ENCODING);
+    if (request->body.len == 0) {
+        return NULL;
+    }
     if (request->body.len >= 2 && memcmp(request->body.data, "\x1f\x8b", 2) == 0) { /* RFC 1952 §2.3.1 */
         return "gzip";
     }
-    return encoding == NULL || *encoding == '\0' || strcasecmp(encoding, "identity") == 0 ? NULL : encoding;
+
+    const char *encoding = request_header(request, MHD_HTTP_HEADER_CONTENT_ENCODING);
+    if (encoding == NULL || *encoding == '\0' || strcasecmp(encoding, "identity") == 0) {
+        return NULL;
+    }
+    return encoding;
 }
 
 static void serve_match(struct request *request, enum json_verb verb, const struct json_match *match, const char *query)
@@ -317,9 +347,12 @@ static void serve_match(struct request *request, enum json_verb verb, const stru
 static void serve_path(struct request *request, const char *path, const char *query)
 {
     struct json_match match;
-    bool head = strcmp(request->method, MHD_HTTP_METHOD_HEAD) == 0;
-    enum json_verb verb = head ? JSON_VERB_GET : json_verb_parse(request->method);
+    enum json_verb verb = JSON_VERB_GET;
+    if (strcmp(request->method, MHD_HTTP_METHOD_HEAD) != 0) {
+        verb = json_verb_parse(request->method);
+    }
     qvt_status status = json_routes_match(&quark_version_v1_version_tracker_routes, verb, path, &match);
+
     if (status == QVT_OK) {
         serve_match(request, verb, &match, query);
         json_match_deinit(&match);
@@ -341,12 +374,14 @@ void request_dispatch(struct request *request)
         request_fail(request, &error);
         return;
     }
+
     request->began_ns = uv_hrtime();
     char *query = strchr(request->target, '?');
     if (query != NULL) {
         *query++ = '\0';
     }
     request->query = query;
+
     if (!pages_are_open(request) && browser_host_is_foreign(request)) {
         request_refuse(request, 0, QVT_PERMISSION_DENIED, "HOST_NOT_ALLOWED",
                        "the Host \"%s\" is neither localhost, nor a loopback address, nor named by --http-host",

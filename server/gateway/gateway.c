@@ -35,9 +35,11 @@ static void on_connection(void *data, struct MHD_Connection *connection, void **
         gateway->new_peer_names = NULL;
         return;
     }
+
     gateway->counters.connections_open--;
     tls_names_free(*context);
     *context = NULL;
+
     /* Over TLS the daemon has one end of a socket pair, and the client's socket is the relay's. */
     const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     if (gateway->options.tls == NULL && info != NULL) {
@@ -90,10 +92,12 @@ static qvt_status start(struct gateway *gateway)
         gateway->daemon = NULL;
         return QVT_UNAVAILABLE;
     }
+
     uv_timer_init(gateway->options.loop, &gateway->keepalive);
     gateway->keepalive.data = gateway;
     uv_timer_start(&gateway->keepalive, on_keepalive, gateway->options.keepalive_interval_ms,
                    gateway->options.keepalive_interval_ms);
+
     work_queue_init(&gateway->large_requests, gateway->options.loop, intake_on_turn, gateway);
     work_queue_init(&gateway->long_answers, gateway->options.loop, dispatch_on_turn, gateway);
     gateway->open_parts += 1 + HTTP_LOOP_HANDLES + 2 * TURN_HANDLES;
@@ -110,6 +114,7 @@ void gateway_complain(struct gateway *gateway, struct log_pace *pace, enum log_l
     if (!log_pace_allows(pace, uv_now(gateway->options.loop), &others)) {
         return;
     }
+
     net_address_format(text, peer);
     log_write(gateway->options.log, level, event, log_text("protocol", "http"), log_text("peer", text),
               log_text("reason", reason), log_uint("others", others));
@@ -137,6 +142,7 @@ void gateway_take_connection(struct gateway *gateway, int fd, const struct socka
         close(fd);
         return;
     }
+
     gateway->new_peer_names = names;
     /* It closes the socket when it has no memory for the connection. */
     (void)MHD_add_connection(gateway->daemon, fd, (const struct sockaddr *)peer, len);
@@ -177,6 +183,7 @@ void gateway_closed_one(struct gateway *gateway)
     if (--gateway->open_parts > 0) {
         return;
     }
+
     void (*on_closed)(void *data) = gateway->on_closed;
     void *data = gateway->on_closed_data;
     qvt_rpc_tls_unref(gateway->options.tls);
@@ -198,12 +205,14 @@ qvt_status gateway_new(struct gateway **out, const struct gateway_options *optio
     if (gateway == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     gateway->options = *options;
     gateway->listener.on_accept = on_accept;
     gateway->listener.on_refused = on_refused;
     gateway->listener.on_closed = on_listener_closed;
     list_init(&gateway->streams);
     tls_front_init(&gateway->front);
+
     qvt_status status = net_listener_open(&gateway->listener, options->loop, listen, error);
     if (status != QVT_OK) {
         free(gateway);
@@ -213,11 +222,13 @@ qvt_status gateway_new(struct gateway **out, const struct gateway_options *optio
     if (options->tls != NULL) {
         (void)qvt_rpc_tls_ref(options->tls);
     }
+
     if (start(gateway) != QVT_OK) {
         status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "cannot serve HTTP on %s: %s", listen, strerror(errno));
         gateway_drain(gateway);
         return status;
     }
+
     *out = gateway;
     return QVT_OK;
 }
@@ -274,6 +285,7 @@ void gateway_close(struct gateway *gateway, void (*on_closed)(void *data), void 
     gateway->on_closed = on_closed;
     gateway->on_closed_data = data;
     gateway_drain(gateway);
+
     http_loop_stop(&gateway->loop, on_handle_closed);
     turn_close(&gateway->large_requests.turn, on_handle_closed);
     turn_close(&gateway->long_answers.turn, on_handle_closed);

@@ -14,23 +14,27 @@ struct gateway;
 struct gateway_options {
     uv_loop_t *loop;               /* outlives the gateway */
     struct api *api;               /* outlives the gateway's requests */
-    struct authorizer *authorizer; /* as the API's; NULL: everybody may do everything */
+    struct authorizer *authorizer; /* the same as the API's; NULL: everybody may do everything */
     const struct log *log;         /* outlives the gateway; may be NULL */
     uint32_t body_bytes_max;
-    uint64_t unfinished_bytes_max; /* of all bodies that are not served yet; 0: any number */
-    uint32_t request_memory_max;   /* what one request may cost decoded */
+    uint64_t unfinished_bytes_max; /* the limit for all bodies that are not served yet; 0: no limit */
+    uint32_t request_memory_max;   /* how much memory one decoded request may take */
     uint32_t connections_max;
-    uint32_t unused_connections_max; /* over TLS, without a byte of a request; 0: any number */
+    uint32_t unused_connections_max; /* how many TLS connections may be open without a request; 0: no limit */
     uint32_t idle_timeout_ms;        /* a connection that neither sends nor takes a byte for so long is closed */
     uint32_t keepalive_interval_ms;  /* between comments on a quiet event stream */
-    const char *hosts;           /* names that requests may give as their Host besides localhost and loopback addresses,
-                                        with commas between; outlives the gateway; NULL: any */
-    const char *allowed_origins; /* of web pages that may read, with commas between, or "*" for every page; outlives the
-                                    gateway; NULL: only pages of this server */
-    bool ignore_unknown_fields;  /* of JSON; else they are refused */
-    const qvt_rpc_server *grpc;  /* whose numbers are shown too; outlives the gateway's requests */
-    qvt_rpc_tls *tls;            /* a server's; NULL: cleartext; the gateway takes a reference */
-    uint32_t handshake_timeout_ms; /* of TLS */
+
+    /* The names that requests may give as their Host, besides localhost and loopback addresses. Commas separate them.
+ * Must outlive the gateway. NULL: any name. */
+    const char *hosts;
+    /* The origins of web pages that may read, separated by commas, or "*" for every page. Must outlive the gateway.
+ * NULL: only pages of this server. */
+    const char *allowed_origins;
+
+    bool ignore_unknown_fields;    /* false: JSON with unknown fields is refused */
+    const qvt_rpc_server *grpc;    /* /metrics shows its counters too; outlives the gateway's requests */
+    qvt_rpc_tls *tls;              /* a server's credentials; NULL: cleartext; the gateway takes a reference */
+    uint32_t handshake_timeout_ms; /* the limit for a TLS handshake */
 };
 
 /* Listens on "ADDR:PORT" (port 0: a free one; "[::1]:0") and serves. INVALID_ARGUMENT for the text, UNAVAILABLE when
@@ -47,7 +51,7 @@ void gateway_describe_caller(const qvt_rpc_unary *unary, struct api_caller *out)
 /* api_options.has_caller_gone for the same requests. */
 bool gateway_has_caller_gone(const qvt_rpc_unary *unary);
 
-/* Connections from now on use these credentials; only when it was made with some. Takes a reference. */
+/* New connections use these credentials. The gateway must have been made with TLS. Takes a reference. */
 void gateway_use_tls(struct gateway *gateway, qvt_rpc_tls *tls);
 
 /* /readyz says from now on that the tracker stops. Everything is served, but each answer closes its connection, so that

@@ -8,23 +8,29 @@ enum { IDLE_RUNS_MAX = 64 };
 
 static void on_timer(uv_timer_t *timer);
 
-/* If the daemon has more to do, it does so in a turn and not by a timer: libuv 1.44 runs a timer that is due at once in the
- * same turn of the loop, again and again, until whole bodies are read. */
+/* If the daemon has more to do, it does so in a turn and not by a timer: libuv 1.44 runs a timer that is due at once in
+ * the same turn of the loop, again and again, until whole bodies are read. */
 static void run(struct http_loop *loop)
 {
     turn_unwant(&loop->turn);
     loop->run_bytes = 0;
     MHD_run(loop->daemon);
+
     MHD_UNSIGNED_LONG_LONG timeout = 0;
     if (MHD_get_timeout(loop->daemon, &timeout) != MHD_YES) {
         uv_timer_stop(&loop->timer);
         return;
     }
-    if (timeout == 0 && ++loop->idle_runs <= IDLE_RUNS_MAX) {
-        uv_timer_stop(&loop->timer);
-        turn_want(&loop->turn);
-        return;
+
+    if (timeout == 0) {
+        loop->idle_runs++;
+        if (loop->idle_runs <= IDLE_RUNS_MAX) {
+            uv_timer_stop(&loop->timer);
+            turn_want(&loop->turn);
+            return;
+        }
     }
+
     uv_timer_start(&loop->timer, on_timer, timeout == 0 ? 1 : timeout, 0);
 }
 
@@ -57,6 +63,7 @@ qvt_status http_loop_start(struct http_loop *loop, uv_loop_t *uv, struct MHD_Dae
     if (info == NULL || uv_poll_init(uv, &loop->poll, info->epoll_fd) != 0) {
         return QVT_UNAVAILABLE;
     }
+
     uv_timer_init(uv, &loop->timer);
     turn_init(&loop->turn, uv, on_turn, data);
     loop->poll.data = loop->timer.data = data;

@@ -17,13 +17,13 @@ struct http_loop {
     uv_poll_t poll;
     uv_timer_t timer;
     struct turn turn;
-    size_t run_bytes;   /* of bodies that this run of the daemon has brought */
+    size_t run_bytes;   /* the bytes of bodies that this run of the daemon has read */
     unsigned idle_runs; /* how often in a row the daemon wanted to run at once, and called none of our callbacks */
 };
 
-/* Follows the daemon, which was started with MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME and no thread of its own. data is
- * that of the handles. UNAVAILABLE when a handle cannot be made; then nothing is left behind. Loop thread, like all of
- * these. */
+/* Begins to drive the daemon, which was started with MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME and no thread of its own.
+ * `data` becomes the data of the handles. UNAVAILABLE: a handle cannot be made, and nothing is left behind. Call all
+ * of these functions in the loop's thread. */
 QVT_MUST_CHECK qvt_status http_loop_start(struct http_loop *loop, uv_loop_t *uv, struct MHD_Daemon *daemon, void *data);
 
 /* Asks for one MHD_run before the loop sleeps again: after MHD_resume_connection or MHD_queue_response from outside of

@@ -50,17 +50,20 @@ static void identify_caller(struct request *request)
     if (authorizer == NULL) {
         return;
     }
+
     request_peer(request, peer);
     const struct authorizer_shown shown = {
         .authorization = qvt_slice_text(request_header(request, MHD_HTTP_HEADER_AUTHORIZATION)),
         .names = request_peer_names(request),
         .peer = peer,
     };
+
     if (pages_are_open(request) || browser_is_preflight(request)) {
         request->unary.caller = authorizer_recognize(authorizer, &shown);
     } else if (authorizer_identify(authorizer, NULL, &shown, &request->unary.caller, &error) != QVT_OK) {
         request_keep_refusal(request, &error);
     }
+
     (void)MHD_get_connection_values(request->connection, MHD_HEADER_KIND, wipe_authorization, NULL);
 }
 
@@ -84,6 +87,7 @@ bool gateway_has_caller_gone(const qvt_rpc_unary *unary)
             MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
         return address != NULL && tls_front_has_client_gone(&request->gateway->front, address->client_addr);
     }
+
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     const struct net_socket_peer peer = net_socket_peer(info == NULL ? -1 : info->connect_fd);
@@ -95,8 +99,15 @@ bool gateway_has_caller_gone(const qvt_rpc_unary *unary)
 /* RFC 9112 §3.2.2: a server accepts the absolute form, which proxies send. */
 static const char *skip_authority(const char *target)
 {
-    size_t scheme = strncasecmp(target, "http://", 7) == 0 ? 7 : strncasecmp(target, "https://", 8) == 0 ? 8 : 0;
-    return scheme == 0 ? target : target + scheme + strcspn(target + scheme, "/?");
+    size_t scheme;
+    if (strncasecmp(target, "http://", 7) == 0) {
+        scheme = 7;
+    } else if (strncasecmp(target, "https://", 8) == 0) {
+        scheme = 8;
+    } else {
+        return target;
+    }
+    return target + scheme + strcspn(target + scheme, "/?");
 }
 
 void *intake_on_target(void *data, const char *target, struct MHD_Connection *connection)
@@ -112,6 +123,7 @@ void *intake_on_target(void *data, const char *target, struct MHD_Connection *co
         free(request);
         return NULL;
     }
+
     request->gateway = gateway;
     request->unary.id = ++gateway->counters.requests_total;
     gateway->counters.requests_open++;
@@ -148,6 +160,7 @@ static enum MHD_Result queue_answer(struct request *request)
     if (request->response == NULL) {
         return MHD_NO;
     }
+
     enum MHD_Result result = MHD_queue_response(request->connection, request->http_status, request->response);
     MHD_destroy_response(request->response);
     request->response = NULL;
@@ -156,11 +169,12 @@ static enum MHD_Result queue_answer(struct request *request)
 
 /* Refuses a body that is too large before it is sent, if the client waits with Expect or the body is too large to
  * discard. */
-static enum MHD_Result look_at_headers(struct request *request, struct MHD_Connection *connection, const char *method)
+static enum MHD_Result on_headers(struct request *request, struct MHD_Connection *connection, const char *method)
 {
     request->connection = connection;
     request->method = method;
     identify_caller(request);
+
     const char *length = request_header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
     uint64_t max = request->gateway->options.body_bytes_max;
     if (request_header(request, MHD_HTTP_HEADER_EXPECT) == NULL) {
@@ -169,6 +183,7 @@ static enum MHD_Result look_at_headers(struct request *request, struct MHD_Conne
     if (length == NULL || strtoull(length, NULL, 10) <= max) {
         return MHD_YES;
     }
+
     refuse_large(request);
     return queue_answer(request);
 }
@@ -188,7 +203,7 @@ static void drop_body(struct request *request)
 
 /* A body that nobody wants is read but not kept, so that the client gets its answer. If the body is far over the limit,
  * the connection is closed. */
-static enum MHD_Result take_body(struct request *request, const char *bytes, size_t len)
+static enum MHD_Result append_body(struct request *request, const char *bytes, size_t len)
 {
     struct gateway *gateway = request->gateway;
     request->body_len += len;
@@ -196,11 +211,15 @@ static enum MHD_Result take_body(struct request *request, const char *bytes, siz
         drop_body(request);
         return request->body_len > (uint64_t)gateway->options.body_bytes_max * DISCARD_FACTOR ? MHD_NO : MHD_YES;
     }
+
     if (buf_append(&request->body, bytes, len) != QVT_OK) {
         return MHD_NO;
     }
-    gateway->unfinished_requests += request->body.len == len ? 1 : 0;
+    if (request->body.len == len) { /* this is the first piece */
+        gateway->unfinished_requests++;
+    }
     gateway->unfinished_bytes += len;
+
     if (!has_room(request)) {
         qvt_error error;
         (void)qvt_error_set(&error, QVT_RESOURCE_EXHAUSTED, NULL,
@@ -233,6 +252,7 @@ void intake_on_turn(struct work_item *item)
         request_resume(request);
         return;
     }
+
     serve(request);
     if (request->suspended) {
         work_queue_hold(&request->gateway->large_requests, item, request->memory.used);
@@ -245,8 +265,8 @@ static void suspend(struct request *request)
     MHD_suspend_connection(request->connection);
 }
 
-/* If many large bodies arrive at once, they take turns, so that one run of the daemon stays short. Chunked bodies do not, because
- * the daemon passes further chunks to a request that is suspended. */
+/* If many large bodies arrive at once, they take turns, so that one run of the daemon stays short. Chunked bodies do
+ * not, because the daemon passes further chunks to a request that is suspended. */
 static void pace_body(struct request *request, size_t len)
 {
     enum { RUN_BYTES = 256 * 1024 };
@@ -268,21 +288,24 @@ enum MHD_Result intake_on_request(void *data, struct MHD_Connection *connection,
     (void)url;
     (void)version;
     http_loop_active(&gateway->loop);
+
     if (request == NULL) {
         return MHD_NO;
     }
     if (request->connection == NULL) {
-        return look_at_headers(request, connection, method);
+        return on_headers(request, connection, method);
     }
+
     if (*upload_len > 0) {
         size_t len = *upload_len;
         *upload_len = 0;
-        if (take_body(request, upload, len) == MHD_NO) {
+        if (append_body(request, upload, len) == MHD_NO) {
             return MHD_NO;
         }
         pace_body(request, len);
         return MHD_YES;
     }
+
     if (!request->dispatched) {
         if (request->body.len >= WORK_QUEUE_BYTES_MIN) {
             suspend(request);
@@ -295,6 +318,7 @@ enum MHD_Result intake_on_request(void *data, struct MHD_Connection *connection,
             return MHD_YES;
         }
     }
+
     return queue_answer(request);
 }
 
@@ -320,13 +344,16 @@ void intake_on_completed(void *data, struct MHD_Connection *connection, void **c
     if (request == NULL) {
         return;
     }
+
     if (request->stream != NULL) {
         event_stream_leave(request->stream);
     }
     if (!request->dispatched) {
         leave_unfinished(request);
     }
+
     count_end(request);
+
     if (request->response != NULL) {
         MHD_destroy_response(request->response);
     }

@@ -9,16 +9,16 @@
 
 #include "base/check.h"
 
-/* While the gateway closes, the first look comes early, because the process waits for it. */
-enum { LOOK_EVERY_MS = 1000, EARLY_LOOK_MS = 50, LOOKS_MAX = 5 };
+/* While the gateway closes, the first check comes early, because the process waits for it. */
+enum { CHECK_EVERY_MS = 1000, EARLY_CHECK_MS = 50, CHECKS_MAX = 5 };
 
 struct lingering {
     struct gateway *gateway;
     uv_poll_t poll;
     uv_timer_t timer;
     int fd;
-    unsigned looks;
-    bool has_sent; /* the client has sent bytes since the last look */
+    unsigned checks;
+    bool has_sent; /* the client has sent bytes since the last check */
     unsigned open_handles;
 };
 
@@ -58,22 +58,28 @@ static void on_bytes(uv_poll_t *poll, int status, int events)
     struct lingering *lingering = poll->data;
     char unwanted[16 * 1024];
     (void)events;
-    ssize_t len = status < 0 ? 0 : recv(lingering->fd, unwanted, sizeof(unwanted), 0);
+
+    ssize_t len = 0;
+    if (status >= 0) {
+        len = recv(lingering->fd, unwanted, sizeof(unwanted), 0);
+    }
     if (status == 0 && len == 0 && is_last_answer(lingering->gateway, lingering->fd)) {
-        /* Nothing more comes from the client. on_look closes the socket when the client has the whole answer. */
+        /* Nothing more comes from the client. on_check_timer closes the socket when the client has the whole answer. */
         uv_poll_stop(poll);
         return;
     }
+
     if (len == 0 || (len < 0 && errno != EAGAIN && errno != EINTR)) {
         close_socket(lingering);
     }
     lingering->has_sent = true;
 }
 
-static void on_look(uv_timer_t *timer)
+static void on_check_timer(uv_timer_t *timer)
 {
     struct lingering *lingering = timer->data;
-    if ((!lingering->has_sent && is_delivered(lingering->fd)) || ++lingering->looks == LOOKS_MAX) {
+    lingering->checks++;
+    if ((!lingering->has_sent && is_delivered(lingering->fd)) || lingering->checks == CHECKS_MAX) {
         close_socket(lingering);
     }
     lingering->has_sent = false;
@@ -89,7 +95,14 @@ static bool is_needed(const struct gateway *gateway, int fd)
     if (len < 0 && errno != EAGAIN) {
         return false;
     }
-    return len > 0 || (gateway->on_closed != NULL ? is_last_answer(gateway, fd) : len < 0);
+    if (len > 0) {
+        return true;
+    }
+
+    if (gateway->on_closed != NULL) {
+        return is_last_answer(gateway, fd);
+    }
+    return len < 0;
 }
 
 void lingering_close_begin(struct gateway *gateway, int fd)
@@ -97,6 +110,7 @@ void lingering_close_begin(struct gateway *gateway, int fd)
     if (!is_needed(gateway, fd)) {
         return;
     }
+
     struct lingering *lingering = calloc(1, sizeof(*lingering));
     int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (lingering == NULL || own < 0 || uv_poll_init(gateway->options.loop, &lingering->poll, own) != 0) {
@@ -106,6 +120,7 @@ void lingering_close_begin(struct gateway *gateway, int fd)
         }
         return;
     }
+
     (void)shutdown(own, SHUT_WR);
     lingering->gateway = gateway;
     lingering->fd = own;
@@ -113,9 +128,10 @@ void lingering_close_begin(struct gateway *gateway, int fd)
     lingering->poll.data = lingering->timer.data = lingering;
     gateway->lingering_sockets++;
     gateway->open_parts++;
+
     uv_timer_init(gateway->options.loop, &lingering->timer);
-    uv_timer_start(&lingering->timer, on_look, gateway->on_closed != NULL ? EARLY_LOOK_MS : LOOK_EVERY_MS,
-                   LOOK_EVERY_MS);
+    uv_timer_start(&lingering->timer, on_check_timer, gateway->on_closed != NULL ? EARLY_CHECK_MS : CHECK_EVERY_MS,
+                   CHECK_EVERY_MS);
     int result = uv_poll_start(&lingering->poll, UV_READABLE, on_bytes);
     QVT_ASSERT(result == 0);
 }

@@ -62,7 +62,9 @@ qvt_status message_json_write(struct buf *out, const struct json_message_type *t
     qvt_status status = write_message(&writer, type, message, &memory);
     arena_deinit(&memory);
     QVT_TRY(status);
-    return writer.status == QVT_OK ? buf_append_byte(out, '\n') : writer.status;
+
+    QVT_TRY(writer.status);
+    return buf_append_byte(out, '\n');
 }
 
 qvt_status message_json_write_error(struct buf *out, const qvt_error *error)
@@ -115,11 +117,11 @@ struct level {
     const struct json_message_type *type;
     qvt_slice wire;
     ProtobufCMessage *others; /* the fields that are not long */
-    struct arena memory;      /* of others */
+    struct arena memory;      /* holds `others` */
     struct long_field fields[LONG_FIELDS_MAX];
     unsigned field_count;
     unsigned next;  /* the index of the field to be written next */
-    bool is_inside; /* of a long field, whose other occurrences are in `rest` */
+    bool is_inside; /* a long field is being written, and its other occurrences are in `rest` */
     qvt_slice rest;
 };
 
@@ -127,7 +129,7 @@ struct long_json {
     struct buf message;
     struct buf text;
     struct json_writer writer;
-    struct arena element; /* the one that is being written */
+    struct arena element; /* holds the element that is being written */
     struct level levels[DEPTH_MAX];
     unsigned depth;
 };
@@ -164,10 +166,11 @@ static void measure(struct level *level, unsigned index, size_t bytes)
     }
 }
 
-/* Finds fields by their numbers. A list may have 100,000 elements, all with the same number. Start with the type only. */
+/* Finds fields by their numbers. A list may have 100,000 elements, all with the same number. Start with the type
+ * only. */
 struct finder {
     const ProtobufCMessageDescriptor *type;
-    uint32_t number; /* of the field that was found last; 0: none was */
+    uint32_t number; /* the field number that was looked up last; 0: none */
     unsigned index;
 };
 
@@ -193,13 +196,14 @@ static void find_long_fields(struct level *level)
 {
     struct finder finder = {.type = level->type->descriptor};
     struct wire_field field;
-    unsigned kept = 0;
     for (qvt_slice rest = level->wire; wire_next(&rest, &field);) {
         unsigned index = find_index(&finder, field.number);
         if (index < level->type->descriptor->n_fields && may_be_long(level, index)) {
             measure(level, index, field.bytes.len);
         }
     }
+
+    unsigned kept = 0;
     for (unsigned i = 0; i < level->field_count; i++) {
         if (is_long(level, &level->fields[i])) {
             level->fields[kept++] = level->fields[i];
@@ -221,6 +225,7 @@ static qvt_status decode_others(struct level *level)
             status = buf_append_slice(&others, field.raw);
         }
     }
+
     if (status == QVT_OK) {
         level->others = decode_message(level->type, buf_slice(&others), &level->memory);
     }
@@ -235,11 +240,13 @@ static qvt_status begin_level(struct long_json *json, const struct json_message_
     if (json->depth + 1 < DEPTH_MAX) {
         find_long_fields(level);
     }
+
     arena_init(&level->memory, SIZE_MAX);
     if (decode_others(level) != QVT_OK) {
         arena_deinit(&level->memory);
         return QVT_NO_MEMORY;
     }
+
     json->depth++;
     json_writer_begin_object(&json->writer);
     return QVT_OK;
@@ -271,6 +278,7 @@ static size_t write_long_field(struct long_json *json, struct level *level)
     const struct json_field *known = &level->type->fields[level->next];
     bool is_list = descriptor->label == PROTOBUF_C_LABEL_REPEATED;
     struct wire_field field;
+
     if (!level->is_inside) {
         level->is_inside = true;
         level->rest = level->wire;
@@ -279,11 +287,13 @@ static size_t write_long_field(struct long_json *json, struct level *level)
             json_writer_begin_array(&json->writer);
         }
     }
+
     while (wire_next(&level->rest, &field)) {
         if (field.number == descriptor->id) {
             return write_element(json, known->type, field.bytes);
         }
     }
+
     if (is_list) {
         json_writer_end_array(&json->writer);
     }
@@ -324,16 +334,19 @@ qvt_status long_json_new(struct long_json **out, const struct json_message_type 
         buf_deinit(message);
         return QVT_NO_MEMORY;
     }
+
     json->message = *message;
     *message = (struct buf)BUF_INIT;
     arena_init(&json->element, SIZE_MAX);
     init_writer(&json->writer, &json->text);
+
     /* Makes room for the text now, because a buffer that grows later copies megabytes while other requests wait. */
     if (buf_reserve(&json->text, 3 * json->message.len) != QVT_OK ||
         begin_level(json, type, buf_slice(&json->message)) != QVT_OK) {
         long_json_free(json);
         return QVT_NO_MEMORY;
     }
+
     *out = json;
     return QVT_OK;
 }

@@ -29,7 +29,7 @@ enum {
 
 struct long_json;
 
-/* Takes the encoded message. NO_MEMORY: it is freed. */
+/* Takes ownership of the encoded message, even if it fails. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status long_json_new(struct long_json **out, const struct json_message_type *type,
                                         struct buf *message);
 void long_json_free(struct long_json *json); /* NULL is fine */
@@ -37,7 +37,7 @@ void long_json_free(struct long_json *json); /* NULL is fine */
 /* Writes the next part. True: the text is complete, or there is no memory for it. */
 bool long_json_write(struct long_json *json);
 
-/* Once it is complete: takes the text, as message_json_write makes it. NO_MEMORY. */
+/* Moves the complete text to *out. It is the same text as that of message_json_write. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status long_json_take(struct long_json *json, struct buf *out);
 
 #endif

@@ -9,6 +9,8 @@
 
 #include <string.h>
 
+#include "base/check.h"
+#include "base/minmax.h"
 #include "json/writer.h"
 #include "rules/validate.h"
 #include "server/gateway/console.h"
@@ -44,6 +46,7 @@ static void write_cluster(struct json_writer *writer, const struct api_cluster *
     write_member(writer, "\"status\"", status_of_cluster(cluster));
     json_writer_name(writer, "\"revision\"");
     json_writer_uint64(writer, cluster->head->revision);
+
     if (!cluster->ready) {
         write_member(writer, "\"message\"", cluster->fault.message);
     } else {
@@ -56,7 +59,7 @@ static void write_cluster(struct json_writer *writer, const struct api_cluster *
 struct readiness {
     const char *status;
     const char *message; /* "" : none */
-    uint32_t age_ms;     /* of the oldest cluster */
+    uint32_t age_ms;     /* the highest age among the clusters */
     size_t total;
     size_t ready;
 };
@@ -68,9 +71,12 @@ static struct readiness judge_readiness(const struct gateway *gateway, qvt_error
     for (size_t i = 0; i < readiness.total; i++) {
         struct api_cluster cluster;
         api_cluster_at(api, i, &cluster);
-        readiness.ready += cluster.ready ? 1 : 0;
-        readiness.age_ms = cluster.age_ms > readiness.age_ms ? cluster.age_ms : readiness.age_ms;
+        if (cluster.ready) {
+            readiness.ready++;
+        }
+        readiness.age_ms = max_u32(cluster.age_ms, readiness.age_ms);
     }
+
     if (gateway->leaving) {
         readiness.status = "draining";
         readiness.message = "the server is shutting down";
@@ -104,6 +110,7 @@ static void write_details(struct json_writer *writer, const struct readiness *re
     if (readiness->message[0] != '\0') {
         write_member(writer, "\"message\"", readiness->message);
     }
+
     json_writer_name(writer, "\"ageMs\"");
     json_writer_uint32(writer, readiness->age_ms);
     json_writer_name(writer, "\"clustersTotal\"");
@@ -129,7 +136,9 @@ static qvt_status write_readiness(struct buf *out, const struct readiness *readi
         write_details(&writer, readiness, request->gateway->options.api);
     }
     json_writer_end_object(&writer);
-    return writer.status == QVT_OK ? buf_append_byte(out, '\n') : writer.status;
+
+    QVT_TRY(writer.status);
+    return buf_append_byte(out, '\n');
 }
 
 /* The body is the same for both pages. The status code says whether the tracker can serve reads, or writes. */
@@ -139,14 +148,21 @@ static void answer_readiness(struct request *request, bool for_writes)
     qvt_error error;
     struct buf body = BUF_INIT;
     struct readiness readiness = judge_readiness(gateway, &error);
+
     const struct api *api = gateway->options.api;
-    bool can = for_writes ? api_is_writable(api) : api_ready(api, NULL) == QVT_OK;
+    bool can_serve;
+    if (for_writes) {
+        can_serve = api_is_writable(api);
+    } else {
+        can_serve = api_ready(api, NULL) == QVT_OK;
+    }
+
     qvt_status status = write_readiness(&body, &readiness, request);
-    request_answer(request, status, can && !gateway->leaving ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
+    request_answer(request, status, can_serve && !gateway->leaving ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
                    "application/json", &body);
 }
 
-/* 200 while every cluster can be read: the status is "ready", or "degraded" if the store is out of reach. Otherwise
+/* 200 while every cluster can be read: the status is "ready", or "degraded" if the store is unreachable. Otherwise
  * 503, with "warming_up", "draining" or "failed". A caller who may read all clusters also learns which of them are
  * the reason. */
 static void serve_readiness(struct request *request)
@@ -165,18 +181,23 @@ static void serve_write_readiness(struct request *request)
 /* Writes nothing while the port is not open. */
 static void write_port(struct json_writer *writer, const char *quoted, const char *address)
 {
-    const char *colon = address == NULL ? NULL : strrchr(address, ':');
+    if (address == NULL) {
+        return;
+    }
+
+    const char *colon = strrchr(address, ':');
     if (colon != NULL) {
         json_writer_name(writer, quoted);
         json_writer_string(writer, colon + 1);
     }
 }
 
-/* The patterns of a deployer, as the lines of its credential have them. The console shows only the buttons that fit. */
+/* Writes a deployer's patterns, as the lines of its credential have them. The console shows only matching buttons. */
 static void write_deploys(struct json_writer *writer, const struct credential *credential, const char *cluster)
 {
     json_writer_name(writer, "\"deploys\"");
     json_writer_begin_array(writer);
+
     for (size_t i = 0; i < credential->grant_count; i++) {
         const struct grant *grant = &credential->grants[i];
         if (grant->role == ROLE_DEPLOYER && grant_covers(grant, cluster)) {
@@ -192,6 +213,7 @@ static void write_deploys(struct json_writer *writer, const struct credential *c
             json_writer_end_object(writer);
         }
     }
+
     json_writer_end_array(writer);
 }
 
@@ -208,8 +230,14 @@ static void serve_whoami(struct request *request)
         request_fail(request, &error);
         return;
     }
-    const char *name = authorizer == NULL ? NULL : authorizer_name(authorizer, request->unary.caller);
-    enum role role = authorizer == NULL ? ROLE_ADMIN : authorizer_role(authorizer, request->unary.caller, cluster);
+
+    const char *name = NULL;
+    enum role role = ROLE_ADMIN;
+    if (authorizer != NULL) {
+        name = authorizer_name(authorizer, request->unary.caller);
+        role = authorizer_role(authorizer, request->unary.caller, cluster);
+    }
+
     struct buf body = BUF_INIT;
     struct json_writer writer;
     json_writer_init(&writer, &body);
@@ -218,6 +246,7 @@ static void serve_whoami(struct request *request)
         json_writer_name(&writer, "\"name\"");
         json_writer_string(&writer, name);
     }
+
     if (role != ROLE_NONE) {
         json_writer_name(&writer, "\"role\"");
         json_writer_string(&writer, role_name(role));
@@ -228,7 +257,11 @@ static void serve_whoami(struct request *request)
         write_port(&writer, "\"httpPort\"", gateway_address(request->gateway));
     }
     json_writer_end_object(&writer);
-    qvt_status written = writer.status == QVT_OK ? buf_append_byte(&body, '\n') : writer.status;
+
+    qvt_status written = writer.status;
+    if (written == QVT_OK) {
+        written = buf_append_byte(&body, '\n');
+    }
     request_answer(request, written, MHD_HTTP_OK, "application/json", &body);
 }
 
@@ -304,6 +337,7 @@ bool pages_serve(struct request *request)
     if (page == NULL) {
         return false;
     }
+
     request->is_page = true;
     if (request->refusal != NULL) {
         request_fail(request, request->refusal);

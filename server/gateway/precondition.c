@@ -30,26 +30,37 @@ struct joining {
 static qvt_status add_etag(struct joining *joining, const char **at)
 {
     bool is_weak = strncmp(*at, "W/\"", 3) == 0;
-    *at += is_weak ? 2 : 0;
+    if (is_weak) {
+        *at += strlen("W/");
+    }
     bool is_quoted = **at == '"';
-    *at += is_quoted ? 1 : 0;
+    if (is_quoted) {
+        (*at)++;
+    }
+
     size_t len = strcspn(*at, is_quoted ? "\"" : ", \t\"");
     if (len == 0 || ((*at)[len] == '"') != is_quoted) {
         return QVT_INVALID_ARGUMENT;
     }
+
     if (joining->count++ != 0) {
         QVT_TRY(buf_append_byte(&joining->condition, ','));
     }
     if (is_weak && joining->header == MATCH) {
         QVT_TRY(buf_append_text(&joining->condition, "W/"));
     }
+
     bool is_any = !is_quoted && len == 1 && **at == '*';
     for (size_t i = 0; i < len; i++) {
         /* No etag of the tracker has these characters, and a condition would take them for its own syntax. */
         bool has_meaning = !is_any && strchr(", !*", (*at)[i]) != NULL;
         QVT_TRY(buf_append_byte(&joining->condition, (uint8_t)(has_meaning ? '?' : (*at)[i])));
     }
-    *at += len + (is_quoted ? 1 : 0);
+
+    *at += len;
+    if (is_quoted) {
+        (*at)++;
+    }
     return QVT_OK;
 }
 
@@ -61,17 +72,22 @@ static enum MHD_Result add_line(void *data, enum MHD_ValueKind kind, const char 
     if (strcasecmp(name, joining->header) != 0) {
         return MHD_YES;
     }
+
     for (const char *at = value + strspn(value, BETWEEN); *at != '\0'; at += strspn(at, BETWEEN)) {
         joining->status = add_etag(joining, &at);
         if (joining->status != QVT_OK) {
             return MHD_NO;
         }
     }
-    joining->status = joining->count == 0 ? QVT_INVALID_ARGUMENT : QVT_OK;
-    return joining->status == QVT_OK ? MHD_YES : MHD_NO;
+
+    if (joining->count == 0) {
+        joining->status = QVT_INVALID_ARGUMENT;
+        return MHD_NO;
+    }
+    return MHD_YES;
 }
 
-/* *out: NULL without the header. prefix: in front of the condition. */
+/* Joins all lines of the header into one condition, which begins with `prefix`. *out is NULL without the header. */
 static qvt_status read_header(struct request *request, const char *header, const char *prefix, char **out,
                               qvt_error *error)
 {
@@ -81,9 +97,12 @@ static qvt_status read_header(struct request *request, const char *header, const
     if (joining.status == QVT_OK) {
         (void)MHD_get_connection_values(request->connection, MHD_HEADER_KIND, add_line, &joining);
     }
+
     if (joining.status == QVT_OK && joining.count > 0) {
         joining.status = buf_append_byte(&joining.condition, '\0');
-        *out = joining.status == QVT_OK ? arena_alloc(&request->memory, joining.condition.len) : NULL;
+        if (joining.status == QVT_OK) {
+            *out = arena_alloc(&request->memory, joining.condition.len);
+        }
         if (*out != NULL) {
             memcpy(*out, joining.condition.data, joining.condition.len);
         } else {
@@ -91,11 +110,15 @@ static qvt_status read_header(struct request *request, const char *header, const
         }
     }
     buf_deinit(&joining.condition);
+
     if (joining.status == QVT_INVALID_ARGUMENT) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s must be * or etags, such as \"7.672d5148f21e0960\"",
                              header);
     }
-    return joining.status == QVT_OK ? QVT_OK : qvt_error_set(error, joining.status, NULL, "out of memory");
+    if (joining.status != QVT_OK) {
+        return qvt_error_set(error, joining.status, NULL, "out of memory");
+    }
+    return QVT_OK;
 }
 
 /* ---- writes ---- */
@@ -106,12 +129,14 @@ static qvt_status guard_write(struct request *request, ProtobufCMessage *message
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "if_match");
     if (field == NULL) {
         /* This method writes no record with an etag. If its target does not exist, the method reports that itself. */
-        return etag_meets(condition, qvt_slice_text("none"))
-                   ? QVT_OK
-                   : qvt_error_set(error, QVT_ABORTED, "ETAG_MISMATCH",
-                                   "%s %s compares no etags, so the condition cannot be met", request->method,
-                                   request->target);
+        if (etag_meets(condition, qvt_slice_text("none"))) {
+            return QVT_OK;
+        }
+        return qvt_error_set(error, QVT_ABORTED, "ETAG_MISMATCH",
+                             "%s %s compares no etags, so the condition cannot be met", request->method,
+                             request->target);
     }
+
     char **if_match = (char **)(void *)((char *)message + field->offset);
     if (**if_match != '\0' && strcmp(*if_match, condition) != 0) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "If-Match and if_match are two different etags");
@@ -125,17 +150,22 @@ qvt_status precondition_read(struct request *request, ProtobufCMessage *message,
     char *match, *none_match;
     QVT_TRY(read_header(request, MATCH, "", &match, error));
     QVT_TRY(read_header(request, NONE_MATCH, "!", &none_match, error));
+
     if (!is_write) {
         request->read = message;
         request->if_match = match;
         request->if_none_match = none_match;
         return QVT_OK;
     }
+
     if (match != NULL && none_match != NULL) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "a write takes If-Match or If-None-Match, not both");
     }
     char *condition = match != NULL ? match : none_match;
-    return condition == NULL ? QVT_OK : guard_write(request, message, condition, error);
+    if (condition == NULL) {
+        return QVT_OK;
+    }
+    return guard_write(request, message, condition, error);
 }
 
 /* ---- reads ---- */
@@ -145,7 +175,9 @@ static qvt_slice find_bytes(qvt_slice message, uint32_t number)
     struct wire_field field;
     qvt_slice found = {NULL, 0};
     while (wire_next(&message, &field)) {
-        found = field.number == number && field.type == WIRE_BYTES ? field.bytes : found;
+        if (field.number == number && field.type == WIRE_BYTES) {
+            found = field.bytes;
+        }
     }
     return found;
 }
@@ -164,6 +196,7 @@ static bool is_of_path(const struct request *request, const ProtobufCMessageDesc
     if (shown == NULL || asked == NULL) {
         return true;
     }
+
     const char *text = *(char *const *)(const void *)((const char *)request->read + asked->offset);
     return qvt_slice_equal(find_bytes(record, shown->id), qvt_slice_text(text));
 }
@@ -177,10 +210,14 @@ static qvt_slice find_etag(const struct request *request, qvt_slice answer)
         if (field->type != PROTOBUF_C_TYPE_MESSAGE || field->label == PROTOBUF_C_LABEL_REPEATED) {
             continue;
         }
+
         const ProtobufCFieldDescriptor *etag = find_text_field(field->descriptor, "etag");
         if (etag != NULL) {
             qvt_slice record = find_bytes(answer, field->id);
-            return is_of_path(request, field->descriptor, record) ? find_bytes(record, etag->id) : qvt_slice_text("");
+            if (!is_of_path(request, field->descriptor, record)) {
+                break;
+            }
+            return find_bytes(record, etag->id);
         }
     }
     return qvt_slice_text("");
@@ -192,11 +229,13 @@ qvt_status precondition_check(struct request *request, qvt_slice answer, bool *i
     if (request->read == NULL) {
         return QVT_OK;
     }
+
     qvt_slice etag = find_etag(request, answer);
     if (etag.len > 0 && etag.len < sizeof(request->etag)) {
         memcpy(request->etag, etag.data, etag.len);
         request->etag[etag.len] = '\0';
     }
+
     /* There is an answer, so `*` is met, with or without an etag. */
     qvt_slice compared = etag.len == 0 ? qvt_slice_text("none") : etag;
     if (request->if_match != NULL && !etag_meets(request->if_match, compared)) {
@@ -205,6 +244,7 @@ qvt_status precondition_check(struct request *request, qvt_slice answer, bool *i
         qvt_error_fact(error, "etag", "%s", request->etag);
         return QVT_ABORTED;
     }
+
     *is_known = request->if_none_match != NULL && !etag_meets(request->if_none_match, compared);
     return QVT_OK;
 }

@@ -68,11 +68,13 @@ void request_report(const struct request *request, qvt_status status, const char
     if (request->is_page || request->gateway->refusing) {
         return;
     }
+
     request_peer(request, peer);
     const struct json_binding *first = quark_version_v1_version_tracker_bindings;
     const qvt_rpc_method *methods = quark_version_v1_version_tracker_methods;
     const qvt_rpc_metadata_entry trace = {qvt_slice_text(TRACE_HEADER),
                                           qvt_slice_text(request_header(request, TRACE_HEADER))};
+
     const struct api_call call = {
         .protocol = CALL_HTTP,
         .id = request->unary.id,
@@ -84,6 +86,7 @@ void request_report(const struct request *request, qvt_status status, const char
         .took_us = request->began_ns == 0 ? UINT64_MAX : (uv_hrtime() - request->began_ns) / 1000,
         .served = request->served,
     };
+
     api_call_ended(request->gateway->options.api, &call);
 }
 
@@ -98,6 +101,7 @@ void request_answer_with(struct request *request, unsigned http_status, struct M
 {
     request->response = response;
     request->http_status = http_status;
+
     if (response != NULL) {
         add_id(request, response);
         browser_let_page_read(request, response);
@@ -105,6 +109,7 @@ void request_answer_with(struct request *request, unsigned http_status, struct M
     if (request->gateway->leaving && response != NULL) {
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
     }
+
     if (request->body_item.held_bytes > 0) { /* the client may take long to read the answer */
         arena_deinit(&request->memory);
         work_queue_remove(&request->gateway->large_requests, &request->body_item);
@@ -143,12 +148,14 @@ void request_answer(struct request *request, qvt_status written, unsigned http_s
         request_refuse(request, 0, written, NULL, "the answer could not be written");
         return;
     }
+
     struct MHD_Response *response = make_response_of(request, body, content_type);
     if (response != NULL && request->etag[0] != '\0') {
         char quoted[POSITION_TEXT_MAX + 2];
         (void)snprintf(quoted, sizeof(quoted), "\"%s\"", request->etag);
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ETAG, quoted);
     }
+
     request_report(request, QVT_OK, "");
     request_answer_with(request, http_status, response);
 }
@@ -178,9 +185,11 @@ static void answer_error(struct request *request, const qvt_error *error, unsign
     qvt_error named = *error;
     error_field_show(&named);
     request_report(request, error->status, named.message);
+
     if (message_json_write_error(&body, &named) != QVT_OK) {
         buf_deinit(&body); /* the status says enough */
     }
+
     struct MHD_Response *response = make_response_of(request, &body, "application/json");
     if (response != NULL && allowed != NULL) {
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, allowed);
@@ -193,6 +202,7 @@ static void answer_error(struct request *request, const qvt_error *error, unsign
         snprintf(seconds, sizeof(seconds), "%" PRIu32, (error->retry_delay_ms + 999) / 1000);
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, seconds);
     }
+
     request_answer_with(request, http_status != 0 ? http_status : (unsigned)qvt_status_to_http(error->status),
                         response);
 }
@@ -211,6 +221,7 @@ void request_refuse(struct request *request, unsigned http_status, qvt_status st
     va_start(arguments, format);
     (void)utf8_vformat(message, sizeof(message), format, arguments);
     va_end(arguments);
+
     (void)qvt_error_set(&error, status, reason, "%s", message);
     answer_error(request, &error, http_status, NULL);
 }

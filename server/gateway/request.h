@@ -27,7 +27,7 @@ struct gateway_counters {
     uint64_t connections_total;
     uint64_t requests_open;
     uint64_t requests_total;
-    uint64_t bytes_received; /* of bodies */
+    uint64_t bytes_received; /* counts only bodies */
     uint64_t bytes_sent;     /* likewise */
     uint64_t answers[GATEWAY_CODES];
 };
@@ -46,12 +46,12 @@ struct gateway {
     struct net_listener listener;
     struct tls_front front;             /* used only with options.tls */
     struct log_pace refused;            /* connections that were refused for a limit */
-    qvt_rpc_peer_names *new_peer_names; /* of the connection that is being given to the daemon */
+    qvt_rpc_peer_names *new_peer_names; /* the certificate names of the connection that the daemon is being given */
     uv_timer_t keepalive;
     struct list streams;        /* struct event_stream.in_gateway */
     uint64_t accepted_ms;       /* when the last connection came, uv_now */
-    uint64_t unfinished_bytes;  /* of bodies that are incomplete or wait in the queue */
-    size_t unfinished_requests; /* that hold some of these bytes */
+    uint64_t unfinished_bytes;  /* the size of all bodies that are incomplete or wait in the queue */
+    size_t unfinished_requests; /* how many requests hold some of these bytes */
     unsigned lingering_sockets; /* see lingering_close.h */
     /* What must close before the gateway is freed: the listener, the handles of the loop and the queues, keepalive,
      * TLS relays, lingering sockets, and the polls of streams. */
@@ -66,7 +66,7 @@ struct gateway {
 /* One of gateway->open_parts is closed; the last one frees the gateway. */
 void gateway_closed_one(struct gateway *gateway);
 
-/* Gives the daemon the socket, and the names in the client's certificate (may be NULL), which it takes. */
+/* Gives the socket to the daemon. Takes ownership of `names`, which are from the client's certificate, or NULL. */
 void gateway_take_connection(struct gateway *gateway, int fd, const struct sockaddr_storage *peer,
                              qvt_rpc_peer_names *names);
 
@@ -75,13 +75,13 @@ void gateway_take_connection(struct gateway *gateway, int fd, const struct socka
 void gateway_complain(struct gateway *gateway, struct log_pace *pace, enum log_level level, const char *event,
                       const struct sockaddr_storage *peer, const char *reason);
 
-/* A connection is closed because the process has no file descriptor left. */
+/* Logs that a connection is closed because the process has no file descriptor left. */
 void gateway_complain_of_descriptors(struct gateway *gateway, const struct sockaddr_storage *peer);
 
 /* Invariants: answered at most once; suspended only while the answer is not known. Freed by MHD's completion
  * callback. */
 struct request {
-    qvt_rpc_unary unary; /* the carrier; first */
+    qvt_rpc_unary unary; /* what the API's handlers see; must be the first member */
     struct gateway *gateway;
     struct MHD_Connection *connection; /* NULL: the headers have not come */
     char *target;                      /* path and query as in the request line, still percent-encoded */
@@ -89,27 +89,27 @@ struct request {
     const char *method;
     struct buf body;
     struct work_item body_item;    /* in gateway->large_requests */
-    struct long_json *long_answer; /* that is being written; NULL: none */
+    struct long_json *long_answer; /* the long answer that is being written; NULL: none */
     struct targets *targets;       /* the same for the targets of Prometheus */
     struct metrics_page *metrics;  /* the same for /metrics */
     struct work_item answer_item;  /* in gateway->long_answers meanwhile */
-    struct arena memory;           /* of the decoded request and what the handler allocates */
+    struct arena memory;           /* holds the decoded request and what the handler allocates */
     const struct json_binding *binding;
-    const ProtobufCMessage *read;  /* the decoded request of a GET or HEAD; NULL: of another method */
-    const char *if_match;          /* of a read, as a condition of rules/etag.h; NULL: none */
+    const ProtobufCMessage *read;  /* the decoded request of a GET or HEAD; NULL for other methods */
+    const char *if_match;          /* a read's If-Match, as a condition of rules/etag.h; NULL: none */
     const char *if_none_match;     /* likewise, and it begins with `!` */
-    char etag[POSITION_TEXT_MAX];  /* of the record that a read shows; "": none */
-    const qvt_error *refusal;      /* the error that answers it, whatever it asks for; NULL: none */
-    struct event_stream *stream;   /* that answers it; NULL: none, or it has ended */
+    char etag[POSITION_TEXT_MAX];  /* the etag of the record that a read shows; "": none */
+    const qvt_error *refusal;      /* the error that the request gets, whatever it asks for; NULL: none */
+    struct event_stream *stream;   /* the stream that answers the request; NULL: none, or it has ended */
     struct MHD_Response *response; /* the answer that waits to be queued */
     unsigned http_status;
     uint64_t began_ns; /* 0: not timed */
-    uint64_t body_len; /* received, kept or not */
+    uint64_t body_len; /* the bytes received, whether they were kept or not */
     bool dispatched;   /* its body was complete, and it began to be served */
-    bool is_page;      /* no method */
+    bool is_page;      /* the request is for a page, and not for a method */
     bool served;       /* it reached its method */
     bool is_paused;    /* it waits in the queue before it reads more of its body */
-    bool suspended;    /* in MHD */
+    bool suspended;    /* the daemon has suspended the connection */
 };
 
 /* Lets the daemon go on with the request, if it is suspended. */

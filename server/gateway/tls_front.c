@@ -59,8 +59,14 @@ static void relay_end_wait(struct relay_end *end, bool reads, uv_poll_cb on_read
     if (end->fd < 0 || end->events == events) {
         return;
     }
+
     end->events = events;
-    int result = events == 0 ? uv_poll_stop(&end->poll) : uv_poll_start(&end->poll, events, on_ready);
+    int result;
+    if (events == 0) {
+        result = uv_poll_stop(&end->poll);
+    } else {
+        result = uv_poll_start(&end->poll, events, on_ready);
+    }
     QVT_ASSERT(result == 0);
 }
 
@@ -93,10 +99,12 @@ static bool relay_end_send(struct relay_end *end)
     if (pending->len == 0) {
         return true;
     }
+
     ssize_t sent = send(end->fd, pending->data, pending->len, MSG_NOSIGNAL);
     if (sent < 0) {
         return errno == EAGAIN || errno == EINTR;
     }
+
     buf_drop_front(pending, (size_t)sent);
     secrets_wipe(pending->data + pending->len, (size_t)sent);
     if (pending->len == 0) {
@@ -129,7 +137,7 @@ struct tls_relay {
      * when the relay lingers, for the client to take the last ones. */
     uv_timer_t timer;
     struct sockaddr_storage peer;
-    unsigned handles;    /* open */
+    unsigned handles;    /* how many handles are not closed yet */
     bool discards_input; /* the daemon reads no more: the client's bytes are thrown away */
     bool lingers;        /* the daemon sends no more */
 };
@@ -145,6 +153,7 @@ static void on_handle_closed(uv_handle_t *handle)
     if (--relay->handles > 0) {
         return;
     }
+
     list_remove(&relay->node);
     gateway->front.relay_count--;
     buf_deinit(&relay->outer.pending);
@@ -167,6 +176,7 @@ static void close_relay(struct tls_relay *relay)
     if (uv_is_closing((uv_handle_t *)&relay->timer)) {
         return;
     }
+
     /* An alert may say why. */
     (void)relay_end_send(&relay->outer);
     leave_unused(relay);
@@ -175,7 +185,7 @@ static void close_relay(struct tls_relay *relay)
     uv_close((uv_handle_t *)&relay->timer, on_handle_closed);
 }
 
-static void complain(struct tls_relay *relay, const char *reason)
+static void record_failed_handshake(struct tls_relay *relay, const char *reason)
 {
     struct tls_front *front = &relay->gateway->front;
     front->handshakes_failed++;
@@ -186,7 +196,7 @@ static void on_time_over(uv_timer_t *timer)
 {
     struct tls_relay *relay = timer->data;
     if (!relay->session->open) {
-        complain(relay, "no TLS handshake in time");
+        record_failed_handshake(relay, "no TLS handshake in time");
     }
     close_relay(relay);
 }
@@ -208,6 +218,7 @@ static bool connect_to_daemon(struct tls_relay *relay)
         gateway_complain_of_descriptors(relay->gateway, &relay->peer);
         return false;
     }
+
     if (!net_socket_prepare(pair[0]) || !net_socket_prepare(pair[1]) ||
         tls_names_of_peer(&names, relay->session->gnutls) != QVT_OK ||
         !relay_end_open(&relay->inner, relay->gateway->options.loop, pair[0], relay)) {
@@ -216,6 +227,7 @@ static bool connect_to_daemon(struct tls_relay *relay)
         tls_names_free(names);
         return false;
     }
+
     relay->handles++;
     uv_timer_stop(&relay->timer);
     leave_unused(relay);
@@ -226,7 +238,7 @@ static bool connect_to_daemon(struct tls_relay *relay)
 static bool continue_handshake(struct tls_relay *relay, qvt_slice *bytes)
 {
     if (tls_session_handshake(relay->session, bytes, &relay->outer.pending) != QVT_OK) {
-        complain(relay, relay->session->failure);
+        record_failed_handshake(relay, relay->session->failure);
         return false;
     }
     if (relay->session->open) {
@@ -236,12 +248,13 @@ static bool continue_handshake(struct tls_relay *relay, qvt_slice *bytes)
     return true;
 }
 
-static bool take_from_client(struct tls_relay *relay, qvt_slice bytes)
+static bool decrypt_from_client(struct tls_relay *relay, qvt_slice bytes)
 {
     struct tls_front *front = &relay->gateway->front;
     if (!relay->session->open && !continue_handshake(relay, &bytes)) {
         return false;
     }
+
     for (size_t len = 1; len > 0 && relay->session->open;) {
         qvt_status status =
             tls_session_read(relay->session, &bytes, front->plain, sizeof(front->plain), &len, &relay->outer.pending);
@@ -249,11 +262,15 @@ static bool take_from_client(struct tls_relay *relay, qvt_slice bytes)
             relay->outer.ended = status == QVT_UNAVAILABLE;
             return relay->outer.ended;
         }
+
         if (len > 0 && relay->inner.fd < 0 && !connect_to_daemon(relay)) {
             return false;
         }
-        bool is_kept =
-            relay->discards_input || relay_end_add(&relay->inner, qvt_slice_make(front->plain, len)) == QVT_OK;
+
+        bool is_kept = true;
+        if (!relay->discards_input) {
+            is_kept = relay_end_add(&relay->inner, qvt_slice_make(front->plain, len)) == QVT_OK;
+        }
         secrets_wipe(front->plain, len);
         if (!is_kept) {
             return false;
@@ -267,13 +284,14 @@ static bool read_outer(struct tls_relay *relay)
     struct tls_front *front = &relay->gateway->front;
     ssize_t len = recv(relay->outer.fd, front->bytes, sizeof(front->bytes), 0);
     if (len > 0) {
-        return take_from_client(relay, qvt_slice_make(front->bytes, (size_t)len));
+        return decrypt_from_client(relay, qvt_slice_make(front->bytes, (size_t)len));
     }
     if (len < 0) {
         return errno == EAGAIN || errno == EINTR;
     }
+
     if (!relay->session->open) {
-        complain(relay, "closed by the peer");
+        record_failed_handshake(relay, "closed by the peer");
         return false;
     }
     relay->outer.ended = true;
@@ -299,12 +317,14 @@ static bool read_inner(struct tls_relay *relay)
     if (len < 0) {
         return errno == EAGAIN || errno == EINTR || errno == ECONNRESET;
     }
+
     if (len == 0) {
         relay->inner.ended = true;
         tls_session_close(relay->session, &relay->outer.pending);
         linger(relay);
         return true;
     }
+
     return tls_session_write(relay->session, qvt_slice_make(front->plain, (size_t)len), &relay->outer.pending) ==
            QVT_OK;
 }
@@ -334,13 +354,14 @@ static bool send_to_daemon(struct tls_relay *relay)
         relay_end_drop(&relay->inner);
         return relay->discards_input;
     }
+
     if (relay->outer.ended && relay->inner.fd >= 0 && relay->inner.pending.len == 0) {
         (void)shutdown(relay->inner.fd, SHUT_WR);
     }
     return true;
 }
 
-/* The daemon's end is not read while bytes wait for the client, so the relay would not hear that the daemon has given
+/* The daemon's end is not read while bytes wait for the client, so the relay would not notice that the daemon has given
  * up. */
 static void limit_stall(struct tls_relay *relay, bool has_taken_some)
 {
@@ -363,8 +384,9 @@ static void update(struct tls_relay *relay)
     size_t waiting = outer->pending.len;
     bool is_connected = relay_end_send(outer);
     if (!is_connected && !relay->session->open) {
-        complain(relay, "connection lost");
+        record_failed_handshake(relay, "connection lost");
     }
+
     if (!is_connected || !send_to_daemon(relay) || (outer->ended && inner->fd < 0)) {
         close_relay(relay);
         return;
@@ -374,6 +396,7 @@ static void update(struct tls_relay *relay)
         close_relay(relay);
         return;
     }
+
     limit_stall(relay, outer->pending.len < waiting);
     relay_end_wait(outer, inner->pending.len == 0, on_outer);
     relay_end_wait(inner, outer->pending.len == 0, on_inner);
@@ -387,7 +410,9 @@ static void join_unused(struct tls_relay *relay)
     struct tls_front *front = &gateway->front;
     uint32_t max = gateway->options.unused_connections_max;
     list_push_back(&front->unused, &relay->unused_node);
-    if (++front->unused_count > max && max > 0) {
+    front->unused_count++;
+
+    if (max > 0 && front->unused_count > max) {
         struct tls_relay *oldest = LIST_ENTRY(front->unused.next, struct tls_relay, unused_node);
         front->unused_closed++;
         gateway_complain(gateway, &front->closed, LOG_INFO, "tls connection closed", &oldest->peer,
@@ -409,6 +434,7 @@ void tls_front_accept(struct gateway *gateway, int fd, const struct sockaddr_sto
         close(fd);
         return;
     }
+
     relay->gateway = gateway;
     relay->peer = *peer;
     relay->inner.fd = -1;
@@ -419,13 +445,16 @@ void tls_front_accept(struct gateway *gateway, int fd, const struct sockaddr_sto
         close(fd);
         return;
     }
+
     int on = 1;
     /* Failure only costs latency. */
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+
     uv_timer_init(gateway->options.loop, &relay->timer);
     relay->timer.data = relay;
     relay->handles = 2;
     uv_timer_start(&relay->timer, on_time_over, gateway->options.handshake_timeout_ms, 0);
+
     list_push_back(&gateway->front.relays, &relay->node);
     gateway->front.relay_count++;
     gateway->open_parts++;

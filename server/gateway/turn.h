@@ -1,4 +1,5 @@
-/* Runs a function after the loop has read the input of this turn, whenever in the turn it is asked for. */
+/* Runs a function once, after the event loop has read its sockets. A turn is one iteration of the loop. A run may be
+ * asked for at any point of a turn. */
 #ifndef QVT_SERVER_GATEWAY_TURN_H
 #define QVT_SERVER_GATEWAY_TURN_H
 
@@ -14,7 +15,8 @@ struct turn {
     void (*run)(struct turn *turn);
 };
 
-/* Keeps the loop alive only while a run is wanted. data is that of the handles. Loop thread, like all of these. */
+/* The turn keeps the loop alive only while a run is wanted. `data` becomes the data of the handles. Call all of these
+ * functions in the loop's thread. */
 void turn_init(struct turn *turn, uv_loop_t *loop, void (*run)(struct turn *turn), void *data);
 
 /* Asks for one run. Asking again before it comes changes nothing. */
@@ -23,10 +25,10 @@ void turn_want(struct turn *turn);
 /* Whether a run was asked for and has not begun. */
 bool turn_is_wanted(const struct turn *turn);
 
-/* The run is not needed any more. */
+/* Cancels the run that was asked for. */
 void turn_unwant(struct turn *turn);
 
-/* on_closed comes for each of the TURN_HANDLES; NULL: not at all. */
+/* Closes the handles. on_closed may be NULL; otherwise it is called for each of the TURN_HANDLES. */
 void turn_close(struct turn *turn, uv_close_cb on_closed);
 
 #endif

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/gateway/message_json.h"
 #include "server/api/answer.h"
 #include "server/api/watch/watch.h"
@@ -61,6 +62,7 @@ static qvt_status enqueue(struct event_stream *stream, qvt_blob *blob)
         qvt_blob_unref(blob);
         return QVT_NO_MEMORY;
     }
+
     *chunk = (struct chunk){NULL, blob, 0};
     *stream->last = chunk;
     stream->last = &chunk->next;
@@ -78,8 +80,8 @@ static bool sink_is_open(void *data)
 static qvt_status sink_send(void *data, qvt_slice message)
 {
     qvt_blob *blob = NULL;
-    qvt_status status = qvt_blob_copy(&blob, message);
-    return status == QVT_OK ? enqueue(data, blob) : status;
+    QVT_TRY(qvt_blob_copy(&blob, message));
+    return enqueue(data, blob);
 }
 
 static qvt_status sink_send_blob(void *data, qvt_blob *message)
@@ -100,6 +102,7 @@ static void sink_on_end(void *data, const qvt_error *error)
     static const char RETRY[] = "retry: 1000\n\n";
     struct event_stream *stream = data;
     stream->watcher = NULL;
+
     if (stream->is_sse && error->status == QVT_UNAVAILABLE) {
         (void)!sink_send(stream, qvt_slice_text(RETRY)); /* without memory for it, browsers take their own time */
     }
@@ -109,6 +112,7 @@ static void sink_on_end(void *data, const qvt_error *error)
     if (error->reason != NULL && strcmp(error->reason, "WATCHER_STALLED") == 0) {
         (void)shutdown(stream->fd, SHUT_RDWR);
     }
+
     resume(stream);
 }
 
@@ -123,23 +127,23 @@ static void drop_first(struct event_stream *stream)
     free(chunk);
 }
 
-static size_t take(struct event_stream *stream, char *out, size_t max)
+static size_t dequeue_bytes(struct event_stream *stream, char *out, size_t max)
 {
-    size_t taken = 0;
-    while (stream->first != NULL && taken < max) {
+    size_t copied = 0;
+    while (stream->first != NULL && copied < max) {
         struct chunk *chunk = stream->first;
         qvt_slice bytes = qvt_blob_slice(chunk->blob);
-        size_t len = bytes.len - chunk->sent;
-        len = len < max - taken ? len : max - taken;
-        memcpy(out + taken, bytes.data + chunk->sent, len);
+        size_t len = min_size(bytes.len - chunk->sent, max - copied);
+        memcpy(out + copied, bytes.data + chunk->sent, len);
         chunk->sent += len;
-        taken += len;
+        copied += len;
         if (chunk->sent == bytes.len) {
             drop_first(stream);
         }
     }
-    stream->queued -= taken;
-    return taken;
+
+    stream->queued -= copied;
+    return copied;
 }
 
 static ssize_t on_read(void *data, uint64_t position, char *out, size_t max)
@@ -147,17 +151,20 @@ static ssize_t on_read(void *data, uint64_t position, char *out, size_t max)
     struct event_stream *stream = data;
     (void)position;
     http_loop_active(&stream->gateway->loop);
+
     if (stream->gone) {
         return MHD_CONTENT_READER_END_WITH_ERROR;
     }
+
     if (stream->queued < QUEUED_MAX && stream->watcher != NULL) {
         watcher_continue(stream->watcher);
     }
-    size_t taken = take(stream, out, max);
-    stream->gateway->counters.bytes_sent += taken;
-    if (taken > 0) {
-        return (ssize_t)taken;
+    size_t copied = dequeue_bytes(stream, out, max);
+    stream->gateway->counters.bytes_sent += copied;
+    if (copied > 0) {
+        return (ssize_t)copied;
     }
+
     if (stream->watcher == NULL) {
         return MHD_CONTENT_READER_END_OF_STREAM;
     }
@@ -210,9 +217,11 @@ static void on_free(void *data)
     if (stream->request != NULL) {
         stream->request->stream = NULL;
     }
+
     while (stream->first != NULL) {
         drop_first(stream);
     }
+
     list_remove(&stream->in_gateway);
     stream->gateway->open_parts++;
     uv_close((uv_handle_t *)&stream->poll, on_poll_closed);
@@ -228,6 +237,7 @@ static struct event_stream *make_stream(struct request *request, bool is_sse)
         free(stream);
         return NULL;
     }
+
     stream->gateway = request->gateway;
     stream->request = request;
     stream->connection = request->connection;
@@ -235,6 +245,7 @@ static struct event_stream *make_stream(struct request *request, bool is_sse)
     stream->is_sse = is_sse;
     stream->last = &stream->first;
     stream->poll.data = stream;
+
     uv_poll_start(&stream->poll, UV_DISCONNECT, on_disconnect);
     list_push_back(&request->gateway->streams, &stream->in_gateway);
     return stream;
@@ -246,6 +257,7 @@ static qvt_status read_resume_point(const struct request *request, const Quark__
     const char *last_event_id = request_header(request, "Last-Event-ID");
     const Quark__Version__V1__Position *after = watch->resume_after;
     *found = after != NULL || (last_event_id != NULL && last_event_id[0] != '\0');
+
     if (last_event_id != NULL && last_event_id[0] != '\0') {
         if (position_parse(out, qvt_slice_text(last_event_id)) != QVT_OK) {
             return qvt_error_field(error, "Last-Event-ID",
@@ -290,12 +302,14 @@ static void answer_with_stream(struct request *request, struct event_stream *str
         request_refuse(request, 0, QVT_NO_MEMORY, NULL, "out of memory for the watch");
         return;
     }
+
     request->stream = stream;
     (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, content_type(stream));
     (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
     (void)MHD_add_response_header(response, "X-Accel-Buffering", "no"); /* else nginx keeps events until it has many */
     /* When the watch ends, a browser would send its next request on this connection, to a tracker that stops. */
     (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
+
     request_answer_with(request, MHD_HTTP_OK, response);
 }
 
@@ -308,12 +322,14 @@ void event_stream_start(struct request *request, const Quark__Version__V1__Watch
         request_fail(request, &error);
         return;
     }
+
     bool is_sse = !wants_ndjson(request);
     struct event_stream *stream = make_stream(request, is_sse);
     if (stream == NULL) {
         request_refuse(request, 0, QVT_NO_MEMORY, NULL, "out of memory for the watch");
         return;
     }
+
     request->began_ns = 0; /* how long a watch lasts is no latency */
     const struct watch_sink sink = {is_sse ? &message_json_sse : &message_json_lines,
                                     sink_is_open,
@@ -322,6 +338,7 @@ void event_stream_start(struct request *request, const Quark__Version__V1__Watch
                                     sink_queued,
                                     sink_on_end,
                                     stream};
+
     const struct watch_query query = {
         .cluster = watch->cluster,
         .caller = request->unary.caller,
@@ -331,11 +348,13 @@ void event_stream_start(struct request *request, const Quark__Version__V1__Watch
         .record_kind_count = watch->n_record_kinds,
         .resume_after = resumes ? &resume_after : NULL,
     };
+
     if (watcher_new(&stream->watcher, request->gateway->options.api, &query, &sink, &error) != QVT_OK) {
         on_free(stream);
         request_fail(request, &error);
         return;
     }
+
     if (strcmp(request->method, MHD_HTTP_METHOD_HEAD) == 0) {
         answer_without_events(request, stream);
     } else {

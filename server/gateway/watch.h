@@ -9,7 +9,7 @@
  * the format, text/event-stream unless application/x-ndjson comes without it. */
 void event_stream_start(struct request *request, const Quark__Version__V1__WatchRequest *watch);
 
-/* The request of the stream is about to go: ends its watch. */
+/* Ends the stream's watch. Call this before its request is freed. */
 void event_stream_leave(struct event_stream *stream);
 
 /* Sends a comment on each event stream that has been quiet since the last time. */

@@ -7,7 +7,7 @@ static bool may_serve(const struct work_queue *queue)
     return !list_is_empty(&queue->items) && queue->held_bytes < WORK_QUEUE_HELD_BYTES_MAX;
 }
 
-/* Returns the bytes of its body. */
+/* Returns the size of the served item's body. */
 static size_t serve_first(struct work_queue *queue)
 {
     struct work_item *item = LIST_ENTRY(queue->items.next, struct work_item, in_queue);
@@ -63,6 +63,7 @@ void work_queue_remove(struct work_queue *queue, struct work_item *item)
     list_remove(&item->in_queue);
     queue->held_bytes -= item->held_bytes;
     item->held_bytes = 0;
+
     if (queue->used_bytes >= WORK_QUEUE_BYTES_TO_TRIM && queue->held_bytes == 0 && list_is_empty(&queue->items)) {
         queue->used_bytes = 0;
         portable_heap_trim();

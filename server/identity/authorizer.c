@@ -1,9 +1,9 @@
 /* Decides who calls, and what this caller may do.
  *
- * authorizer_identify finds the credential for a token or for the names in a certificate, and gives the caller a number.
- * The number stays the same when the credentials are read again, as long as the token or name is still among them.
- * authorizer_admit then looks up what the method needs (permission.c), and searches the credential for a grant that
- * allows it.
+ * authorizer_identify finds the credential for a token or for the names in a certificate, and gives the caller a
+ * number. The number stays the same when the credentials are read again, as long as the token or name is still among
+ * them. authorizer_admit then looks up what the method needs (permission.c), and searches the credential for a grant
+ * that allows it.
  *
  * Each refusal is counted by its reason, and at most one a second is logged. An address that fails to identify
  * itself too often gets TOO_MANY_FAILURES (limiter.c). */
@@ -21,11 +21,11 @@ struct authorizer {
     struct authorizer_options options;
     struct credentials *credentials; /* NULL: nobody */
     const struct proof **callers;    /* the proofs of credentials, by their numbers */
-    uint64_t numbers;                /* given so far; none is given twice */
+    uint64_t numbers;                /* the last number that a caller got; none is given twice */
     struct limiter *limiter;
     uint64_t failures[DENIAL_REASONS];
     uint64_t reloads[2];  /* failed, loaded */
-    struct log_pace pace; /* of the lines about failures */
+    struct log_pace pace; /* limits the log lines about failures */
 };
 
 /* Who failed at what; texts may be NULL. */
@@ -35,7 +35,7 @@ struct authorizer_fault {
     const char *peer;
     const char *method;
     const char *cluster;
-    const char *cause; /* of TOO_MANY_FAILURES */
+    const char *cause; /* the reason behind a TOO_MANY_FAILURES */
 };
 
 /* ---- counting and logging failures ---- */
@@ -100,7 +100,7 @@ static void write_line(const struct authorizer *authorizer, const struct authori
 }
 
 /* Counts the failure, and logs it unless one was logged within the last second. */
-static void note_fault(struct authorizer *authorizer, const struct authorizer_fault *fault)
+static void record_fault(struct authorizer *authorizer, const struct authorizer_fault *fault)
 {
     uint64_t unlogged = 0;
     authorizer->failures[fault->reason]++;
@@ -117,11 +117,13 @@ qvt_status authorizer_new(struct authorizer **out, const struct authorizer_optio
     if (authorizer == NULL) {
         return QVT_NO_MEMORY;
     }
+
     authorizer->options = *options;
     if (limiter_new(&authorizer->limiter, options->failures_a_minute, options->addresses, options->entropy) != QVT_OK) {
         free(authorizer);
         return QVT_NO_MEMORY;
     }
+
     *out = authorizer;
     return QVT_OK;
 }
@@ -147,17 +149,22 @@ static int compare_numbers(const void *a, const void *b)
 {
     const struct proof *const *left = a;
     const struct proof *const *right = b;
-    return (*left)->number == (*right)->number ? 0 : (*left)->number < (*right)->number ? -1 : 1;
+    if ((*left)->number == (*right)->number) {
+        return 0;
+    }
+    return (*left)->number < (*right)->number ? -1 : 1;
 }
 
 /* The caller's proof, or NULL. */
 static const struct proof *proof_of(const struct authorizer *authorizer, uint64_t caller)
 {
+    if (authorizer->credentials == NULL) {
+        return NULL;
+    }
+
     const struct proof *wanted = &(struct proof){.number = caller};
-    const struct proof **found = authorizer->credentials == NULL
-                                     ? NULL
-                                     : bsearch(&wanted, authorizer->callers, authorizer->credentials->proof_count,
-                                               sizeof(wanted), compare_numbers);
+    const struct proof **found =
+        bsearch(&wanted, authorizer->callers, authorizer->credentials->proof_count, sizeof(wanted), compare_numbers);
     return found == NULL ? NULL : *found;
 }
 
@@ -182,6 +189,7 @@ static const struct proof *find_same(const struct authorizer *authorizer, const 
     if (proof->certificate != NULL) {
         return credentials_certificate(authorizer->credentials, proof->certificate);
     }
+
     const struct proof *same = credentials_token(authorizer->credentials, proof->token.id);
     bool is_same = same != NULL && memcmp(same->token.salt, proof->token.salt, sizeof(proof->token.salt)) == 0 &&
                    memcmp(same->token.digest, proof->token.digest, sizeof(proof->token.digest)) == 0;
@@ -195,13 +203,19 @@ qvt_status authorizer_use(struct authorizer *authorizer, struct credentials *cre
         credentials_free(credentials);
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < credentials->proof_count; i++) {
         struct proof *proof = &credentials->proofs[i];
         const struct proof *same = find_same(authorizer, proof);
-        proof->number = same != NULL ? same->number : ++authorizer->numbers;
+        if (same != NULL) {
+            proof->number = same->number;
+        } else {
+            proof->number = ++authorizer->numbers;
+        }
         callers[i] = proof;
     }
     qsort(callers, credentials->proof_count, sizeof(const struct proof *), compare_numbers);
+
     free(authorizer->callers);
     credentials_free(authorizer->credentials);
     authorizer->callers = callers;
@@ -221,19 +235,21 @@ static const char *message_of(enum authorizer_reason reason)
     }
 }
 
-/* An address may have many users. So the answer says what is wrong with this call also when the address is over its
+/* An address may have many users. So the answer says what is wrong with this call even if the address is over its
  * limit. */
 static qvt_status refuse(struct authorizer *authorizer, struct authorizer_fault *fault, qvt_error *error)
 {
     uint32_t wait_ms = limiter_fail(authorizer->limiter, fault->peer, clock_monotonic_us(authorizer->options.clock));
     const char *message = message_of(fault->reason);
     if (wait_ms == 0) {
-        note_fault(authorizer, fault);
+        record_fault(authorizer, fault);
         return qvt_error_set(error, QVT_UNAUTHENTICATED, authorizer_reason_name(fault->reason), "%s", message);
     }
+
     fault->cause = authorizer_reason_name(fault->reason);
     fault->reason = DENIAL_TOO_MANY_FAILURES;
-    note_fault(authorizer, fault);
+    record_fault(authorizer, fault);
+
     (void)qvt_error_set(error, QVT_RESOURCE_EXHAUSTED, authorizer_reason_name(fault->reason),
                         "%s; too many calls from this address had no valid credential", message);
     qvt_error_fact(error, "cause", "%s", fault->cause);
@@ -241,7 +257,7 @@ static qvt_status refuse(struct authorizer *authorizer, struct authorizer_fault 
     return QVT_RESOURCE_EXHAUSTED;
 }
 
-/* The scheme is in any case (RFC 9110 §11.1). */
+/* The scheme is case-insensitive (RFC 9110 §11.1). */
 static bool read_bearer(struct token *out, qvt_slice authorization)
 {
     static const char SCHEME[] = "Bearer ";
@@ -255,11 +271,15 @@ static bool read_bearer(struct token *out, qvt_slice authorization)
 static const struct proof *find_token(const struct authorizer *authorizer, const struct token *token,
                                       struct authorizer_fault *fault)
 {
-    const struct proof *proof =
-        authorizer->credentials == NULL ? NULL : credentials_token(authorizer->credentials, token->id);
+    if (authorizer->credentials == NULL) {
+        return NULL;
+    }
+
+    const struct proof *proof = credentials_token(authorizer->credentials, token->id);
     if (proof == NULL) {
         return NULL;
     }
+
     fault->credential = proof->credential->name;
     return token_record_matches(&proof->token, token) ? proof : NULL;
 }
@@ -293,27 +313,37 @@ static const struct proof *find_names(const struct authorizer *authorizer, const
     if (authorizer->credentials == NULL) {
         return NULL;
     }
+
     const struct proof *proof = find_any(authorizer, names->uris, names->uri_count);
     if (proof == NULL) {
         proof = find_any(authorizer, names->dns, names->dns_count);
     }
-    return proof != NULL || names->common_name[0] == '\0' ? proof : find_any(authorizer, &names->common_name, 1);
+    if (proof == NULL && names->common_name[0] != '\0') {
+        proof = find_any(authorizer, &names->common_name, 1);
+    }
+    return proof;
 }
 
 static const struct proof *find_by_names(const struct authorizer *authorizer, const qvt_rpc_peer_names *names,
                                          struct authorizer_fault *fault)
 {
-    bool has_none = names->common_name[0] == '\0' && names->dns_count == 0 && names->uri_count == 0;
-    fault->reason = has_none ? DENIAL_TOKEN_MISSING : DENIAL_CERTIFICATE_UNKNOWN;
-    return has_none ? NULL : find_names(authorizer, names);
+    if (names->common_name[0] == '\0' && names->dns_count == 0 && names->uri_count == 0) {
+        fault->reason = DENIAL_TOKEN_MISSING;
+        return NULL;
+    }
+
+    fault->reason = DENIAL_CERTIFICATE_UNKNOWN;
+    return find_names(authorizer, names);
 }
 
 /* NULL: the fault says why. */
 static const struct proof *find_proof(const struct authorizer *authorizer, const struct authorizer_shown *shown,
                                       struct authorizer_fault *fault)
 {
-    return shown->authorization.data != NULL ? find_by_token(authorizer, shown->authorization, fault)
-                                             : find_by_names(authorizer, shown->names, fault);
+    if (shown->authorization.data != NULL) {
+        return find_by_token(authorizer, shown->authorization, fault);
+    }
+    return find_by_names(authorizer, shown->names, fault);
 }
 
 qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_method *method,
@@ -324,6 +354,7 @@ qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_meth
     if (method != NULL && permission_of(method)->kind == PERMISSION_OPEN) {
         return QVT_OK;
     }
+
     const struct proof *proof = find_proof(authorizer, shown, &fault);
     if (proof == NULL) {
         return refuse(authorizer, &fault, error);
@@ -344,8 +375,8 @@ uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct 
 /* What a request asks for. */
 struct action {
     const char *method;
-    const char *cluster; /* NULL: all of them */
-    const char *silo_id; /* NULL: none of its own */
+    const char *cluster; /* NULL: every cluster */
+    const char *silo_id; /* the silo that the caller acts for; NULL: none */
     enum role least;
     bool only_drains;
     bool is_for_proxies;
@@ -362,10 +393,13 @@ static bool has_role(const struct grant *grant, const struct action *action)
 
 static bool covers(const struct grant *grant, const struct action *action)
 {
-    return action->cluster == NULL ? grant->all_clusters : grant_covers(grant, action->cluster);
+    if (action->cluster == NULL) {
+        return grant->all_clusters;
+    }
+    return grant_covers(grant, action->cluster);
 }
 
-/* An admin may act for every silo, other roles for those that their patterns fit. */
+/* An admin may act for every silo. Other roles may act for the silos that match their patterns. */
 static bool may_act_for(const struct grant *grant, const struct action *action)
 {
     return action->silo_id == NULL || grant->role == ROLE_ADMIN || grant_fits(grant, qvt_slice_text(action->silo_id));
@@ -382,8 +416,11 @@ static const struct grant *find_grant(const struct credential *credential, const
         if (!covers(grant, action)) {
             continue;
         }
+
         if (!has_role(grant, action)) {
-            *reason = *reason == DENIAL_CLUSTER_NOT_ALLOWED ? DENIAL_ROLE_TOO_LOW : *reason;
+            if (*reason == DENIAL_CLUSTER_NOT_ALLOWED) {
+                *reason = DENIAL_ROLE_TOO_LOW;
+            }
         } else if (!may_act_for(grant, action)) {
             *reason = DENIAL_SILO_NOT_ALLOWED;
         } else if (found == NULL || grant->role > found->role) {
@@ -393,16 +430,16 @@ static const struct grant *find_grant(const struct credential *credential, const
     return found;
 }
 
-/* Whether some grant for the action's silo fits the actor type or service with this name. Only the patterns of a
+/* Whether some grant for the action's silo matches the actor type or service with this name. Only the patterns of a
  * proxy limit reading. */
 static bool may_offer(const struct credential *credential, const struct action *action,
-                      bool (*fits)(const struct grant *, qvt_slice), qvt_slice name)
+                      bool (*matches)(const struct grant *, qvt_slice), qvt_slice name)
 {
     for (size_t i = 0; i < credential->grant_count; i++) {
         const struct grant *grant = &credential->grants[i];
         if (covers(grant, action) && has_role(grant, action) && may_act_for(grant, action) &&
             (grant->role == ROLE_ADMIN || (action->least == ROLE_READER && grant->role != ROLE_PROXY) ||
-             fits(grant, name))) {
+             matches(grant, name))) {
             return true;
         }
     }
@@ -429,7 +466,8 @@ static qvt_status deny(struct authorizer *authorizer, const struct credential *c
     const struct authorizer_fault fault = {
         .reason = reason, .credential = credential->name, .method = action->method, .cluster = action->cluster};
     const char *name = authorizer_reason_name(reason);
-    note_fault(authorizer, &fault);
+    record_fault(authorizer, &fault);
+
     switch (reason) {
     case DENIAL_ROLE_TOO_LOW:
         return qvt_error_set(error, QVT_PERMISSION_DENIED, name, "%s needs the role %s%s; \"%s\" does not have it here",
@@ -466,8 +504,9 @@ static qvt_status find_caller(struct authorizer *authorizer, uint64_t caller, co
         *out = proof->credential;
         return QVT_OK;
     }
+
     const struct authorizer_fault fault = {.reason = DENIAL_CREDENTIAL_REVOKED, .method = method};
-    note_fault(authorizer, &fault);
+    record_fault(authorizer, &fault);
     return qvt_error_set(error, QVT_UNAUTHENTICATED, authorizer_reason_name(fault.reason),
                          "the credential is not in force any more");
 }
@@ -484,7 +523,10 @@ static qvt_status admit_action(struct authorizer *authorizer, uint64_t caller, c
     enum authorizer_reason reason;
     QVT_TRY(find_caller(authorizer, caller, action->method, credential, error));
     *grant = find_grant(*credential, action, &reason);
-    return *grant != NULL ? QVT_OK : deny(authorizer, *credential, action, reason, NULL, error);
+    if (*grant == NULL) {
+        return deny(authorizer, *credential, action, reason, NULL, error);
+    }
+    return QVT_OK;
 }
 
 static enum role least_role(enum permission_kind kind)
@@ -503,6 +545,7 @@ qvt_status authorizer_admit(struct authorizer *authorizer, uint64_t caller, cons
     const struct permission *permission = permission_of(method);
     const struct credential *credential = NULL;
     const struct grant *grant = NULL;
+
     if (permission->kind == PERMISSION_OPEN) {
         return QVT_OK;
     }
@@ -513,6 +556,7 @@ qvt_status authorizer_admit(struct authorizer *authorizer, uint64_t caller, cons
         return qvt_error_set(error, QVT_PERMISSION_DENIED, NULL, "%s is for nobody: no rule says who may call it",
                              method->name);
     }
+
     const struct action action = {
         .method = method->name,
         .cluster = cluster_named(*permission_text_field(request, "cluster")),
@@ -522,18 +566,24 @@ qvt_status authorizer_admit(struct authorizer *authorizer, uint64_t caller, cons
         .is_for_proxies = permission->is_for_proxies,
     };
     QVT_TRY(admit_action(authorizer, caller, &action, &grant, &credential, error));
+
     const char *type = find_foreign_type(credential, &action, permission, request);
     if (type != NULL) {
         return deny(authorizer, credential, &action, DENIAL_ACTOR_TYPE_NOT_ALLOWED, type, error);
     }
+
     const char *service = permission_service(request);
     if (service[0] != '\0' && !may_offer(credential, &action, grant_fits_service, qvt_slice_text(service))) {
         return deny(authorizer, credential, &action, DENIAL_SERVICE_NOT_ALLOWED, service, error);
     }
-    const char *field = permission->operators_field == NULL ? NULL : permission->operators_field(request);
-    return field == NULL || grant->role == ROLE_ADMIN
-               ? QVT_OK
-               : deny(authorizer, credential, &action, DENIAL_FIELD_NOT_ALLOWED, field, error);
+
+    if (permission->operators_field != NULL) {
+        const char *field = permission->operators_field(request);
+        if (field != NULL && grant->role != ROLE_ADMIN) {
+            return deny(authorizer, credential, &action, DENIAL_FIELD_NOT_ALLOWED, field, error);
+        }
+    }
+    return QVT_OK;
 }
 
 qvt_status authorizer_admit_read(struct authorizer *authorizer, uint64_t caller, const char *what, const char *cluster,
@@ -552,9 +602,11 @@ qvt_status authorizer_admit_routes(struct authorizer *authorizer, uint64_t calle
     const struct credential *credential = NULL;
     const struct grant *grant = NULL;
     QVT_TRY(admit_action(authorizer, caller, &action, &grant, &credential, error));
-    return may_offer(credential, &action, grant_fits_type, actor_type)
-               ? QVT_OK
-               : deny(authorizer, credential, &action, DENIAL_ACTOR_TYPE_NOT_ALLOWED, UTF8_SHORT(actor_type), error);
+
+    if (!may_offer(credential, &action, grant_fits_type, actor_type)) {
+        return deny(authorizer, credential, &action, DENIAL_ACTOR_TYPE_NOT_ALLOWED, UTF8_SHORT(actor_type), error);
+    }
+    return QVT_OK;
 }
 
 void authorizer_note_refusal(struct authorizer *authorizer, uint64_t caller, const char *cluster,
@@ -564,7 +616,7 @@ void authorizer_note_refusal(struct authorizer *authorizer, uint64_t caller, con
                                      .cluster = cluster_named(cluster)};
     for (fault.reason = 0; error->reason != NULL && fault.reason < DENIAL_REASONS; fault.reason++) {
         if (strcmp(error->reason, REASON_NAMES[fault.reason]) == 0) {
-            note_fault(authorizer, &fault);
+            record_fault(authorizer, &fault);
         }
     }
 }
@@ -583,7 +635,11 @@ enum role authorizer_role(const struct authorizer *authorizer, uint64_t caller, 
 {
     const struct action action = {.cluster = cluster, .least = ROLE_READER, .is_for_proxies = true};
     const struct proof *proof = proof_of(authorizer, caller);
+    if (proof == NULL) {
+        return ROLE_NONE;
+    }
+
     enum authorizer_reason reason;
-    const struct grant *grant = proof == NULL ? NULL : find_grant(proof->credential, &action, &reason);
+    const struct grant *grant = find_grant(proof->credential, &action, &reason);
     return grant == NULL ? ROLE_NONE : grant->role;
 }

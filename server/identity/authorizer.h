@@ -14,18 +14,18 @@
 struct authorizer;
 
 struct authorizer_options {
-    const struct entropy *entropy; /* outlives authorizer_new only */
+    const struct entropy *entropy; /* must live only during authorizer_new */
     const struct clock *clock;     /* outlives the authorizer */
     const struct log *log;         /* outlives the authorizer; may be NULL */
-    uint32_t failures_a_minute;    /* of one address; 0: any number */
-    uint32_t addresses;            /* whose failures are remembered */
+    uint32_t failures_a_minute;    /* how often one address may fail; 0: no limit */
+    uint32_t addresses;            /* how many addresses with failures are remembered */
 };
 
-/* Knows nobody at first. NO_MEMORY. */
+/* The new authorizer has no credentials until authorizer_use. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status authorizer_new(struct authorizer **out, const struct authorizer_options *options);
 void authorizer_free(struct authorizer *authorizer);
 
-/* Replaces the credentials. Takes ownership of the new ones, also if it fails. Callers whose token or certificate is
+/* Replaces the credentials. Takes ownership of the new ones, even if it fails. Callers whose token or certificate is
  * in both sets stay admitted. NO_MEMORY: the old ones stay in force. */
 QVT_MUST_CHECK qvt_status authorizer_use(struct authorizer *authorizer, struct credentials *credentials);
 
@@ -38,8 +38,8 @@ struct authorizer_shown {
     const char *peer;                /* "ADDR:PORT" */
 };
 
-/* Says who calls: *caller is a number for authorizer_admit, or 0 for nobody if the method is open to everybody. A caller
- * with a token is judged by the token alone, even with a valid certificate.
+/* Says who calls: *caller is a number for authorizer_admit, or 0 for nobody if the method is open to everybody. A
+ * caller with a token is judged by the token alone, even with a valid certificate.
  *   UNAUTHENTICATED     TOKEN_MISSING, TOKEN_MALFORMED, TOKEN_UNKNOWN (id or secret), CERTIFICATE_UNKNOWN
  *   RESOURCE_EXHAUSTED  TOO_MANY_FAILURES: the address has failed too often; the fact "cause" is one of the reasons
  *                       above. A valid credential is never slowed down. */
@@ -57,7 +57,8 @@ uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct 
 QVT_MUST_CHECK qvt_status authorizer_admit(struct authorizer *authorizer, uint64_t caller, const qvt_rpc_method *method,
                                            ProtobufCMessage *request, qvt_error *error);
 
-/* As authorizer_admit, for reading the cluster ("": default; NULL: every cluster). `what` names the action in the error. */
+/* As authorizer_admit, for reading the cluster ("": default; NULL: every cluster). `what` names the action in the
+ * error. */
 QVT_MUST_CHECK qvt_status authorizer_admit_read(struct authorizer *authorizer, uint64_t caller, const char *what,
                                                 const char *cluster, qvt_error *error);
 
@@ -106,7 +107,7 @@ const char *authorizer_reason_name(enum authorizer_reason reason);
 /* How many calls were refused for this reason. */
 uint64_t authorizer_failures(const struct authorizer *authorizer, enum authorizer_reason reason);
 
-/* Credentials were read again, or could not be. */
+/* Counts an attempt to read the credentials again. `loaded` says whether it succeeded. */
 void authorizer_count_reload(struct authorizer *authorizer, bool loaded);
 uint64_t authorizer_reloads(const struct authorizer *authorizer, bool loaded);
 

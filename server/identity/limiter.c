@@ -5,6 +5,7 @@
 
 #include <xxhash.h>
 
+#include "base/minmax.h"
 #include "rpc/net/address.h"
 
 enum { WAYS = 8, MINUTE_US = 60 * 1000 * 1000, PREFIX6_BYTES = 8 };
@@ -32,6 +33,7 @@ qvt_status limiter_new(struct limiter **out, uint32_t failures_a_minute, uint32_
     if (limiter == NULL) {
         return QVT_NO_MEMORY;
     }
+
     limiter->seed = entropy_u64(entropy);
     limiter->cost_us = failures_a_minute == 0 ? 0 : MINUTE_US / (int64_t)failures_a_minute;
     limiter->sets = sets;
@@ -44,7 +46,7 @@ void limiter_free(struct limiter *limiter)
     free(limiter);
 }
 
-/* The bytes of the address that count: all of IPv4, also if it is mapped to IPv6, and the first half of IPv6. */
+/* The bytes of the address that count: all of IPv4, even if it is mapped to IPv6, and the first half of IPv6. */
 static qvt_slice site_of(const struct sockaddr_storage *address)
 {
     if (address->ss_family == AF_INET) {
@@ -60,7 +62,12 @@ static qvt_slice site_of(const struct sockaddr_storage *address)
 static uint64_t key_of(const struct limiter *limiter, const char *address)
 {
     struct sockaddr_storage parsed;
-    qvt_slice site = net_address_parse(&parsed, address) == QVT_OK ? site_of(&parsed) : qvt_slice_text(address);
+    qvt_slice site;
+    if (net_address_parse(&parsed, address) == QVT_OK) {
+        site = site_of(&parsed);
+    } else {
+        site = qvt_slice_text(address);
+    }
     return XXH3_64bits_withSeed(site.data, site.len, limiter->seed) | 1;
 }
 
@@ -73,8 +80,11 @@ static struct bucket *find(struct limiter *limiter, uint64_t key)
         if (at->key == key) {
             return at;
         }
-        least = at->full_us < least->full_us ? at : least;
+        if (at->full_us < least->full_us) {
+            least = at;
+        }
     }
+
     *least = (struct bucket){key, 0};
     return least;
 }
@@ -84,12 +94,14 @@ uint32_t limiter_fail(struct limiter *limiter, const char *address, int64_t now_
     if (limiter->cost_us == 0) {
         return 0;
     }
+
     struct bucket *bucket = find(limiter, key_of(limiter, address));
-    int64_t full_us = (bucket->full_us > now_us ? bucket->full_us : now_us) + limiter->cost_us;
+    int64_t full_us = later_of(bucket->full_us, now_us) + limiter->cost_us;
     int64_t over_us = full_us - now_us - MINUTE_US;
     if (over_us > 0) {
         return (uint32_t)((over_us + 999) / 1000);
     }
+
     bucket->full_us = full_us;
     return 0;
 }

@@ -102,6 +102,7 @@ static bool update_only_drains(const ProtobufCMessage *request)
     if (silo == NULL || silo->scheduling != QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING) {
         return false;
     }
+
     if (update->update_mask != NULL && update->update_mask->n_paths > 0) {
         return update->update_mask->n_paths == 1 && masks(update, "scheduling");
     }
@@ -181,6 +182,7 @@ const struct permission *permission_of(const qvt_rpc_method *method)
     static const struct permission MISSING = {.kind = PERMISSION_MISSING};
     static const struct permission OPEN = {.kind = PERMISSION_OPEN};
     static const struct permission ANYONE = {.kind = PERMISSION_ANYONE};
+
     if (serves(&quark_version_v1_version_tracker, method)) {
         return &TRACKER[method->index];
     }

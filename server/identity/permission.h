@@ -10,10 +10,10 @@
 
 enum permission_kind {
     PERMISSION_MISSING,
-    PERMISSION_OPEN,     /* anybody, also without a credential */
+    PERMISSION_OPEN,     /* anybody, even without a credential */
     PERMISSION_ANYONE,   /* any credential */
     PERMISSION_READ,     /* every role in the cluster but proxy */
-    PERMISSION_OWN_SILO, /* admin of the cluster, silo for the ids its patterns fit */
+    PERMISSION_OWN_SILO, /* admin of the cluster, and silo for the ids that match its patterns */
     PERMISSION_DEPLOY,   /* admin of the cluster, and deployer. The command checks its patterns */
     PERMISSION_OPERATE   /* admin of the cluster */
 };
@@ -26,10 +26,10 @@ struct permission {
     /* Returns the path of a field that the request sets although only operators may, or NULL. The member is NULL if
      * the method has no such field. */
     const char *(*operators_field)(const ProtobufCMessage *request);
-    /* Returns whether the request only drains its silo. A deployer may send such a request for the ids that its patterns
-     * fit. The member is NULL if the method does not drain. */
+    /* Returns whether the request only drains its silo. A deployer may send such a request for the ids that its
+     * patterns match. The member is NULL if the method does not drain. */
     bool (*only_drains)(const ProtobufCMessage *request);
-    bool is_for_proxies; /* the role proxy may call it too, for the actor types that its patterns fit */
+    bool is_for_proxies; /* the role proxy may call the method too, for the actor types that match its patterns */
 };
 
 /* Never NULL; static storage. */

@@ -88,6 +88,7 @@ static void write_expiry_pauses(struct prometheus *prometheus, const struct api_
     static const char *const REASONS[] = {[EXPIRY_DELAY_SILENT_SILOS] = "silent_silos",
                                           [EXPIRY_DELAY_STORE_SILENT] = "store_silent",
                                           [EXPIRY_DELAY_NEW_LEASES] = "new_leases"};
+
     prometheus_family(prometheus, "qvt_expiry_pause", PROMETHEUS_GAUGE,
                       "1 for the reason why silos expire later than their lease time says.");
     for (size_t i = 0; i < count; i++) {
@@ -96,6 +97,7 @@ static void write_expiry_pauses(struct prometheus *prometheus, const struct api_
                             clusters[i].expiry_delay.reason == reason ? 1 : 0);
         }
     }
+
     prometheus_family(prometheus, "qvt_expiry_pause_left_seconds", PROMETHEUS_GAUGE,
                       "How long that can still last; 0: nobody knows, or it is over.");
     for (size_t i = 0; i < count; i++) {
@@ -141,6 +143,7 @@ static void write_slots(struct prometheus *prometheus, const struct api_cluster 
         prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "MOVING"}), slots->moving);
         prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "UNHELD"}), slots->unheld);
     }
+
     prometheus_family(prometheus, "qvt_moves_overdue", PROMETHEUS_GAUGE,
                       "Slots that have been moving for longer than --move-overdue.");
     for (size_t i = 0; i < count; i++) {
@@ -171,6 +174,7 @@ static void write_troubles(struct prometheus *prometheus, const struct api_clust
                             troubles[i].unserved[reason]);
         }
     }
+
     prometheus_family(prometheus, "qvt_flooded_actor_types", PROMETHEUS_GAUGE,
                       "Actor types for which callers asked more different questions than the tracker keeps.");
     for (size_t i = 0; i < count; i++) {
@@ -186,6 +190,7 @@ static void write_callers(struct prometheus *prometheus, const struct api *api, 
     for (size_t i = 0; status == QVT_OK && i < count; i++) {
         status = caller_metrics_read(&troubles[i], api, i);
     }
+
     if (status == QVT_OK) {
         write_troubles(prometheus, clusters, troubles, count);
     } else {
@@ -204,6 +209,7 @@ static void write_all(struct prometheus *prometheus, const struct api_cluster *c
     write_rollouts(prometheus, clusters, count);
     write_drains(prometheus, clusters, count);
     write_slots(prometheus, clusters, count);
+
     for (size_t gauge = 0; gauge < sizeof(GAUGES) / sizeof(GAUGES[0]); gauge++) {
         prometheus_family(prometheus, GAUGES[gauge].name, PROMETHEUS_GAUGE, GAUGES[gauge].help);
         for (size_t i = 0; i < count; i++) {
@@ -221,9 +227,11 @@ void metrics_clusters_write(struct prometheus *prometheus, const struct api *api
         prometheus->status = QVT_NO_MEMORY;
         return;
     }
+
     for (size_t i = 0; i < count; i++) {
         api_cluster_at(api, i, &clusters[i]);
     }
+
     write_all(prometheus, clusters, count);
     write_callers(prometheus, api, clusters, count);
     prometheus_family(prometheus, "qvt_peer_link_blocked", PROMETHEUS_GAUGE,

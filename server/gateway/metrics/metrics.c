@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "base/minmax.h"
 #include "server/gateway/metrics/process_stats.h"
 #include "server/identity/authorizer.h"
 #include "server/api/problems/counts.h"
@@ -84,18 +85,22 @@ static void write_calls(struct prometheus *prometheus, const struct api_metrics 
     write_ended(prometheus, &metrics->calls);
     write_times(prometheus, &metrics->calls);
     write_refused(prometheus, &metrics->calls);
+
     prometheus_single(prometheus, "qvt_finds_total", PROMETHEUS_COUNTER, "FindCompatibleSilos calls.",
                       count_finds(&metrics->calls));
     prometheus_single(prometheus, "qvt_finds_from_cache_total", PROMETHEUS_COUNTER,
                       "FindCompatibleSilos calls answered from the bytes of an earlier answer.",
                       metrics->finds_from_cache);
+
     prometheus_single(prometheus, "qvt_heartbeats_total", PROMETHEUS_COUNTER, "Heartbeats answered, on streams too.",
                       metrics->heartbeats);
     prometheus_single(prometheus, "qvt_silo_ids_contested_total", PROMETHEUS_COUNTER,
                       "Registrations that show that two processes use one silo id.", metrics->contested_ids);
+
     prometheus_single(prometheus, "qvt_watches_total", PROMETHEUS_COUNTER, "Watches begun.", metrics->watches_total);
     prometheus_single(prometheus, "qvt_watches_stalled_total", PROMETHEUS_COUNTER,
                       "Watches ended because their client took no byte for too long.", metrics->watches_stalled);
+
     prometheus_single(prometheus, "qvt_histories_lost_total", PROMETHEUS_COUNTER,
                       "Times that the store had another history of a cluster than before.", metrics->histories_lost);
     prometheus_single(prometheus, "qvt_decisions_maybe_lost_total", PROMETHEUS_COUNTER,
@@ -110,6 +115,7 @@ static void write_auth(struct prometheus *prometheus, const struct authorizer *a
     if (authorizer == NULL) {
         return;
     }
+
     prometheus_family(prometheus, "qvt_auth_failures_total", PROMETHEUS_COUNTER,
                       "Calls refused for who their caller is or is not, by ErrorInfo reason.");
     for (int reason = 0; reason < DENIAL_REASONS; reason++) {
@@ -117,6 +123,7 @@ static void write_auth(struct prometheus *prometheus, const struct authorizer *a
                         PROMETHEUS_LABELS({"reason", authorizer_reason_name((enum authorizer_reason)reason)}),
                         authorizer_failures(authorizer, (enum authorizer_reason)reason));
     }
+
     prometheus_single(prometheus, "qvt_auth_credentials", PROMETHEUS_GAUGE, "Credentials in force.",
                       authorizer_credential_count(authorizer));
     prometheus_family(prometheus, "qvt_auth_reloads_total", PROMETHEUS_COUNTER,
@@ -132,10 +139,12 @@ static void write_store(struct prometheus *prometheus, const struct store_metric
                                            [STORE_UNMET] = "unmet",
                                            [STORE_FAILED] = "failed",
                                            [STORE_UNCERTAIN] = "uncertain"};
+
     prometheus_family(prometheus, "qvt_store_appends_total", PROMETHEUS_COUNTER, "Appends to the store, by outcome.");
     for (unsigned i = 0; i < sizeof(OUTCOMES) / sizeof(OUTCOMES[0]); i++) {
         prometheus_uint(prometheus, PROMETHEUS_LABELS({"outcome", OUTCOMES[i]}), metrics->appends[i]);
     }
+
     prometheus_family(prometheus, "qvt_store_append_duration_seconds", PROMETHEUS_HISTOGRAM,
                       "From the append to its commit.");
     prometheus_histogram(prometheus, NULL, &metrics->append_us, &histogram_times_us);
@@ -189,10 +198,10 @@ static void write_tls(struct prometheus *prometheus, const struct gateway *gatew
     prometheus_single(prometheus, "qvt_tls_unused_connections_closed_total", PROMETHEUS_COUNTER,
                       "HTTP connections over TLS that were closed because too many had sent no request.",
                       gateway->front.unused_closed);
+
     int64_t expires_at = qvt_rpc_tls_expires_at(gateway->options.tls);
     prometheus_single(prometheus, "qvt_tls_certificate_expires_seconds", PROMETHEUS_GAUGE,
-                      "When the server's certificate ends, since the epoch.",
-                      expires_at < 0 ? 0 : (uint64_t)expires_at);
+                      "When the server's certificate ends, since the epoch.", (uint64_t)max_i64(expires_at, 0));
 }
 
 static void write_transport(struct prometheus *prometheus, const struct gateway *gateway)
@@ -200,6 +209,7 @@ static void write_transport(struct prometheus *prometheus, const struct gateway 
     const struct gateway_counters *http = &gateway->counters;
     qvt_rpc_server_counters grpc;
     qvt_rpc_server_read_counters(gateway->options.grpc, &grpc);
+
     write_pair(prometheus, "qvt_connections", PROMETHEUS_GAUGE, "Open connections.", grpc.connections_open,
                http->connections_open);
     write_pair(prometheus, "qvt_connections_total", PROMETHEUS_COUNTER, "Connections accepted.", grpc.connections_total,
@@ -210,6 +220,7 @@ static void write_transport(struct prometheus *prometheus, const struct gateway 
                grpc.bytes_received, http->bytes_received);
     write_pair(prometheus, "qvt_sent_bytes_total", PROMETHEUS_COUNTER, "Bytes sent; of HTTP only bodies.",
                grpc.bytes_sent, http->bytes_sent);
+
     write_answers(prometheus, http);
     write_limits(prometheus, gateway->options.grpc);
     if (gateway->options.tls != NULL) {
@@ -221,6 +232,7 @@ static void write_process(struct prometheus *prometheus)
 {
     struct process_stats stats;
     process_stats_read(&stats);
+
     prometheus_family(prometheus, "process_cpu_seconds_total", PROMETHEUS_COUNTER, "Processor time, user and system.");
     prometheus_time_us(prometheus, NULL, stats.cpu_us);
     prometheus_single(prometheus, "process_resident_memory_bytes", PROMETHEUS_GAUGE, "Resident memory.",
@@ -254,7 +266,9 @@ static void write_problems(struct prometheus *prometheus, const struct api *api)
     prometheus_family(prometheus, "qvt_problems", PROMETHEUS_GAUGE,
                       "The problems that the status lists, by kind and severity. Kinds without any are left out.");
     const qvt_status status = problem_counts_each(api, write_problem_count, prometheus);
-    prometheus->status = prometheus->status == QVT_OK ? status : prometheus->status;
+    if (prometheus->status == QVT_OK) {
+        prometheus->status = status;
+    }
 }
 
 /* ---- the page ---- */
@@ -272,8 +286,12 @@ void *metrics_page_alloc(struct metrics_page *page, size_t size)
 
 const char *metrics_page_copy(struct metrics_page *page, const char *text)
 {
-    const char *copy = text == NULL ? NULL : arena_copy_text(&page->copies, qvt_slice_text(text));
-    if (text != NULL && copy == NULL) {
+    if (text == NULL) {
+        return NULL;
+    }
+
+    const char *copy = arena_copy_text(&page->copies, qvt_slice_text(text));
+    if (copy == NULL) {
         page->prometheus.status = QVT_NO_MEMORY;
     }
     return copy;
@@ -287,6 +305,7 @@ static bool write_table(struct prometheus *prometheus, struct metrics_table *tab
         if (prometheus->out->len >= end_len) {
             return true;
         }
+
         if (table->row == 0) {
             prometheus_family(prometheus, family->name, family->type, family->help);
         }
@@ -317,7 +336,7 @@ static bool write_traffic(struct metrics_page *page, const struct api *api, size
     return write_table(&page->prometheus, &page->traffic, end_len);
 }
 
-void metrics_go_on(struct request *request)
+void metrics_continue(struct request *request)
 {
     struct metrics_page *page = request->metrics;
     struct prometheus *prometheus = &page->prometheus;
@@ -327,6 +346,7 @@ void metrics_go_on(struct request *request)
         work_queue_add(&request->gateway->long_answers, &request->answer_item, WORK_QUEUE_BYTES_A_TURN);
         return;
     }
+
     arena_deinit(&page->copies);
     request_answer(request, prometheus->status, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", &page->body);
 }
@@ -340,8 +360,10 @@ void metrics_serve(struct request *request)
         request_refuse(request, 0, QVT_NO_MEMORY, NULL, "out of memory for the answer");
         return;
     }
+
     *page = (struct metrics_page){.body = BUF_INIT, .prometheus = {&page->body, QVT_OK, NULL}};
     arena_init(&page->copies, SIZE_MAX);
+
     write_build(&page->prometheus, gateway);
     write_calls(&page->prometheus, api_metrics(api));
     metrics_clusters_write(&page->prometheus, api);
@@ -350,8 +372,10 @@ void metrics_serve(struct request *request)
     write_store(&page->prometheus, api_store_metrics(api));
     write_transport(&page->prometheus, gateway);
     write_process(&page->prometheus);
+
     metrics_rollouts_read(page, api);
     make_room(page, page->rollouts.row_count + metrics_traffic_rows_max(api));
+
     request->metrics = page;
-    metrics_go_on(request);
+    metrics_continue(request);
 }

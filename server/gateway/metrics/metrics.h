@@ -8,8 +8,8 @@
 /* Answers with everything that is counted, now or in later turns. */
 void metrics_serve(struct request *request);
 
-/* Goes on with a page whose request waits in gateway->long_answers. */
-void metrics_go_on(struct request *request);
+/* Continues a page whose request waits in gateway->long_answers. */
+void metrics_continue(struct request *request);
 
 /* ---- parts of the page ---- */
 
@@ -20,7 +20,8 @@ struct metrics_family {
     void (*write)(struct prometheus *prometheus, const void *row);
 };
 
-/* Families that have samples for each actor type. They may take megabytes, so later turns write them from copied rows. */
+/* Families that have samples for each actor type. They may take megabytes, so later turns write them from copied
+ * rows. */
 struct metrics_table {
     const struct metrics_family *families;
     size_t family_count;
@@ -46,7 +47,7 @@ void *metrics_page_alloc(struct metrics_page *page, size_t size);
 /* Copies a text for a row. NULL stays NULL. */
 const char *metrics_page_copy(struct metrics_page *page, const char *text);
 
-/* Silos, leases, watchers, revision and history of every cluster; NO_MEMORY in its status. */
+/* Writes silos, leases, watchers, revision and history of every cluster. May set prometheus->status to NO_MEMORY. */
 void metrics_clusters_write(struct prometheus *prometheus, const struct api *api);
 
 /* Writes current versions and builds, and fills page->rollouts with the last rollout of each actor type. */

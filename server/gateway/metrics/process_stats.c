@@ -39,7 +39,10 @@ static uint64_t field_of(const char *stat, int number)
     for (int field = NAME_FIELD; at != NULL && field < number; field++) {
         at = strchr(at + 1, ' ');
     }
-    return at == NULL ? 0 : strtoull(at + 1, NULL, 10);
+    if (at == NULL) {
+        return 0;
+    }
+    return strtoull(at + 1, NULL, 10);
 }
 
 static uint64_t ticks_to_us(uint64_t ticks)
@@ -48,8 +51,9 @@ static uint64_t ticks_to_us(uint64_t ticks)
     return hertz <= 0 ? 0 : ticks * US_A_SECOND / (uint64_t)hertz;
 }
 
-/* The kernel counts from its own start to that of the process. Computed once: the two clocks drift apart, and a start time
- * that changes looks like a restart. /proc/stat has the kernel's start, but systemd's ProcSubset=pid hides that file. */
+/* The kernel counts from its own start to that of the process. Computed once: the two clocks drift apart, and a start
+ * time that changes looks like a restart. /proc/stat has the kernel's start, but systemd's ProcSubset=pid hides that
+ * file. */
 static uint64_t start_time_us(uint64_t started_ticks)
 {
     static uint64_t started_us;
@@ -68,6 +72,7 @@ static uint64_t count_fds(void)
     if (folder == NULL) {
         return 0;
     }
+
     while (readdir(folder) != NULL) {
         count++;
     }
@@ -83,6 +88,7 @@ void process_stats_read(struct process_stats *out)
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
         out->max_fds = limit.rlim_cur;
     }
+
     if (read_file("/proc/self/stat", stat, sizeof(stat)) == 0) {
         return;
     }

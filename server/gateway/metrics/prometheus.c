@@ -67,16 +67,22 @@ static void put_sample(struct prometheus *prometheus, const char *suffix, const 
 {
     put(prometheus, prometheus->name);
     put(prometheus, suffix);
-    put(prometheus, put_labels(prometheus, labels) ? "} " : " ");
+    const bool has_labels = put_labels(prometheus, labels);
+    put(prometheus, has_labels ? "} " : " ");
     put(prometheus, number);
     put_byte(prometheus, '\n');
 }
 
-/* Puts bytes again that the text has already. */
+/* Appends a copy of bytes that the text has already. */
 static void put_again(struct prometheus *prometheus, size_t offset, size_t len)
 {
     struct buf *out = prometheus->out;
-    if (prometheus->status == QVT_OK && (prometheus->status = buf_reserve(out, len)) == QVT_OK) {
+    if (prometheus->status != QVT_OK) {
+        return;
+    }
+
+    prometheus->status = buf_reserve(out, len);
+    if (prometheus->status == QVT_OK) {
         memcpy(out->data + out->len, out->data + offset, len);
         out->len += len;
     }
@@ -142,11 +148,14 @@ void prometheus_histogram(struct prometheus *prometheus, const struct prometheus
     void (*format)(char out[NUMBER_MAX], uint64_t value) = scale == &histogram_sizes ? format_uint : format_seconds;
     char number[NUMBER_MAX];
     uint64_t total = 0;
+
     const size_t start = prometheus->out->len;
     put(prometheus, prometheus->name);
     put(prometheus, "_bucket");
-    put(prometheus, put_labels(prometheus, labels) ? ",le=\"" : "{le=\"");
+    const bool has_labels = put_labels(prometheus, labels);
+    put(prometheus, has_labels ? ",le=\"" : "{le=\"");
     const size_t common_len = prometheus->out->len - start; /* the lines of all buckets begin with these bytes */
+
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++) {
         char bound[NUMBER_MAX] = "+Inf";
         if (i < HISTOGRAM_BOUNDS) {
@@ -154,12 +163,14 @@ void prometheus_histogram(struct prometheus *prometheus, const struct prometheus
         }
         total += histogram->counts[i];
         format_uint(number, total);
+
         put_again(prometheus, start, i == 0 ? 0 : common_len);
         put(prometheus, bound);
         put(prometheus, "\"} ");
         put(prometheus, number);
         put_byte(prometheus, '\n');
     }
+
     put_sample(prometheus, "_count", labels, number);
     format(number, histogram->sum);
     put_sample(prometheus, "_sum", labels, number);

@@ -10,12 +10,12 @@
 struct prometheus {
     struct buf *out;
     qvt_status status;
-    const char *name; /* of the family at hand */
+    const char *name; /* the name of the current family */
 };
 
 enum prometheus_type { PROMETHEUS_COUNTER, PROMETHEUS_GAUGE, PROMETHEUS_HISTOGRAM };
 
-/* Up to the entry whose name is NULL. Values are any UTF-8. A label whose value is NULL is left out. */
+/* A list of labels ends with a NULL name. Values are any UTF-8. A label whose value is NULL is left out. */
 struct prometheus_label {
     const char *name;
     const char *value;

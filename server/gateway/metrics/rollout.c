@@ -141,6 +141,7 @@ static void copy_rollouts(struct metrics_page *page, const struct rollout_metric
             side->version = metrics_page_copy(page, side->version);
         }
     }
+
     page->rollouts = (struct metrics_table){.families = FAMILIES,
                                             .family_count = sizeof FAMILIES / sizeof FAMILIES[0],
                                             .rows = rows,
@@ -159,6 +160,7 @@ static void write_currents(struct prometheus *prometheus, const struct current_v
     for (size_t i = 0; i < count; i++) {
         prometheus_uint(prometheus, CURRENT_LABELS(currents[i]), currents[i].silos_missing);
     }
+
     prometheus_family(prometheus, "qvt_current_version_overflow_ratio", PROMETHEUS_GAUGE,
                       "The share of the actors that overflow to a later version.");
     for (size_t i = 0; i < count; i++) {
@@ -179,10 +181,12 @@ static void write_builds(struct prometheus *prometheus, const struct build_metri
     for (size_t i = 0; i < count; i++) {
         prometheus_uint(prometheus, PROMETHEUS_LABELS(BUILD_LABELS(builds[i]), {"standing", builds[i].standing}), 1);
     }
+
     prometheus_family(prometheus, "qvt_service_build_silos", PROMETHEUS_GAUGE, "The eligible silos of the build.");
     for (size_t i = 0; i < count; i++) {
         prometheus_uint(prometheus, PROMETHEUS_LABELS(BUILD_LABELS(builds[i])), builds[i].silos);
     }
+
     prometheus_family(prometheus, "qvt_service_build_share_ratio", PROMETHEUS_GAUGE,
                       "The share of the service's actors that the build has.");
     for (size_t i = 0; i < count; i++) {

@@ -20,10 +20,10 @@
 
 /* Lives in the request's memory. */
 struct targets {
-    qvt_rpc_unary unary; /* of the calls of ListSilos; first */
+    qvt_rpc_unary unary; /* carries the calls of ListSilos; must be the first member */
     struct request *request;
     Quark__Version__V1__ListSilosRequest list;
-    uint32_t port; /* 0: that of each silo */
+    uint32_t port; /* 0: each silo's own port */
     qvt_error error;
     struct buf body;
     struct json_writer writer;
@@ -57,9 +57,12 @@ static void write_label(struct targets *targets, const char *prefix, qvt_slice n
     if (value.len == 0) {
         return;
     }
+
     char *key = as_text(targets, prefix, name);
     for (char *at = key; *at != '\0'; at++) {
-        *at = (char)(isalnum((unsigned char)*at) ? *at : '_');
+        if (!isalnum((unsigned char)*at)) {
+            *at = '_';
+        }
     }
     json_writer_key_string(&targets->writer, key);
     json_writer_string(&targets->writer, as_text(targets, "", value));
@@ -89,6 +92,7 @@ static void write_labels(struct targets *targets, const struct listed_silo *silo
     write_label(targets, "", qvt_slice_text("silo"), silo->id);
     write_label(targets, "", qvt_slice_text("zone"), silo->zone);
     write_label(targets, "", qvt_slice_text("version"), find_version(info, qvt_slice_text(targets->list.actor_type)));
+
     while (wire_next(&info, &field)) {
         if (field.number == SILO_INFO_FIELD_LABELS) {
             qvt_slice name, value;
@@ -126,8 +130,10 @@ static void write_silo(struct targets *targets, qvt_slice info)
     if (host[0] == '\0' || silo.displaced_by.len > 0) {
         return;
     }
+
     snprintf(target, sizeof target, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
              targets->port != 0 ? targets->port : (uint32_t)silo.port);
+
     json_writer_begin_object(writer);
     json_writer_name(writer, "\"targets\"");
     json_writer_begin_array(writer);
@@ -167,6 +173,7 @@ static void on_page(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_co
     qvt_slice rest = parts[0], token = qvt_slice_make(NULL, 0);
     struct wire_field field;
     QVT_ASSERT(part_count == 1);
+
     while (wire_next(&rest, &field)) {
         if (field.number == LIST_SILOS_RESPONSE_FIELD_SILOS) {
             write_silo(targets, field.bytes);
@@ -174,6 +181,7 @@ static void on_page(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_co
             token = field.bytes;
         }
     }
+
     if (token.len > 0 && keep_text(targets, token, &targets->list.page_token) != QVT_OK) {
         json_writer_fail(&targets->writer, QVT_NO_MEMORY);
     }
@@ -181,20 +189,26 @@ static void on_page(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part_co
         work_queue_add(&request->gateway->long_answers, &request->answer_item, WORK_QUEUE_BYTES_A_TURN);
         return;
     }
+
     json_writer_end_array(&targets->writer);
     buf_deinit(&targets->text);
     request_answer(request, targets->writer.status, MHD_HTTP_OK, "application/json", &targets->body);
 }
 
-void targets_go_on(struct targets *targets)
+void targets_continue(struct targets *targets)
 {
     const struct gateway *gateway = targets->request->gateway;
     const qvt_rpc_method *method =
         &quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_LIST_SILOS];
     struct api *api = gateway->options.api;
-    const qvt_status status =
-        gateway->refusing ? api_refuse_stopping(&targets->error)
-                          : api_handlers()->admit(api, &targets->unary, method, &targets->list.base, &targets->error);
+
+    qvt_status status;
+    if (gateway->refusing) {
+        status = api_refuse_stopping(&targets->error);
+    } else {
+        status = api_handlers()->admit(api, &targets->unary, method, &targets->list.base, &targets->error);
+    }
+
     if (status == QVT_OK) {
         api_handlers()->list_silos(api, &targets->unary, &targets->list);
     } else {
@@ -237,17 +251,23 @@ void targets_serve(struct request *request)
     static Quark__Version__V1__SiloStatus LIVING[] = {QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING,
                                                       QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE,
                                                       QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_SHUTTING_DOWN};
+
     struct targets *targets = arena_alloc(&request->memory, sizeof *targets);
     if (targets == NULL) {
         request_refuse(request, 0, QVT_NO_MEMORY, NULL, "out of memory for the answer");
         return;
     }
+
     *targets = (struct targets){.unary = {.carrier = &CARRIER, .caller = request->unary.caller}, .request = request};
     quark__version__v1__list_silos_request__init(&targets->list);
     targets->list.statuses = LIVING;
     targets->list.n_statuses = sizeof LIVING / sizeof LIVING[0];
+
     qvt_error_clear(&targets->error);
-    const qvt_status status = request->query == NULL ? QVT_OK : json_query_walk(request->query, set_parameter, targets);
+    qvt_status status = QVT_OK;
+    if (request->query != NULL) {
+        status = json_query_walk(request->query, set_parameter, targets);
+    }
     if (status != QVT_OK && targets->error.status == QVT_OK) {
         (void)qvt_error_set(&targets->error, status, NULL, "the query is not percent-encoded UTF-8 without NUL");
     }
@@ -255,8 +275,9 @@ void targets_serve(struct request *request)
         request_fail(request, &targets->error);
         return;
     }
+
     request->targets = targets;
     json_writer_init(&targets->writer, &targets->body);
     json_writer_begin_array(&targets->writer);
-    targets_go_on(targets);
+    targets_continue(targets);
 }

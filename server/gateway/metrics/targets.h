@@ -7,7 +7,7 @@
 /* Answers the request now or in later turns. The caller must be allowed to list the silos. */
 void targets_serve(struct request *request);
 
-/* Goes on with an answer whose request waits in gateway->long_answers. */
-void targets_go_on(struct targets *targets);
+/* Continues an answer whose request waits in gateway->long_answers. */
+void targets_continue(struct targets *targets);
 
 #endif

@@ -1,5 +1,6 @@
 /* The metrics of the calls that silos reported to this tracker, by actor type and version or build. */
 #include "server/gateway/metrics/metrics.h"
+#include "base/minmax.h"
 #include "server/api/metrics.h"
 
 /* A row has either a version, or a service and a build. The other texts are NULL. */
@@ -34,7 +35,7 @@ static void write_latency(struct prometheus *prometheus, const void *data)
     const struct traffic_row *row = data;
     struct histogram histogram = {.sum = 0};
     for (unsigned i = 0; i < COMPARISON_BUCKETS; i++) {
-        histogram.counts[i < HISTOGRAM_BOUNDS ? i : HISTOGRAM_BOUNDS] += row->calls.buckets[i];
+        histogram.counts[min_u32(i, HISTOGRAM_BOUNDS)] += row->calls.buckets[i];
         histogram.sum += row->calls.buckets[i] * (i == 0 ? 500 : UINT64_C(750) << i);
     }
     prometheus_histogram(prometheus, TRAFFIC_LABELS(row), &histogram, &histogram_latencies_us);
@@ -82,6 +83,7 @@ void metrics_traffic_read(struct metrics_page *page, const struct api *api)
             rows[count++] = copy_entry(page, cluster, entry);
         }
     }
+
     page->traffic = (struct metrics_table){.families = FAMILIES,
                                            .family_count = sizeof FAMILIES / sizeof FAMILIES[0],
                                            .rows = rows,
