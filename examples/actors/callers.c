@@ -51,6 +51,7 @@ void callers_answer(struct caller *caller, const char *verdict, const char *deta
     if (caller == NULL) {
         return;
     }
+
     char answer[2 * LINE_BYTES];
     int length = snprintf(answer, sizeof answer, "%s %s %.*s\n", verdict, detail, LINE_BYTES, line);
     if (send(caller->socket, answer, (size_t)length, MSG_NOSIGNAL | MSG_DONTWAIT) != length) {
@@ -79,12 +80,14 @@ static void post_line(struct caller *caller, const char *line)
         callers_answer(caller, "bad", "FORMAT", line);
         return;
     }
+
     qvt_status status = QVT_UNAVAILABLE;
     pthread_mutex_lock(&served_lock);
     if (served != NULL) {
         status = qvt_silo_post(served, request.actor_type, request.actor_id, qvt_slice_text(line), caller);
     }
     pthread_mutex_unlock(&served_lock);
+
     if (status != QVT_OK) {
         bool is_bad = status == QVT_NOT_FOUND || status == QVT_INVALID_ARGUMENT;
         callers_answer(caller, is_bad ? "bad" : "again", qvt_status_name(status), line);
@@ -103,7 +106,11 @@ static void *read_lines(void *data)
         if (got == 0 || (got < 0 && errno != EINTR)) {
             break;
         }
-        len += got > 0 ? (size_t)got : 0;
+        if (got > 0) {
+            len += (size_t)got;
+        }
+
+        /* Post each whole line, and keep the rest for the next read. */
         char *line = text;
         for (char *end; (end = memchr(line, '\n', len)) != NULL; line = end + 1) {
             *end = '\0';
@@ -112,6 +119,7 @@ static void *read_lines(void *data)
         }
         memmove(text, line, len);
     }
+
     release_caller(caller);
     return NULL;
 }
@@ -129,6 +137,7 @@ static void start_caller(int connection)
         close(connection);
         return;
     }
+
     setsockopt(connection, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     *caller = (struct caller){.socket = connection, .users = 1};
     if (!start_thread(read_lines, caller)) {
@@ -157,6 +166,7 @@ bool callers_listen(uint16_t *port)
         perror("cannot listen for callers");
         return false;
     }
+
     *port = ntohs(here.sin_port);
     return true;
 }

@@ -42,7 +42,10 @@ static qvt_status set_reminder(qvt_homed_actor *actor, int64_t delay_ms)
     struct counter next = *(struct counter *)actor->object;
     next.state.remind_at_ms = now_ms() + delay_ms;
     qvt_status status = write_counter(actor, next, NULL);
-    return status == QVT_OK ? set_reminder_timer(actor, &next) : status;
+    if (status != QVT_OK) {
+        return status;
+    }
+    return set_reminder_timer(actor, &next);
 }
 
 static qvt_status fire_reminder(qvt_homed_actor *actor)
@@ -51,11 +54,12 @@ static qvt_status fire_reminder(qvt_homed_actor *actor)
     next.state.remind_at_ms = 0;
     next.state.reminded++;
     qvt_status status = write_counter(actor, next, NULL);
-    if (status == QVT_OK) {
-        qvt_homed_cancel_timer(actor, "reminder");
-        status = qvt_homed_set_timer(actor, "idle", IDLE_MS, 0);
+    if (status != QVT_OK) {
+        return status;
     }
-    return status;
+
+    qvt_homed_cancel_timer(actor, "reminder");
+    return qvt_homed_set_timer(actor, "idle", IDLE_MS, 0);
 }
 
 /* An empty message only starts the counter. restore_counter then sets its timer. */
@@ -85,20 +89,34 @@ static qvt_status unpack_counter(struct counter *counter, const qvt_homed_state 
     return QVT_OK;
 }
 
+/* Reads the counter from storage, and starts the timer of its reminder. */
+static qvt_status load_counter(qvt_homed_actor *actor, struct counter *counter)
+{
+    qvt_status status = storage_read(actor, counter);
+    if (status != QVT_OK || counter->state.remind_at_ms == 0) {
+        return status;
+    }
+    return set_reminder_timer(actor, counter);
+}
+
 static qvt_status restore_counter(qvt_homed_actor *actor, const qvt_homed_state *packed)
 {
     struct counter *counter = calloc(1, sizeof *counter);
     if (counter == NULL) {
         return QVT_NO_MEMORY;
     }
-    qvt_status status = packed != NULL ? unpack_counter(counter, packed) : storage_read(actor, counter);
-    if (status == QVT_OK && packed == NULL && counter->state.remind_at_ms != 0) {
-        status = set_reminder_timer(actor, counter);
+
+    qvt_status status;
+    if (packed != NULL) {
+        status = unpack_counter(counter, packed);
+    } else {
+        status = load_counter(actor, counter);
     }
     if (status != QVT_OK) {
         free(counter);
         return status;
     }
+
     actor->object = counter;
     return QVT_OK;
 }
@@ -107,9 +125,11 @@ static qvt_status restore_counter(qvt_homed_actor *actor, const qvt_homed_state 
 static qvt_status count_once(qvt_homed_actor *actor, const struct request *request)
 {
     struct counter next = *(struct counter *)actor->object;
-    if (request->number != ++next.state.last[request->sender]) {
-        return storage_note_ignored(actor, request);
+    if (request->number != next.state.last[request->sender] + 1) {
+        return storage_record_ignored(actor, request);
     }
+
+    next.state.last[request->sender] = request->number;
     next.state.count++;
     return write_counter(actor, next, request);
 }
@@ -131,23 +151,31 @@ static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message
 {
     const struct counter *counter = actor->object;
     const char *line = (const char *)message->bytes.data;
-    struct request request;
     if (message->timer != NULL) {
         return handle_timer(actor, message->timer);
     }
     if (line[0] == '\0') {
-        return QVT_OK;
+        return QVT_OK; /* wake_counter has sent this message */
     }
+
+    struct request request;
     bool is_reminder = callers_parse_reminder(&request, line);
     if (!is_reminder && !callers_parse(&request, line)) {
         callers_answer(message->context, "bad", "FORMAT", line);
         return QVT_INVALID_ARGUMENT;
     }
-    qvt_status status = is_reminder ? set_reminder(actor, request.number) : count_once(actor, &request);
+
+    qvt_status status;
+    if (is_reminder) {
+        status = set_reminder(actor, request.number);
+    } else {
+        status = count_once(actor, &request);
+    }
     if (status != QVT_OK) {
         callers_answer(message->context, "again", qvt_status_name(status), line);
         return status;
     }
+
     char count[24];
     snprintf(count, sizeof count, "%" PRId64, counter->state.count);
     bool is_done = is_reminder || request.number <= counter->state.last[request.sender];
@@ -162,6 +190,7 @@ static qvt_status save_counter(qvt_homed_actor *actor)
     if (status != QVT_OK) {
         return status;
     }
+
     char etag[24];
     snprintf(etag, sizeof etag, "%" PRId64, counter->etag);
     qvt_slice bytes = qvt_slice_make(&counter->state, sizeof counter->state);

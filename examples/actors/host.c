@@ -56,6 +56,7 @@ static void run_actors(qvt_silo *silo)
     while (count < WORKERS - 1 && pthread_create(&others[count], NULL, work, silo) == 0) {
         count++;
     }
+
     qvt_silo_work(silo);
     while (count > 0) {
         pthread_join(others[--count], NULL);
@@ -77,10 +78,12 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: actors_host SILO-ID VERSION DATABASE [LOCK-FILE]\n");
         return 2;
     }
+
     uint16_t port;
     if (!storage_open(argv[3], argv[1]) || !callers_listen(&port)) {
         return 1;
     }
+
     qvt_silo *silo;
     if (!start_silo(&silo, argv[1], argv[2], port, argv[4])) {
         return 1;

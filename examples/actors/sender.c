@@ -41,6 +41,7 @@ static FILE *connect_to(const qvt_found_silo *silo)
     struct sockaddr_in there = {.sin_family = AF_INET, .sin_port = htons((uint16_t)silo->port)};
     int connection = socket(AF_INET, SOCK_STREAM, 0);
     setsockopt(connection, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){ANSWER_TIMEOUT_S, 0}, sizeof(struct timeval));
+
     if (inet_pton(AF_INET, silo->address, &there.sin_addr) != 1 ||
         connect(connection, (struct sockaddr *)&there, sizeof there) != 0) {
         close(connection);
@@ -59,10 +60,12 @@ static struct link *link_to(const qvt_found_silo *silo)
             return &links[i];
         }
     }
+
     FILE *answers = connect_to(silo);
     if (answers == NULL) {
         return NULL;
     }
+
     struct link *link = &links[made++ % LINKS];
     close_link(link);
     *link = (struct link){silo->incarnation, answers};
@@ -73,15 +76,20 @@ static struct link *link_to(const qvt_found_silo *silo)
 static struct link *link_to_home(const char *actor_id)
 {
     qvt_find_request find = QVT_FIND_REQUEST_INIT;
-    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
-    qvt_find_result *found;
     find.actor_type = "Counter";
     find.actor_id = actor_id;
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     call.timeout_ms = FIND_TIMEOUT_MS;
+
+    qvt_find_result *found;
     if (qvt_client_find(&found, client, &find, &call) != QVT_OK) {
         return NULL;
     }
-    struct link *link = qvt_find_result_count(found) > 0 ? link_to(qvt_find_result_silo(found, 0)) : NULL;
+
+    struct link *link = NULL;
+    if (qvt_find_result_count(found) > 0) {
+        link = link_to(qvt_find_result_silo(found, 0));
+    }
     qvt_find_result_free(found);
     return link;
 }
@@ -98,6 +106,7 @@ static bool exchange_lines(const struct link *link, struct outbox *outbox)
     if (send(fileno(link->answers), text, length, MSG_NOSIGNAL) != (ssize_t)length) {
         return false;
     }
+
     for (long open = outbox->written - outbox->acknowledged; open > 0; open--) {
         long number;
         if (fgets(text, sizeof text, link->answers) == NULL) {
@@ -113,9 +122,11 @@ static bool exchange_lines(const struct link *link, struct outbox *outbox)
 /* Tries once. True if all messages are acknowledged. */
 static bool flush_outbox(struct outbox *outbox)
 {
-    struct link *link = outbox->acknowledged < outbox->written ? link_to_home(outbox->actor_id) : NULL;
-    if (link != NULL && !exchange_lines(link, outbox)) {
-        close_link(link);
+    if (outbox->acknowledged < outbox->written) {
+        struct link *link = link_to_home(outbox->actor_id);
+        if (link != NULL && !exchange_lines(link, outbox)) {
+            close_link(link);
+        }
     }
     return outbox->acknowledged == outbox->written;
 }
@@ -131,6 +142,7 @@ static bool flush_all(struct outbox *outboxes, long count)
         }
         poll(NULL, 0, LAST_PAUSE_MS);
     }
+
     fprintf(stderr, "actors_sender: %s does not acknowledge its messages\n", outboxes[flushed].actor_id);
     return false;
 }
@@ -141,10 +153,12 @@ static bool send_until_input_ends(struct outbox *outboxes, long count, int pause
     for (long i = 0; i < count; i++) {
         snprintf(outboxes[i].actor_id, sizeof outboxes[i].actor_id, "counter-%ld", i);
     }
+
     for (long i = 0; poll(&input, 1, pause_ms) <= 0 || getchar() != EOF; i = (i + 1) % count) {
         outboxes[i].written = outboxes[i].acknowledged + BURST;
         flush_outbox(&outboxes[i]);
     }
+
     bool is_flushed = flush_all(outboxes, count);
     for (long i = 0; i < count; i++) {
         printf("Counter %ld %ld %s\n", sender, outboxes[i].written, outboxes[i].actor_id);
@@ -162,18 +176,24 @@ static bool parse_number(long *out, const char *text, long min, long max)
 int main(int argc, char **argv)
 {
     long count, pause_ms;
-    qvt_error error;
     if (argc != 4 || !parse_number(&sender, argv[1], 0, SENDERS_MAX - 1) ||
         !parse_number(&count, argv[2], 1, INT_MAX) || !parse_number(&pause_ms, argv[3], 0, INT_MAX)) {
         fprintf(stderr, "usage: actors_sender SENDER COUNTERS PAUSE-MS; SENDER is 0 to %d\n", SENDERS_MAX - 1);
         return 2;
     }
+
+    qvt_error error;
     if (qvt_client_new(&client, NULL, &error) != QVT_OK) {
         fprintf(stderr, "actors_sender: %s\n", error.message);
         return 1;
     }
+
     struct outbox *outboxes = calloc((size_t)count, sizeof *outboxes);
-    bool is_done = outboxes != NULL && send_until_input_ends(outboxes, count, (int)pause_ms);
+    bool is_done = false;
+    if (outboxes != NULL) {
+        is_done = send_until_input_ends(outboxes, count, (int)pause_ms);
+    }
+
     free(outboxes);
     qvt_client_free(client);
     return is_done ? 0 : 1;

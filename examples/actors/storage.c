@@ -21,11 +21,12 @@ static const char write_sql[] = "INSERT INTO actors VALUES (?1, ?2, ?3, ?4 + 1, 
                                 "WHERE etag = ?4 AND term <= ?3";
 static const char list_sql[] =
     "SELECT id FROM actors INDEXED BY reminders WHERE type = ?1 AND slot = ?2 AND remind_at != 0";
-static const char note_sql[] = "INSERT INTO journal VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, strftime('%Y-%m-%d %H:%M:%f'))";
+static const char journal_sql[] =
+    "INSERT INTO journal VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, strftime('%Y-%m-%d %H:%M:%f'))";
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static sqlite3 *database;
-static sqlite3_stmt *reading, *writing, *listing, *noting;
+static sqlite3_stmt *reading, *writing, *listing, *journaling;
 
 static bool succeeded(int code)
 {
@@ -78,8 +79,8 @@ bool storage_open(const char *path, const char *silo_id)
            succeeded(sqlite3_prepare_v2(database, read_sql, -1, &reading, NULL)) &&
            succeeded(sqlite3_prepare_v2(database, write_sql, -1, &writing, NULL)) &&
            succeeded(sqlite3_prepare_v2(database, list_sql, -1, &listing, NULL)) &&
-           succeeded(sqlite3_prepare_v2(database, note_sql, -1, &noting, NULL)) &&
-           succeeded(sqlite3_bind_text(noting, 4, silo_id, -1, SQLITE_STATIC));
+           succeeded(sqlite3_prepare_v2(database, journal_sql, -1, &journaling, NULL)) &&
+           succeeded(sqlite3_bind_text(journaling, 4, silo_id, -1, SQLITE_STATIC));
 }
 
 void storage_close(void)
@@ -87,7 +88,7 @@ void storage_close(void)
     sqlite3_finalize(reading);
     sqlite3_finalize(writing);
     sqlite3_finalize(listing);
-    sqlite3_finalize(noting);
+    sqlite3_finalize(journaling);
     sqlite3_close(database);
 }
 
@@ -105,7 +106,10 @@ qvt_status storage_read(const qvt_homed_actor *actor, struct counter *counter)
 {
     pthread_mutex_lock(&lock);
     bind_actor(reading, actor);
-    qvt_status status = sqlite3_step(reading) == SQLITE_ROW ? copy_row(counter) : QVT_OK;
+    qvt_status status = QVT_OK;
+    if (sqlite3_step(reading) == SQLITE_ROW) {
+        status = copy_row(counter);
+    }
     bool is_read = succeeded(sqlite3_reset(reading));
     pthread_mutex_unlock(&lock);
     return is_read ? status : QVT_UNAVAILABLE;
@@ -113,12 +117,12 @@ qvt_status storage_read(const qvt_homed_actor *actor, struct counter *counter)
 
 static bool add_to_journal(const qvt_homed_actor *actor, const struct request *request, const char *outcome)
 {
-    bind_actor(noting, actor);
-    sqlite3_bind_int64(noting, 3, (int64_t)actor->term);
-    sqlite3_bind_int(noting, 5, request->sender);
-    sqlite3_bind_int64(noting, 6, request->number);
-    sqlite3_bind_text(noting, 7, outcome, -1, SQLITE_STATIC);
-    return run_statement(noting);
+    bind_actor(journaling, actor);
+    sqlite3_bind_int64(journaling, 3, (int64_t)actor->term);
+    sqlite3_bind_int(journaling, 5, request->sender);
+    sqlite3_bind_int64(journaling, 6, request->number);
+    sqlite3_bind_text(journaling, 7, outcome, -1, SQLITE_STATIC);
+    return run_statement(journaling);
 }
 
 static qvt_status commit_counter(const qvt_homed_actor *actor, const struct counter *counter,
@@ -130,13 +134,18 @@ static qvt_status commit_counter(const qvt_homed_actor *actor, const struct coun
     sqlite3_bind_blob(writing, 5, &counter->state, sizeof counter->state, SQLITE_STATIC);
     sqlite3_bind_int64(writing, 6, qvt_homed_slot(actor->actor_type, actor->actor_id));
     sqlite3_bind_int64(writing, 7, counter->state.remind_at_ms);
+
     if (run_sql("BEGIN IMMEDIATE") && run_statement(writing)) {
         bool is_written = sqlite3_changes(database) == 1;
-        bool is_noted = cause == NULL || add_to_journal(actor, cause, is_written ? "counted" : "refused");
-        if (is_noted && run_sql("COMMIT")) {
+        bool is_journaled = true;
+        if (cause != NULL) {
+            is_journaled = add_to_journal(actor, cause, is_written ? "counted" : "refused");
+        }
+        if (is_journaled && run_sql("COMMIT")) {
             return is_written ? QVT_OK : QVT_ABORTED;
         }
     }
+
     sqlite3_exec(database, "ROLLBACK", NULL, NULL, NULL);
     return QVT_UNAVAILABLE;
 }
@@ -146,6 +155,7 @@ qvt_status storage_write(const qvt_homed_actor *actor, struct counter *counter, 
     pthread_mutex_lock(&lock);
     qvt_status status = commit_counter(actor, counter, cause);
     pthread_mutex_unlock(&lock);
+
     if (status == QVT_OK) {
         counter->etag++;
     }
@@ -168,10 +178,10 @@ qvt_status storage_list_reminders(const char *actor_type, uint32_t slot,
     return is_read ? status : QVT_UNAVAILABLE;
 }
 
-qvt_status storage_note_ignored(const qvt_homed_actor *actor, const struct request *request)
+qvt_status storage_record_ignored(const qvt_homed_actor *actor, const struct request *request)
 {
     pthread_mutex_lock(&lock);
-    bool is_noted = add_to_journal(actor, request, "ignored");
+    bool is_journaled = add_to_journal(actor, request, "ignored");
     pthread_mutex_unlock(&lock);
-    return is_noted ? QVT_OK : QVT_UNAVAILABLE;
+    return is_journaled ? QVT_OK : QVT_UNAVAILABLE;
 }

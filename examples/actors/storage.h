@@ -33,6 +33,6 @@ qvt_status storage_list_reminders(const char *actor_type, uint32_t slot,
                                   void *data);
 
 /* Adds the request to the journal as "ignored". */
-qvt_status storage_note_ignored(const qvt_homed_actor *actor, const struct request *request);
+qvt_status storage_record_ignored(const qvt_homed_actor *actor, const struct request *request);
 
 #endif

@@ -30,23 +30,29 @@ int main(int argc, char **argv)
 {
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_message, .on_end = on_end};
     const char *endpoint = argc > 1 ? argv[1] : "127.0.0.1:50051";
-    struct asking asking = {.error = {.message = "out of memory"}};
+
     greeter_v1_HelloRequest request = greeter_v1_HelloRequest_init_zero;
+    snprintf(request.name, sizeof(request.name), "%s", argc > 2 ? argv[2] : "world");
+
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
+    options.timeout_ms = 5000;
+
+    struct asking asking = {.error = {.message = "out of memory"}};
     qvt_rpc_runtime *runtime = NULL;
     qvt_rpc_client_call *call = NULL;
-    options.timeout_ms = 5000;
-    snprintf(request.name, sizeof(request.name), "%s", argc > 2 ? argv[2] : "world");
     if (qvt_rpc_runtime_new(&runtime, NULL) != QVT_OK ||
         qvt_rpc_channel_new(&asking.channel, runtime, &endpoint, 1, NULL, &asking.error) != QVT_OK ||
         greeter_v1_greeter_client_say_hello(&call, asking.channel, &request, &options, &callbacks, &asking) != QVT_OK) {
         fprintf(stderr, "%s\n", asking.error.message);
         return 1;
     }
+
     qvt_rpc_runtime_run(runtime);
     qvt_rpc_runtime_free(runtime);
+
     if (asking.error.status != QVT_OK) {
         fprintf(stderr, "%s: %s\n", qvt_status_name(asking.error.status), asking.error.message);
+        return 1;
     }
-    return asking.error.status == QVT_OK ? 0 : 1;
+    return 0;
 }

@@ -1,4 +1,4 @@
-/* What the users of one actor type have felt. Its sender and its silos count in one file, which the demo reads. */
+/* Counts the calls of one actor type. Its sender and its silos count in one file, which the demo reads. */
 #ifndef RELEASES_COUNTS_H
 #define RELEASES_COUNTS_H
 

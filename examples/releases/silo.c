@@ -1,8 +1,9 @@
-/* A silo with a fault, for the demos of bad releases and of builds. It hosts actors with homes, so libqvt runs them and counts
- * their calls. Each message is a datagram with the id of an actor, which is a number.
+/* A silo with a fault, for the demos of bad releases and of builds. It hosts actors with homes, so libqvt runs them and
+ * counts their calls. Each message is a datagram with the id of an actor, which is a number.
  * usage: releases_silo SILO-ID TYPE[,OTHER-TYPE] VERSION FAULT FILE COUNTS-FILE; QVT_ENDPOINTS is where the tracker is.
  * The silo offers OTHER-TYPE too, but has no actors of it. With QVT_SERVICE, VERSION may be empty.
- * The fault only acts while FILE exists. The silo runs until its input ends. A line of input makes it leave in order. */
+ * The fault only acts while FILE exists. The silo runs until its input ends. A line of input makes it leave in
+ * order. */
 #include <arpa/inet.h>
 #include <poll.h>
 #include <pthread.h>
@@ -78,12 +79,14 @@ static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message
 {
     (void)message;
     bool *is_cached = actor->object;
+
     if (acts(CRASHES)) {
         crash();
     }
     while (acts(HANGS)) {
         sleep(1);
     }
+
     long number = strtol(actor->actor_id, NULL, 10);
     bool is_one_of_some = number % ONE_ACTOR_IN == 0;
     bool is_report = is_one_of_some && (acts(REPORTS) || acts(SLOW_WITH_REPORTS));
@@ -93,8 +96,11 @@ static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message
         poll(NULL, 0, is_report ? REPORT_MS : SLOW_MS);
     }
     *is_cached = true;
+
     bool fails = acts(FAILS) || (acts(FAILS_FOR_SOME) && is_one_of_some) || (acts(FAILS_OFTEN) && number % 5 < 2);
-    counts->served += !fails && !is_slow;
+    if (!fails && !is_slow) {
+        counts->served++;
+    }
     return fails ? QVT_INTERNAL : QVT_OK;
 }
 
@@ -143,7 +149,7 @@ static qvt_silo *start_silo(const char *silo_id, const qvt_actor_version offered
     life.client = &client;
     life.silo = &who;
     life.homes = &homes;
-    life.ignores_signals = true; /* SIGTERM ends the process at once, also if its actors hang */
+    life.ignores_signals = true; /* SIGTERM ends the process at once, even if its actors hang */
 
     qvt_silo *silo;
     qvt_error error;
@@ -185,25 +191,30 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: releases_silo SILO-ID TYPE VERSION FAULT FILE COUNTS-FILE; silo.c lists the faults\n");
         return 2;
     }
+
     fault_file = argv[5];
     counts = open_counts(argv[6]);
     qvt_actor_version offered[2] = {{.version = argv[3]}, {.version = argv[3]}};
     offered[0].actor_type = strtok(argv[2], ",");
     offered[1].actor_type = strtok(NULL, ",");
+
     int inbox = socket(AF_INET, SOCK_DGRAM, 0);
     qvt_silo *silo = start_silo(argv[1], offered, bind_somewhere(inbox));
     if (silo == NULL) {
         return 1;
     }
+
     if (acts(CRASHES_AT_START)) {
         crash();
     }
+
     for (int i = 0; i < WORKERS; i++) {
         pthread_t worker;
         if (pthread_create(&worker, NULL, work, silo) != 0) {
             return 1;
         }
     }
+
     post_until_input_ends(silo, offered[0].actor_type, inbox);
     _exit(0); /* without qvt_silo_free, because the workers may hang */
 }

@@ -1,5 +1,5 @@
-/* A silo in C: declares its actor types, finds their hosts without the network, and saves its actors on SIGTERM and when
- * somebody drains it.
+/* A silo in C: declares its actor types, finds their hosts without the network, and saves its actors on SIGTERM and
+ * when somebody drains it.
  * usage: silo SILO-ID PORT [ADDRESS]; QVT_ENDPOINTS is where the trackers are.
  * QVT_SERVICE names its service, and QVT_BUILD its build, such as a commit. */
 #include <stdio.h>
@@ -10,8 +10,9 @@
 QVT_ACTOR_TYPE(OrderActor);
 QVT_ACTOR_TYPE_SCHEMA(CartActor, 0, 1, 2, 2);
 
-/* Called for each actor when the silo ends, and when somebody drains it. If another process took the silo id, it may have
- * activated the actor already. A real silo then writes the state only if nobody has written another one since it was read. */
+/* Called for each actor when the silo ends, and when somebody drains it. If another process took the silo id, it may
+ * have activated the actor already. A real silo then writes the state only if nobody has written another one since it
+ * was read. */
 static void deactivate(void *data, const qvt_actor_activity *actor, qvt_deactivation *deactivation)
 {
     bool is_superseded = qvt_deactivation_why(deactivation) == QVT_DEACTIVATION_SUPERSEDED;
@@ -23,13 +24,17 @@ static void deactivate(void *data, const qvt_actor_activity *actor, qvt_deactiva
 static void on_end(void *data, const qvt_silo_report *report)
 {
     (void)data;
-    printf("left: %u of %u actors saved, %s\n", (unsigned)report->deactivated, (unsigned)report->actors,
-           report->is_superseded     ? "superseded"
-           : report->is_unregistered ? "unregistered"
-                                     : "not unregistered");
+
+    const char *outcome = "not unregistered";
+    if (report->is_superseded) {
+        outcome = "superseded";
+    } else if (report->is_unregistered) {
+        outcome = "unregistered";
+    }
+    printf("left: %u of %u actors saved, %s\n", (unsigned)report->deactivated, (unsigned)report->actors, outcome);
 }
 
-/* What an actor runtime would do: a handle for each actor, told of each message. */
+/* Does what an actor runtime does for each message: it gets the actor's handle, and reports the call there. */
 static void handle_one(qvt_activity *activity, const char *id)
 {
     qvt_actor *actor;
@@ -44,43 +49,51 @@ static void handle_one(qvt_activity *activity, const char *id)
 static void show_hosts(qvt_client *client)
 {
     qvt_find_request find = QVT_FIND_REQUEST_INIT;
-    qvt_find_result *found;
     find.actor_type = "OrderActor";
     find.version = QVT_ASSEMBLY_VERSION;
-    if (qvt_client_find(&found, client, &find, NULL) == QVT_OK) {
-        for (size_t i = 0; i < qvt_find_result_count(found); i++) {
-            const qvt_found_silo *silo = qvt_find_result_silo(found, i);
-            printf("found %s %s at %s:%u\n", silo->silo_id, silo->version, silo->address, (unsigned)silo->port);
-        }
-        qvt_find_result_free(found);
+
+    qvt_find_result *found;
+    if (qvt_client_find(&found, client, &find, NULL) != QVT_OK) {
+        return;
     }
+
+    for (size_t i = 0; i < qvt_find_result_count(found); i++) {
+        const qvt_found_silo *silo = qvt_find_result_silo(found, i);
+        printf("found %s %s at %s:%u\n", silo->silo_id, silo->version, silo->address, (unsigned)silo->port);
+    }
+    qvt_find_result_free(found);
 }
 
 int main(int argc, char **argv)
 {
-    qvt_error error;
     qvt_activity *activity;
-    qvt_silo *silo;
-    qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
-    qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
     if (argc < 3 || argc > 4 || qvt_activity_new(&activity, NULL) != QVT_OK) {
         fprintf(stderr, "usage: silo SILO-ID PORT [ADDRESS]\n");
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
+
+    qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     who.silo_id = argv[1];
     who.address = argc > 3 ? argv[3] : "127.0.0.1";
     who.port = (uint32_t)strtoul(argv[2], NULL, 10);
+
+    qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
     life.silo = &who;
     life.activity = activity;
     life.deactivate = deactivate;
     life.on_end = on_end;
+
+    qvt_silo *silo;
+    qvt_error error;
     if (qvt_silo_start(&silo, &life, &error) != QVT_OK) {
         fprintf(stderr, "silo: %s\n", error.message);
         return 1;
     }
+
     handle_one(activity, "order-1");
     show_hosts(qvt_silo_client(silo));
+
     qvt_silo_wait(silo, NULL);
     qvt_silo_free(silo);
     qvt_activity_free(activity);

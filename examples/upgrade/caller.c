@@ -1,9 +1,10 @@
-/* The caller of the upgrade examples. For each call, it finds the silo that has an order, and calls this silo. The silo answers
- * with its version. QVT_ENDPOINTS is where the tracker is.
+/* The caller of the upgrade examples. For each call, it finds the silo that has an order, and calls this silo. The silo
+ * answers with its version. QVT_ENDPOINTS is where the tracker is.
  *
- *   upgrade_caller --rounds N   calls all orders N times, and prints after each round how many calls each version served.
- *   upgrade_caller PAUSE-MS     calls on several threads until its input ends, and prints a line for each call: the revision of
- *                               the cluster that the find showed, the order, and the version.
+ *   upgrade_caller --rounds N   calls all orders N times, and prints after each round how many calls each
+ *                               version served.
+ *   upgrade_caller PAUSE-MS     calls on several threads until its input ends, and prints a line for each call:
+ *                               the revision of the cluster that the find showed, the order, and the version.
  *
  * The version is "failed" if a call got no answer. */
 #include <arpa/inet.h>
@@ -25,35 +26,48 @@ static qvt_client *client;
 static struct timespec pause_between;
 static atomic_bool is_over;
 
-/* Writes the version that served the call. */
+/* Writes the version that served the call. False: no answer came. */
 static bool call(const qvt_found_silo *silo, const char *order, char version[32])
 {
     struct sockaddr_in there = {.sin_family = AF_INET, .sin_port = htons((uint16_t)silo->port)};
     struct timeval patience = {.tv_sec = ANSWER_TIMEOUT_S};
     int connection = socket(AF_INET, SOCK_STREAM, 0);
     setsockopt(connection, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+
     bool is_sent = inet_pton(AF_INET, silo->address, &there.sin_addr) == 1 &&
                    connect(connection, (struct sockaddr *)&there, sizeof there) == 0 &&
                    send(connection, order, strlen(order), MSG_NOSIGNAL) > 0;
-    ssize_t length = is_sent ? read(connection, version, 31) : 0;
+    ssize_t length = 0;
+    if (is_sent) {
+        length = read(connection, version, 31);
+    }
     close(connection);
-    version[length > 0 ? length : 0] = '\0';
-    return length > 0;
+
+    if (length <= 0) {
+        return false;
+    }
+    version[length] = '\0';
+    return true;
 }
 
 /* Writes the version that served the order, and returns the revision that the find showed. */
 static uint64_t serve_order(int number, char version[32])
 {
     char order[32];
-    qvt_find_request find = QVT_FIND_REQUEST_INIT;
-    qvt_find_result *found = NULL;
     snprintf(order, sizeof order, "order-%d", number);
+    qvt_find_request find = QVT_FIND_REQUEST_INIT;
     find.actor_type = "OrderActor";
     find.actor_id = order;
     find.caller = "shop";
-    bool is_found = qvt_client_find(&found, client, &find, NULL) == QVT_OK;
-    uint64_t revision = is_found ? qvt_find_result_answer(found)->position.revision : 0;
-    size_t count = is_found ? qvt_find_result_count(found) : 0;
+
+    qvt_find_result *found = NULL;
+    uint64_t revision = 0;
+    size_t count = 0;
+    if (qvt_client_find(&found, client, &find, NULL) == QVT_OK) {
+        revision = qvt_find_result_answer(found)->position.revision;
+        count = qvt_find_result_count(found);
+    }
+
     if (count == 0 || !call(qvt_find_result_silo(found, (size_t)number % count), order, version)) {
         snprintf(version, 32, "failed");
     }
@@ -73,6 +87,7 @@ static void call_one_round(void)
     for (int i = 0; i < CALLS; i++) {
         serve_order(i, versions[i]);
     }
+
     qsort(versions, CALLS, sizeof *versions, compare_versions);
     for (int first = 0, end = 1; end <= CALLS; end++) {
         if (end == CALLS || strcmp(versions[end], versions[first]) != 0) {
@@ -105,6 +120,7 @@ static void call_until_input_ends(long pause_ms)
             abort();
         }
     }
+
     while (getchar() != EOF) {}
     atomic_store(&is_over, true);
     for (int i = 0; i < THREADS; i++) {
@@ -114,26 +130,31 @@ static void call_until_input_ends(long pause_ms)
 
 int main(int argc, char **argv)
 {
-    qvt_error error;
     bool has_rounds = argc == 3 && strcmp(argv[1], "--rounds") == 0;
     if (!has_rounds && argc != 2) {
         fprintf(stderr, "usage: upgrade_caller --rounds N | PAUSE-MS\n");
         return 2;
     }
+
+    qvt_error error;
     if (qvt_client_new(&client, NULL, &error) != QVT_OK) {
         fprintf(stderr, "upgrade_caller: %s\n", error.message);
         return 1;
     }
+
     setvbuf(stdout, NULL, _IOLBF, 0);
     long number = strtol(argv[argc - 1], NULL, 10);
     if (has_rounds) {
         for (long round = 0; round < number; round++) {
-            sleep(round > 0);
+            if (round > 0) {
+                sleep(1);
+            }
             call_one_round();
         }
     } else {
         call_until_input_ends(number);
     }
+
     qvt_client_free(client);
     return 0;
 }
