@@ -32,8 +32,8 @@ struct flag {
     enum flag_kind kind;
     const char *value; /* the placeholder for the value in the help; "": a switch */
     const char *help;
-    size_t offset; /* of the member of struct settings that has the value */
-    size_t size;   /* of this member */
+    size_t offset; /* where struct settings has the flag's member */
+    size_t size;   /* the size of that member */
     uint64_t min;
     uint64_t max;
     const char *const *choices; /* NULL-terminated; NULL for other kinds than FLAG_CHOICE and FLAG_SWITCH */
@@ -48,6 +48,9 @@ extern const size_t flag_count; /* <= FLAG_TABLE_MAX */
 /* The flag with this name, without dashes, or NULL. */
 const struct flag *flag_find(const char *name, size_t len);
 
+/* The heading of the group that begins with this flag in the help. Static. NULL: the flag begins no group. */
+const char *flag_heading(const struct flag *flag);
+
 /* The flag's environment variable: QVT_LOG_LEVEL for log-level. */
 void flag_variable(const struct flag *flag, char out[FLAG_NAME_MAX]);
 
@@ -57,8 +60,8 @@ const char *flag_advice(const struct flag *flag);
 /* Whether the flag's value is a text, which may not be empty. */
 bool flag_is_text(const struct flag *flag);
 
-/* Reads the text, as trim_value leaves it, into the flag's member of settings, which may point into it. INVALID_ARGUMENT:
- * the message has the value and the rule, but not the flag's name. */
+/* Reads the text, as trim_value leaves it, into the flag's member of settings, which may point into it.
+ * INVALID_ARGUMENT: the message has the value and the rule, but not the flag's name. */
 QVT_MUST_CHECK qvt_status flag_read(const struct flag *flag, char *text, struct settings *settings, qvt_error *error);
 
 /* Writes the flag's value in settings as a user would write it; "" for a text that is not set. */

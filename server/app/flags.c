@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/environment.h"
+#include "base/minmax.h"
 #include "base/secrets.h"
 #include "base/trim.h"
 #include "server/app/flag_table.h"
@@ -24,8 +25,8 @@ extern char **environ;
 
 enum { CONFIG_FILE_MAX = 1 << 20 };
 
-/* How much of an unknown word an error repeats. The word may be a misplaced value of --store, so the error stops where a
- * password can begin. */
+/* How much of an unknown word an error repeats. The word may be a misplaced value of --store, so the error stops where
+ * a password can begin. */
 static int shown_len(const char *word)
 {
     return (int)strcspn(word, ":=");
@@ -51,7 +52,11 @@ static void cut_comment(char *line)
 {
     const char *equals = strchr(line, '=');
     const char *value = equals == NULL ? "" : equals + 1 + strspn(equals + 1, " \t");
-    const char *end = *value == '"' || *value == '\'' ? strchr(value + 1, *value) : NULL;
+    const char *end = NULL;
+    if (*value == '"' || *value == '\'') {
+        end = strchr(value + 1, *value);
+    }
+
     for (char *at = line; *at != '\0'; at++) {
         bool is_quoted = end != NULL && at > value && at < end;
         if (*at == '#' && !is_quoted && ends_blank(line, at)) {
@@ -71,10 +76,12 @@ static qvt_status set_flag(struct config *config, const struct flag *flag, char 
                              flag->name, *first);
     }
     *first = config->line;
+
     if (*value == '\0') {
         return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: \"%s\" needs a value (%s)%s",
                              config->path, config->line, flag->name, flag->value, flag_advice(flag));
     }
+
     if (flag_read(flag, value, config->settings, &fault) != QVT_OK) {
         return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: %s: %s", config->path, config->line,
                              flag->name, fault.message);
@@ -87,10 +94,14 @@ static const struct flag *find_key(const char *key)
 {
     char name[FLAG_NAME_MAX];
     size_t len = strlen(key);
-    for (size_t i = 0; i < len && len < sizeof(name); i++) {
+    if (len >= sizeof(name)) {
+        return NULL;
+    }
+
+    for (size_t i = 0; i < len; i++) {
         name[i] = key[i] == '_' ? '-' : (char)tolower((unsigned char)key[i]);
     }
-    return len < sizeof(name) ? flag_find(name, len) : NULL;
+    return flag_find(name, len);
 }
 
 static qvt_status read_line(struct config *config, char *line)
@@ -100,11 +111,13 @@ static qvt_status read_line(struct config *config, char *line)
     if (*key == '\0' || *key == ';') {
         return QVT_OK;
     }
+
     char *equals = strchr(key, '=');
     if (equals == NULL) { /* The line is not repeated: it may hold a password. */
         return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: the line is not \"key = value\"",
                              config->path, config->line);
     }
+
     *equals = '\0';
     key = trim_value(key);
     const struct flag *flag = find_key(key);
@@ -112,6 +125,7 @@ static qvt_status read_line(struct config *config, char *line)
         return qvt_error_set(config->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: unknown key \"%.*s\"; see qvtd --help",
                              config->path, config->line, shown_len(key), key);
     }
+
     return set_flag(config, flag, trim_value(equals + 1));
 }
 
@@ -152,9 +166,13 @@ static const char *find_mention(const char *message, const struct flag *flag, co
     if (at != NULL && at[strlen(name)] != '-' && !isalnum((unsigned char)at[strlen(name)])) {
         return at;
     }
+
     flag_print(flag, settings, value, sizeof(value));
     const char *path = strncmp(value, "sqlite:", strlen("sqlite:")) == 0 ? value + strlen("sqlite:") : value;
-    return flag_is_text(flag) && *path != '\0' ? strstr(message, path) : NULL;
+    if (!flag_is_text(flag) || *path == '\0') {
+        return NULL;
+    }
+    return strstr(message, path);
 }
 
 void flags_locate_error(const struct settings *settings, qvt_error *error)
@@ -162,12 +180,16 @@ void flags_locate_error(const struct settings *settings, qvt_error *error)
     const char *first = NULL;
     uint32_t line = 0;
     for (size_t i = 0; i < flag_count; i++) {
-        const char *at = settings->config_lines[i] == 0 ? NULL : find_mention(error->message, &flag_table[i], settings);
+        if (settings->config_lines[i] == 0) {
+            continue;
+        }
+        const char *at = find_mention(error->message, &flag_table[i], settings);
         if (at != NULL && (first == NULL || at < first)) {
             first = at;
             line = settings->config_lines[i];
         }
     }
+
     if (line > 0) {
         const qvt_error fault = *error;
         (void)qvt_error_set(error, fault.status, fault.reason, "%s:%" PRIu32 ": %s", settings->config, line,
@@ -181,26 +203,31 @@ void flags_locate_error(const struct settings *settings, qvt_error *error)
 static char *copy_value(struct settings *settings, const char *text)
 {
     char *copy = arena_copy_text(&settings->texts, qvt_slice_text(text));
-    return copy == NULL ? NULL : trim_value(copy);
+    if (copy == NULL) {
+        return NULL;
+    }
+    return trim_value(copy);
 }
 
 static qvt_status read_value(const struct flag *flag, const char *source, const char *text, struct settings *settings,
                              qvt_error *error)
 {
-    qvt_error fault;
     char *value = copy_value(settings, text);
     if (value == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
+
     if (flag_is_text(flag) && *value == '\0') {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s needs a value (%s)%s", source, flag->value,
                              flag_advice(flag));
     }
-    if (flag_read(flag, value, settings, &fault) == QVT_OK) {
-        settings->config_lines[flag - flag_table] = 0;
-        return QVT_OK;
+
+    qvt_error fault;
+    if (flag_read(flag, value, settings, &fault) != QVT_OK) {
+        return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s: %s", source, fault.message);
     }
-    return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s: %s", source, fault.message);
+    settings->config_lines[flag - flag_table] = 0;
+    return QVT_OK;
 }
 
 static bool is_blank(const char *text)
@@ -258,6 +285,7 @@ static qvt_status read_flag(int argc, char *const *argv, int *at, bool *is_given
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "unexpected argument \"%.*s\"; see qvtd --help",
                              shown_len(word), word);
     }
+
     const char *equals = strchr(word, '=');
     size_t len = equals == NULL ? strlen(word) : (size_t)(equals - word);
     const struct flag *flag = flag_find(word + 2, len - 2);
@@ -265,20 +293,27 @@ static qvt_status read_flag(int argc, char *const *argv, int *at, bool *is_given
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "unknown flag %.*s; see qvtd --help", shown_len(word),
                              word);
     }
+
     if (is_given[flag - flag_table]) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--%s is given twice", flag->name);
     }
     is_given[flag - flag_table] = true;
+
     char source[FLAG_NAME_MAX];
     snprintf(source, sizeof(source), "--%s", flag->name);
-    if (equals == NULL && flag->kind == FLAG_SWITCH) {
+    if (equals != NULL) {
+        return read_value(flag, source, equals + 1, settings, error);
+    }
+    if (flag->kind == FLAG_SWITCH) {
         return read_value(flag, source, "true", settings, error);
     }
-    if (equals == NULL && *at + 1 >= argc) {
+
+    if (*at + 1 >= argc) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s needs a value (%s)%s", word, flag->value,
                              flag_advice(flag));
     }
-    return read_value(flag, source, equals == NULL ? argv[++*at] : equals + 1, settings, error);
+    (*at)++;
+    return read_value(flag, source, argv[*at], settings, error);
 }
 
 static enum flags_action find_action(int argc, char *const *argv)
@@ -303,11 +338,13 @@ static qvt_status read_all(struct settings *settings, int argc, char *const *arg
             QVT_TRY(read_config_file(settings->config, settings, error));
         }
         QVT_TRY(read_environment(settings, environment, error));
+
         bool is_given[FLAG_TABLE_MAX] = {false};
         for (int at = 1; at < argc; at++) {
             QVT_TRY(read_flag(argc, argv, &at, is_given, settings, error));
         }
     }
+
     if (settings->api.limits.lease_min_ms > settings->api.limits.lease_max_ms) {
         qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "--min-lease-ttl is above --max-lease-ttl");
         flags_locate_error(settings, error);
@@ -321,10 +358,12 @@ qvt_status flags_parse(struct settings *settings, int argc, char *const *argv, c
 {
     *settings = settings_default;
     arena_init(&settings->texts, SIZE_MAX);
+
     *action = find_action(argc, argv);
     if (*action != FLAGS_SERVE) {
         return QVT_OK;
     }
+
     qvt_status status = read_all(settings, argc, argv, environment, error);
     if (status != QVT_OK) {
         settings_deinit(settings);
@@ -339,37 +378,89 @@ void settings_deinit(struct settings *settings)
     arena_deinit(&settings->texts);
 }
 
+/* ---- the help ---- */
+
+enum { HELP_WIDTH = 100, HELP_INDENT = 32, HELP_GAP = 2 };
+
+static const char HELP_INTRO[] =
+    "usage: qvtd [--FLAG VALUE]...\n"
+    "\n"
+    "The server of the version tracker. It knows which silo can serve which actor type at which version.\n"
+    "It serves gRPC on one port, and HTTP with JSON on another; GET /openapi.json describes the HTTP\n"
+    "interface. When it serves, it prints `ready grpc=ADDR:PORT http=ADDR:PORT` on stdout. It logs on\n"
+    "stderr. SIGTERM and SIGINT stop it: open calls end, and the exit code is 0. If a setting is wrong,\n"
+    "the code is 78; if qvtd cannot start for another reason, it is 2.\n"
+    "\n"
+    "Each flag is also an environment variable (--log-level is QVT_LOG_LEVEL), and a line\n"
+    "(log-level = debug) of the file that --config names. Flags win over variables, and variables over\n"
+    "the file. An empty variable counts as not set, but an empty QVT_AUTH_FILE is refused.\n"
+    "Defaults are in brackets.\n";
+
+static const char HELP_EXAMPLES[] =
+    "\n"
+    "try:\n"
+    "  curl -X POST localhost:7080/v1/silos -d '{\"silo\": {\"siloId\": \"silo-1\", \"address\": \"10.0.0.1\",\n"
+    "       \"port\": 9000, \"actorTypeVersions\": {\"Order\": {\"version\": \"1.2.0\"}}}}'\n"
+    "  curl 'localhost:7080/v1/actor-types/Order/compatible-silos?version=1.2.0'\n";
+
+/* Prints the text, indented and wrapped. The line has `column` characters so far. Returns the new column. */
+static int print_wrapped(FILE *out, int column, const char *text)
+{
+    while (*text != '\0') {
+        int len = (int)strcspn(text, " ");
+        if (column + 1 + len > HELP_WIDTH) {
+            fputc('\n', out);
+            column = 0;
+        }
+
+        int blanks = max_int(HELP_INDENT - column, 1);
+        fprintf(out, "%*s%.*s", blanks, "", len, text);
+        column += blanks + len;
+
+        text += len;
+        text += strspn(text, " ");
+    }
+    return column;
+}
+
+/* placeholder and default_value may be "". tools/packaging/man/make.sh parses this layout. */
+static void print_flag_help(FILE *out, const char *name, const char *placeholder, const char *help,
+                            const char *default_value)
+{
+    int column = fprintf(out, "  --%s%s%s", name, *placeholder == '\0' ? "" : " ", placeholder);
+    if (column + HELP_GAP > HELP_INDENT) {
+        fputc('\n', out);
+        column = 0;
+    }
+
+    column = print_wrapped(out, column, help);
+    if (*default_value != '\0') {
+        char bracketed[FLAG_NAME_MAX + 2];
+        snprintf(bracketed, sizeof(bracketed), "[%s]", default_value);
+        print_wrapped(out, column, bracketed);
+    }
+    fputc('\n', out);
+}
+
 void flags_help(FILE *out)
 {
-    fputs(
-        "usage: qvtd [--FLAG VALUE]...\n\n"
-        "The server of the version tracker. It knows which silo can serve which actor type at which version.\n"
-        "It serves gRPC on one port, and HTTP with JSON on another; GET /openapi.json describes the HTTP interface.\n"
-        "When it serves, it prints `ready grpc=ADDR:PORT http=ADDR:PORT` on stdout. It logs on stderr.\n"
-        "SIGTERM and SIGINT stop it: open calls end, and the exit code is 0. If a setting is wrong, it is 78; "
-        "if qvtd\n"
-        "cannot start for another reason, it is 2.\n\n"
-        "Each flag is also an environment variable (--log-level is QVT_LOG_LEVEL), and a line (log-level = debug) of "
-        "the\n"
-        "file that --config names. Flags win over variables, and variables over the file. An empty variable counts as\n"
-        "not set, but an empty QVT_AUTH_FILE is refused. In brackets: the default.\n\n"
-        "Flags:\n",
-        out);
+    fputs(HELP_INTRO, out);
+
     for (size_t i = 0; i < flag_count; i++) {
-        char left[FLAG_NAME_MAX];
-        char fallback[FLAG_NAME_MAX];
-        const char *value = flag_table[i].value;
-        snprintf(left, sizeof(left), "--%s%s%s", flag_table[i].name, *value == '\0' ? "" : " ", value);
-        flag_print(&flag_table[i], &settings_default, fallback, sizeof(fallback));
-        fprintf(out, "  %-30s %s%s%s%s\n", left, flag_table[i].help, *fallback == '\0' ? "" : " [", fallback,
-                *fallback == '\0' ? "" : "]");
+        const struct flag *flag = &flag_table[i];
+        const char *heading = flag_heading(flag);
+        if (heading != NULL) {
+            fprintf(out, "\n%s:\n", heading);
+        }
+
+        char default_value[FLAG_NAME_MAX];
+        flag_print(flag, &settings_default, default_value, sizeof(default_value));
+        print_flag_help(out, flag->name, flag->value, flag->help, default_value);
     }
-    fputs("  --help                         this text\n"
-          "  --version                      the version\n\n"
-          "try:\n"
-          "  curl -X POST localhost:7080/v1/silos -d '{\"silo\": {\"siloId\": \"silo-1\", \"address\": \"10.0.0.1\", "
-          "\"port\": 9000,\n"
-          "       \"actorTypeVersions\": {\"Order\": {\"version\": \"1.2.0\"}}}}'\n"
-          "  curl 'localhost:7080/v1/actor-types/Order/compatible-silos?version=1.2.0'\n",
-          out);
+
+    fputs("\nAbout qvtd:\n", out);
+    print_flag_help(out, "help", "", "this text", "");
+    print_flag_help(out, "version", "", "the version", "");
+
+    fputs(HELP_EXAMPLES, out);
 }
