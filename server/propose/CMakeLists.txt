@@ -23,9 +23,11 @@ qvt_library(qvt_propose
         rollouts/lineup_edit.c
         rollouts/owner.c
         rollouts/ready.c
+        rollouts/rollout_audit.c
         rollouts/rollout.c
         rollouts/rollout_draft.c
         rollouts/rollout_notes.c
+        rollouts/rollouts_register.c
         rollouts/rollout_start.c
         rollouts/service.c
         rollouts/service_control.c

@@ -8,7 +8,7 @@
 #include "base/encode.h"
 #include "base/wire.h"
 #include "server/mirror/audit.h"
-#include "server/mirror/rollouts/rollout.h"
+#include "server/propose/rollouts/rollouts.h"
 
 #define KEY_DIGITS 20
 #define FORGET_MAX 4u /* old entries that go with each new one */
@@ -52,77 +52,8 @@ static void put_silo(struct encoder *encoder, struct image *image, enum audit_sc
     }
 }
 
-/* ---- rollouts ---- */
-
-/* An entry keeps so many types of a rollout whole, and more of them while they take less than so many bytes. */
-#define WHOLE_TYPES 3u
-#define WHOLE_TYPES_BYTES 1024u
-
-/* Whether the entry must name all types of the rollout. The filter by type needs them in one entry. After a loss of data,
- * trackers also need them in each decision about a rollout without a service (mirror/decisions.c). before: NULL is fine. */
-static bool names_all_types(uint32_t event, const struct image *before, const struct image *after)
-{
-    const rollout_message *now = image_message(after), *old = before == NULL ? NULL : image_message(before);
-    if (old == NULL || old->n_actor_types != now->n_actor_types) {
-        return true;
-    }
-    const struct audit_view entry = {
-        .event = event, .kind = RECORD_KIND_ROLLOUT, .before = image_value(before), .after = image_value(after)};
-    return !rollout_has_service(now) && event != CHANGE_EVENT_ROLLOUT_APPROVED &&
-           audit_effect_on_rollout(&entry) != AUDIT_LEAVES;
-}
-
-/* The type whose calls have stopped the rollout, or else the first one under suspicion; NULL: there is none. */
-static const rollout_type_message *find_blamed_type(const rollout_message *rollout)
-{
-    const rollout_type_message *type =
-        rollout->decision == NULL ? NULL : rollout_find_type(rollout, qvt_slice_text(rollout->decision->actor_type));
-    for (size_t i = 0; type == NULL && i < rollout->n_actor_types; i++) {
-        type = rollout->actor_types[i]->suspicion != NULL ? rollout->actor_types[i] : NULL;
-    }
-    return type;
-}
-
-static void put_type_without_calls(struct encoder *encoder, const rollout_type_message *type)
-{
-    size_t offset = encode_begin(encoder);
-    encode_text(encoder, ROLLOUT_TYPE_FIELD_ACTOR_TYPE, type->actor_type);
-    encode_text(encoder, ROLLOUT_TYPE_FIELD_FROM_VERSION, type->from_version);
-    encode_text(encoder, ROLLOUT_TYPE_FIELD_TARGET_VERSION, type->target_version);
-    encode_end(encoder, ROLLOUT_FIELD_ACTOR_TYPES, offset);
-}
-
-/* Puts the rollout with its first types and the blamed one. The other types are only named, or only counted. */
-static void put_rollout(struct encoder *encoder, const struct image *image, bool names_all)
-{
-    const rollout_message *rollout = image_message(image);
-    const rollout_type_message *blamed = find_blamed_type(rollout);
-    qvt_slice rest = image_value(image);
-    struct wire_field field;
-    size_t types = 0, bytes = 0, left_out = 0;
-    while (wire_next(&rest, &field)) {
-        if (field.number == ROLLOUT_FIELD_TESTER_TOKEN || field.number == ROLLOUT_FIELD_ENDPOINTS ||
-            field.number == ROLLOUT_FIELD_UNSEEN_TYPES) {
-            continue;
-        }
-        const rollout_type_message *type =
-            field.number == ROLLOUT_FIELD_ACTOR_TYPES ? rollout->actor_types[types++] : NULL;
-        bytes += type == NULL ? 0 : field.raw.len;
-        if (type == NULL || type == blamed || types <= WHOLE_TYPES || bytes < WHOLE_TYPES_BYTES) {
-            encode_raw(encoder, field.raw);
-        } else if (names_all) {
-            put_type_without_calls(encoder, type);
-        } else {
-            left_out++;
-        }
-    }
-    encode_uint(encoder, ROLLOUT_FIELD_ACTOR_TYPES_LEFT_OUT, left_out);
-}
-
-/* ---- entries ---- */
-
 /* Writes a record as an AuditedRecord, whose fields have the same numbers as those of Record. names_all: as for
- * put_rollout. */
+ * rollout_audit_encode. */
 static void put_record(struct encoder *encoder, uint32_t field, struct image *image, enum audit_scope scope,
                        bool names_all)
 {
@@ -133,7 +64,7 @@ static void put_record(struct encoder *encoder, uint32_t field, struct image *im
     size_t value = encode_begin(encoder);
     switch (image_kind(image)) {
     case RECORD_KIND_SILO: put_silo(encoder, image, scope); break;
-    case RECORD_KIND_ROLLOUT: put_rollout(encoder, image, names_all); break;
+    case RECORD_KIND_ROLLOUT: rollout_audit_encode(encoder, image, names_all); break;
     default: encode_raw(encoder, image_value(image));
     }
     encode_end(encoder, image_field(image), value);
@@ -153,7 +84,8 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
 {
     const struct change *change = &draft->change;
     struct image *before = batch_image(draft->batch, name.kind, name.key);
-    const bool names_all = name.kind == RECORD_KIND_ROLLOUT && after != NULL && names_all_types(event, before, after);
+    const bool names_all =
+        name.kind == RECORD_KIND_ROLLOUT && after != NULL && rollout_audit_names_all_types(event, before, after);
     uint64_t number = next_number(draft);
     struct encoder encoder = {.out = draft_value(draft)};
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_NUMBER, number);

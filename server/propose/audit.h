@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_PROPOSE_AUDIT_H
 #define QVT_SERVER_PROPOSE_AUDIT_H
 
-#include "server/propose/batch_state.h"
+#include "server/propose/draft.h"
 
 /* Puts the entries that draft->audit asks for, after all other records, and deletes some that are too old, too many
  * or too large. draft_commit calls it. Does nothing if the store may not have such records yet. event: enum

@@ -5,6 +5,8 @@
  * registry.
  *
  * Only batch_new and batch_add can fail, with NO_MEMORY. batch_add then leaves the batch as it was. */
+#include "server/propose/batch.h"
+
 #include <stdlib.h>
 
 #include "base/array.h"
@@ -169,7 +171,7 @@ const struct registry_silo *batch_expired_neighbour(const struct batch *batch, c
     for (int looks = 0; node != dead && looks < LOOKS_MAX; node = node->prev, looks++) {
         const struct registry_silo *silo = &LIST_ENTRY(node, struct silo, dead_link)->view;
         if (silo->suspect && address_is_open(SILO_STATUS_ACTIVE, silo->scheduling) && silos_share_address(silo, at) &&
-            registry_silo_homed(silo) == HOMED_NOT && is_other_of_caller(silo, at, caller) &&
+            silo->homed == HOMED_NOT && is_other_of_caller(silo, at, caller) &&
             !batch_has_overlay(batch, RECORD_KIND_SILO, silo->id)) {
             return silo;
         }

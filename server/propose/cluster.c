@@ -1,14 +1,16 @@
 /* Creates and deletes clusters.
  *
  * Any first write creates a cluster. CreateCluster also ends the hold of homes, unless the tracker knows of holders.
- * If a silo shows slots of another history afterwards, the hold begins again (register.c).
+ * If a silo shows slots of another history afterwards, the hold begins again (homes/homes_register.c).
  * A deletion is one change that deletes every record. The log goes on, so every tracker and watcher learns of it like of
  * any other change, also one that was away. */
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "server/mirror/cluster.h"
-#include "server/propose/batch_state.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/draft.h"
+#include "server/propose/homes/homes.h"
 
 typedef Quark__Version__V1__DeleteClusterRequest delete_request;
 
@@ -23,21 +25,11 @@ qvt_status propose_create_cluster(struct draft *draft, const struct command *com
 {
     const Quark__Version__V1__CreateClusterRequest *request = command->create_cluster;
     const struct write_meta meta = {&request->base, "", "", request->who, request->why};
-    const struct batch *batch = draft->batch;
     QVT_TRY(check_name(draft, request->cluster));
     QVT_TRY(draft_begin(draft, &meta, 0, qvt_slice_make(NULL, 0), out));
-    if (!batch_homes_are_on_hold(batch)) {
-        draft_keep(draft, NULL, out);
-        return QVT_OK;
-    }
-    if (batch->had_holders || registry_has_holders(batch->registry)) {
-        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CLUSTER_NOT_NEW",
-                             "cluster \"%s\" was deleted or lost data while silos held slots, and they may still run "
-                             "actors: the wait ends by itself within one --home-lease",
-                             request->cluster);
-    }
-    draft->audit = AUDIT_FIRST;
-    return draft_end_hold(draft, out);
+
+    /* Homes commit the only change: they stop waiting for silos from before a loss of data, or refuse to. */
+    return homes_on_create_cluster(draft, request->cluster, out);
 }
 
 static qvt_status refuse_in_use(const struct draft *draft, const char *name)
@@ -103,7 +95,7 @@ qvt_status propose_delete_cluster(struct draft *draft, const struct command *com
     }
     QVT_TRY(delete_all(draft));
     if (draft->change.delete_count == 0) {
-        draft_keep(draft, NULL, out);
+        draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
     QVT_TRY(describe_cluster(draft, request->cluster, &info));

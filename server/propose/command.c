@@ -2,7 +2,9 @@
 #include "server/propose/command.h"
 
 #include "base/check.h"
-#include "server/propose/batch_state.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/draft.h"
+#include "server/propose/rollouts/rollouts.h"
 
 static const struct command_row {
     propose_function *propose;
@@ -61,16 +63,22 @@ enum batching command_batching(enum command_kind kind)
 qvt_status batch_propose(struct batch *batch, const struct command *command, int64_t now_us,
                          const struct entropy *entropy, struct proposal *out, qvt_error *error)
 {
-    struct draft draft;
     *out = (struct proposal){.change = NULL};
     qvt_error_clear(error);
+
+    struct draft draft;
     draft_init(&draft, batch, now_us, entropy, error);
     draft.change.traceparent = qvt_slice_text(command->traceparent);
     draft.witness = command->witness;
     draft.caller = command->caller;
-    qvt_status status = draft_check_caller(&draft, command);
-    status = status == QVT_OK ? row_of(command->kind)->propose(&draft, command, out) : status;
+
+    /* Rollouts may refuse a caller that names a service or an actor type of another team. */
+    qvt_status status = rollouts_authorize_command(&draft, command);
+    if (status == QVT_OK) {
+        status = row_of(command->kind)->propose(&draft, command, out);
+    }
     draft_deinit(&draft);
+
     if (status == QVT_NO_MEMORY) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }

@@ -5,10 +5,9 @@
 #include <stdbool.h>
 
 #include "quark/version/v1/version_tracker.pb-c.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "qvt/error.h"
 #include "qvt/slice.h"
-#include "rules/drains/drain.h"
-#include "rules/homes/home.h"
 #include "server/mirror/decisions.h"
 
 /* Each kind has a row in command.c. */
@@ -128,12 +127,7 @@ struct planned_homes {
 };
 
 /* The slot that the request names, by its number or by an actor. */
-static inline uint32_t command_moved_slot(const Quark__Version__V1__MoveActorRequest *request)
-{
-    return request->actor_id[0] == '\0'
-               ? request->slot
-               : rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
-}
+uint32_t command_moved_slot(const Quark__Version__V1__MoveActorRequest *request);
 
 /* Requests are borrowed and never changed; strings in them are valid UTF-8 without NUL (checked before decoding). */
 struct command {

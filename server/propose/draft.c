@@ -1,10 +1,16 @@
 /* A draft is the change that one command is building.
  *
- * draft_begin notes who asks and why. If the request id is known, it answers with the change of then. The command's
- * function then puts and deletes records. draft_commit adds what follows from them: audit entries, counts of
- * crashes, rollouts of a new build, the records of drains, and the shares of services. At last it adds the change to the batch.
+ * A change is a list of records to put and to delete. A record has a kind, a key and an encoded value, and `struct
+ * image` holds these three. Each change gets the next revision of the cluster.
  *
- * Until then the batch has not changed. So after a refusal or NO_MEMORY, it is enough to free the draft. */
+ * draft_begin records who asks and why. If it knows the request id, it answers with the earlier change. Otherwise the
+ * command's function puts and deletes records. draft_commit then lets the audit log and the features add their records,
+ * and appends the change to the batch. server/replica/commit.c writes the batch to the store, applies it to the
+ * registry, and answers the callers.
+ *
+ * The batch does not change before the commit. So after a refusal or NO_MEMORY, it is enough to free the draft. */
+#include "server/propose/draft.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,29 +24,33 @@
 #include "rules/etag.h"
 #include "rules/watch_names.h"
 #include "server/propose/audit.h"
-#include "server/propose/batch_state.h"
+#include "server/propose/drains/drains.h"
+#include "server/propose/guard/crashes.h"
+#include "server/propose/request_check.h"
+#include "server/propose/rollouts/rollouts.h"
 #include "server/record/table.h"
 
 /* ---- the hash of a request ---- */
 
 /* Whether the field counts for the hash. All write requests have cluster, if_match, request_id, who and why at the same
  * numbers, and the last four lie together. */
-static bool is_asked(uint32_t number)
+static bool counts_for_hash(uint32_t number)
 {
     return number != REGISTER_SILO_REQUEST_FIELD_CLUSTER &&
            (number < REGISTER_SILO_REQUEST_FIELD_IF_MATCH || number > REGISTER_SILO_REQUEST_FIELD_WHY);
 }
 
 /* Adds up the hashes of the fields, so that the order of a map's entries makes no difference. */
-static uint64_t hash_fields(const ProtobufCMessageDescriptor *type, qvt_slice bytes, bool (*takes)(uint32_t number))
+static uint64_t hash_fields(const ProtobufCMessageDescriptor *type, qvt_slice bytes, bool (*counts)(uint32_t number))
 {
     uint64_t sum = 0;
     struct wire_field field;
     while (wire_next(&bytes, &field)) {
         const ProtobufCFieldDescriptor *known = protobuf_c_message_descriptor_get_field(type, field.number);
-        if (takes != NULL && !takes(field.number)) {
+        if (counts != NULL && !counts(field.number)) {
             continue;
         }
+
         if (known != NULL && known->type == PROTOBUF_C_TYPE_MESSAGE) {
             uint64_t inner = hash_fields(known->descriptor, field.bytes, NULL);
             sum += table_hash(qvt_slice_make(NULL, 0), inner + field.number);
@@ -60,13 +70,14 @@ static qvt_status request_hash(const ProtobufCMessage *request, struct buf *scra
     buf_clear(scratch);
     QVT_TRY(buf_reserve(scratch, len));
     scratch->len = protobuf_c_message_pack(request, scratch->data);
-    uint64_t hash = hash_fields(request->descriptor, buf_slice(scratch), is_asked);
+
+    uint64_t hash = hash_fields(request->descriptor, buf_slice(scratch), counts_for_hash);
     hash += table_hash(qvt_slice_text(request->descriptor->name), 0);
     *out = hash == 0 ? 1 : hash;
     return QVT_OK;
 }
 
-/* ---- the draft ---- */
+/* ---- beginning ---- */
 
 #define WHO_MAX 1024u
 #define REQUEST_ID_MAX 128u
@@ -76,6 +87,7 @@ void draft_init(struct draft *draft, struct batch *batch, int64_t now_us, const 
 {
     *draft =
         (struct draft){.batch = batch, .now_us = now_us, .entropy = entropy, .error = error, .moves = batch->moves};
+
     draft->change.position = batch->head;
     if (batch->head.revision == 0) {
         position_make_store_id(draft->change.position.store_id, entropy);
@@ -84,6 +96,7 @@ void draft_init(struct draft *draft, struct batch *batch, int64_t now_us, const 
     draft->change.position.token = entropy_u64(entropy);
     draft->change.previous_token = batch->head.token;
     draft->change.time_us = now_us;
+
     position_format(draft->etag, draft->change.position.revision, draft->change.position.token);
 }
 
@@ -105,12 +118,16 @@ static qvt_status read_meta(struct draft *draft, const struct write_meta *meta)
     QVT_TRY(validate_text(meta->who, WHO_MAX, "who", draft->error));
     QVT_TRY(validate_text(meta->why, WHO_MAX, "why", draft->error));
     QVT_TRY(validate_text(meta->request_id, REQUEST_ID_MAX, "request_id", draft->error));
+
     change->who = qvt_slice_text(meta->who);
     change->why = qvt_slice_text(meta->why);
     change->request_id = qvt_slice_text(meta->request_id);
     draft->if_match = meta->if_match;
-    return change->request_id.len == 0 ? QVT_OK
-                                       : request_hash(meta->request, &draft->batch->scratch, &change->request_hash);
+
+    if (change->request_id.len == 0) {
+        return QVT_OK;
+    }
+    return request_hash(meta->request, &draft->batch->scratch, &change->request_hash);
 }
 
 /* Whether the change puts or deletes the record. *image is then what it puts, or NULL. */
@@ -122,6 +139,7 @@ static bool touches_record(const struct change *change, uint32_t kind, qvt_slice
             return true;
         }
     }
+
     for (size_t i = 0; i < change->delete_count; i++) {
         if (change->deletes[i].kind == kind && qvt_slice_equal(change->deletes[i].key, key)) {
             *image = NULL;
@@ -135,27 +153,33 @@ qvt_status draft_begin(struct draft *draft, const struct write_meta *meta, uint3
                        struct proposal *out)
 {
     QVT_TRY(read_meta(draft, meta));
+
     qvt_slice request_id = draft->change.request_id;
-    const struct change *before = request_id.len == 0 ? NULL : batch_request(draft->batch, request_id);
-    struct image *image = NULL;
+    if (request_id.len == 0) {
+        return QVT_OK;
+    }
+    const struct change *before = batch_request(draft->batch, request_id);
     if (before == NULL) {
         return QVT_OK;
     }
+
+    struct image *image = NULL;
     bool asks_the_same = before->request_hash == 0 || before->request_hash == draft->change.request_hash;
     if (!touches_record(before, kind, key, &image) || !asks_the_same) {
         return qvt_error_field(draft->error, "request_id",
                                "\"%s\" was used for another write, at revision %" PRIu64 ": each write needs its own",
                                meta->request_id, before->position.revision);
     }
+
     draft->repeats = true;
-    draft_keep(draft, image, out);
+    draft_answer_unchanged(draft, image, out);
     if (strcmp(before->position.store_id, draft->batch->head.store_id) == 0) {
         out->position = before->position;
     }
     return QVT_OK;
 }
 
-qvt_status draft_match(struct draft *draft, qvt_slice etag)
+qvt_status draft_check_etag(struct draft *draft, qvt_slice etag)
 {
     if (etag_meets(draft->if_match, etag)) {
         return QVT_OK;
@@ -165,6 +189,8 @@ qvt_status draft_match(struct draft *draft, qvt_slice etag)
     qvt_error_fact(draft->error, "etag", "%.*s", (int)etag.len, (const char *)etag.data);
     return QVT_ABORTED;
 }
+
+/* ---- the format of the store ---- */
 
 qvt_status draft_need_upgrades(const struct draft *draft)
 {
@@ -184,14 +210,18 @@ bool draft_may_put(const struct draft *draft, const struct image *image)
 
 static qvt_status refuse_format(const struct draft *draft, enum record_format format)
 {
-    const char *what = format == RECORD_FORMAT_AUTO_ROLLOUTS
-                           ? "steps in a policy, approvals, whole builds, new types in a rollout and replacements"
-                           : "services, keepCurrent, maxLoad, tolerate and a policy's rollout without steps";
+    const char *what = "services, keepCurrent, maxLoad, tolerate and a policy's rollout without steps";
+    if (format == RECORD_FORMAT_AUTO_ROLLOUTS) {
+        what = "steps in a policy, approvals, whole builds, new types in a rollout and replacements";
+    }
+
     return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "STORE_FORMAT",
                          "older trackers would misread this: %s need format %d of the records in Redis. If every qvtd "
                          "of the cluster is new enough, run `qvtctl store upgrade --yes`",
                          what, (int)format);
 }
+
+/* ---- puts and deletions ---- */
 
 struct buf *draft_value(struct draft *draft)
 {
@@ -199,13 +229,14 @@ struct buf *draft_value(struct draft *draft)
     return &draft->batch->scratch;
 }
 
-/* image NULL: a deletion. */
+/* Prepares the overlay through which later commands of the batch see the record. `image` is NULL for a deletion. */
 static qvt_status add_overlay(struct draft *draft, struct image *image)
 {
     struct overlay *overlay = malloc(sizeof *overlay);
     if (overlay == NULL) {
         return QVT_NO_MEMORY;
     }
+
     overlay->next = draft->overlays;
     overlay->image = image;
     if (image != NULL) {
@@ -239,18 +270,24 @@ qvt_status draft_put(struct draft *draft, uint32_t kind, uint32_t field, qvt_sli
     if (record_is_for_upgrades(kind)) {
         QVT_TRY(draft_need_upgrades(draft));
     }
+
     struct image **puts = array_grow(change->puts, change->put_count, sizeof(struct image *));
     if (puts == NULL) {
         return QVT_NO_MEMORY;
     }
     change->puts = puts;
+
     struct image **image = &puts[change->put_count];
     struct image_origin origin = {change->position.revision, change->time_us};
     QVT_TRY(image_new_encoded(image, kind, field, key, buf_slice(&draft->batch->scratch), source, origin));
     draft->bytes += image_size_bytes(*image);
     change->put_count++;
+
     QVT_TRY(index_puts(draft));
-    return draft_may_put(draft, *image) ? add_overlay(draft, *image) : refuse_format(draft, image_format(*image));
+    if (!draft_may_put(draft, *image)) {
+        return refuse_format(draft, image_format(*image));
+    }
+    return add_overlay(draft, *image);
 }
 
 qvt_status draft_put_silo(struct draft *draft, qvt_slice silo_id)
@@ -267,40 +304,56 @@ static bool has_name(const void *image, const void *key)
 struct image *draft_own_image(const struct draft *draft, uint32_t kind, qvt_slice key)
 {
     const struct change_key name = {kind, key};
-    struct image *image =
-        draft->indexed.count == 0 ? NULL : table_find(&draft->indexed, table_hash(key, kind), has_name, &name);
-    for (size_t i = draft->indexed.count; image == NULL && i < draft->change.put_count; i++) {
-        image = has_name(draft->change.puts[i], &name) ? draft->change.puts[i] : NULL;
+    if (draft->indexed.count > 0) {
+        struct image *image = table_find(&draft->indexed, table_hash(key, kind), has_name, &name);
+        if (image != NULL) {
+            return image;
+        }
     }
-    return image;
+
+    for (size_t i = draft->indexed.count; i < draft->change.put_count; i++) {
+        if (has_name(draft->change.puts[i], &name)) {
+            return draft->change.puts[i];
+        }
+    }
+    return NULL;
 }
 
 const struct image *draft_image(const struct draft *draft, uint32_t kind, qvt_slice key)
 {
     const struct image *image = draft_own_image(draft, kind, key);
-    return image != NULL ? image : batch_image(draft->batch, kind, key);
+    if (image != NULL) {
+        return image;
+    }
+    return batch_image(draft->batch, kind, key);
 }
 
 size_t draft_find_put(const struct draft *draft, uint32_t kind, qvt_slice key)
 {
     const struct image *image = draft_own_image(draft, kind, key);
-    size_t i = image == NULL ? draft->change.put_count : 0;
+    if (image == NULL) {
+        return draft->change.put_count;
+    }
+
+    size_t i = 0;
     while (i < draft->change.put_count && draft->change.puts[i] != image) {
         i++;
     }
     return i;
 }
 
-void draft_take_back(struct draft *draft, size_t index)
+void draft_remove_put(struct draft *draft, size_t index)
 {
     struct change *change = &draft->change;
     struct image *image = change->puts[index];
     if (index < draft->indexed.count) {
         table_remove(&draft->indexed, hash_put(image), image);
     }
+
     change->put_count--;
     memmove(&change->puts[index], &change->puts[index + 1], (change->put_count - index) * sizeof(struct image *));
     draft->bytes -= image_size_bytes(image);
+
     struct overlay **link = &draft->overlays;
     while ((*link)->image != image) {
         link = &(*link)->next;
@@ -330,7 +383,7 @@ qvt_status draft_replace_message(struct draft *draft, uint32_t kind, uint32_t fi
     const size_t count = draft->change.put_count, before = draft_find_put(draft, kind, key);
     QVT_TRY(draft_put_message(draft, kind, field, key, message));
     if (before < count) {
-        draft_take_back(draft, before);
+        draft_remove_put(draft, before);
     }
     return QVT_OK;
 }
@@ -360,6 +413,7 @@ qvt_status draft_put_setting(struct draft *draft, const char *name, uint64_t num
     if (setting.name == NULL || setting.text == NULL) {
         return QVT_NO_MEMORY;
     }
+
     return draft_put_message(draft, RECORD_KIND_SETTING, RECORD_FIELD_SETTING, qvt_slice_text(name), &setting.base);
 }
 
@@ -368,10 +422,12 @@ qvt_status draft_rewrite(struct draft *draft, const struct image *image)
     const struct silo_patch nothing = {.fields = 0};
     if (image_message(image) != NULL) {
         ProtobufCMessage *message = message_clone(&draft->batch->memory, image_message(image));
-        return message == NULL
-                   ? QVT_NO_MEMORY
-                   : draft_put_message(draft, image_kind(image), image_field(image), image_key(image), message);
+        if (message == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        return draft_put_message(draft, image_kind(image), image_field(image), image_key(image), message);
     }
+
     QVT_TRY(silo_patch_encode(image, &nothing, draft->change.position.revision, draft->etag, draft_value(draft)));
     return draft_put(draft, image_kind(image), image_field(image), image_key(image), NULL);
 }
@@ -383,6 +439,7 @@ qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *sil
     if ((patch->fields & SILO_PATCH_SCHEDULING) == 0) {
         full.scheduling = silo->scheduling;
     }
+
     if ((patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == SILO_STATUS_DEAD) {
         /* A DEAD silo is suspect only if its lease has expired. Proxies then still try it. */
         full.fields |= SILO_PATCH_SUSPECT;
@@ -393,6 +450,7 @@ qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *sil
             full.scheduling = silo->operator_scheduling;
         }
     }
+
     QVT_TRY(silo_patch_encode(silo->image, &full, draft->change.position.revision, draft->etag, draft_value(draft)));
     return draft_put_silo(draft, silo->id);
 }
@@ -413,6 +471,7 @@ bool draft_is_unchanged(const struct draft *draft, const struct image *record)
     QVT_ASSERT(draft->change.put_count > 0);
     qvt_slice left = image_value(draft->change.puts[draft->change.put_count - 1]);
     qvt_slice right = image_value(record);
+
     struct wire_field a;
     struct wire_field b;
     bool more = true;
@@ -433,11 +492,12 @@ qvt_status draft_delete(struct draft *draft, uint32_t kind, qvt_slice key)
         return QVT_NO_MEMORY;
     }
     change->deletes = deletes;
+
     deletes[change->delete_count++] = (struct change_key){kind, key};
     return add_overlay(draft, NULL);
 }
 
-qvt_status draft_note_types(struct draft *draft, const struct registry_silo *silo)
+qvt_status draft_add_previous_types(struct draft *draft, const struct registry_silo *silo)
 {
     struct change *change = &draft->change;
     qvt_slice versions = silo->versions;
@@ -454,23 +514,42 @@ qvt_status draft_note_types(struct draft *draft, const struct registry_silo *sil
     return QVT_OK;
 }
 
+/* ---- ending ---- */
+
+/* Lets each feature add what follows from the command's records. It all goes into one change, so no reader sees a silo
+ * without its consequences. The order matters, because each call sees the records of the calls before it. */
+static qvt_status add_feature_records(struct draft *draft, uint32_t event)
+{
+    /* The guard may mark a silo as crashed, and count the crash in the open rollouts. */
+    QVT_TRY(crashes_on_commit(draft, event));
+
+    /* Rollouts may start or extend the rollout of a new version, if the silo names no service. */
+    QVT_TRY(type_rollouts_on_commit(draft, event));
+
+    /* Drains may begin or end the record of a silo's drain, or make a silo DRAINING again after a loss of data. */
+    QVT_TRY(drains_on_commit(draft, event));
+
+    /* Services may create the record of a silo's service, start the rollout of a new build, and update the shares. */
+    return services_on_commit(draft);
+}
+
 qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *out)
 {
-    struct change *change;
-    struct watch_names types = {draft->change.previous_types, draft->change.previous_type_count};
     if (draft->change.put_count + draft->change.delete_count == 0) {
-        draft_keep(draft, NULL, out);
+        draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
+
     bool has_answer = draft->change.put_count > 0;
     QVT_TRY(audit_put(draft, event));
-    QVT_TRY(crashes_on_commit(draft, event));
-    QVT_TRY(draft_follow_versions(draft, event));
-    QVT_TRY(draft_follow_drains(draft, event));
-    QVT_TRY(draft_follow_services(draft));
+    QVT_TRY(add_feature_records(draft, event));
+
+    struct watch_names types = {draft->change.previous_types, draft->change.previous_type_count};
     watch_names_sort(&types);
     draft->change.previous_type_count = types.count;
     draft->change.event = event;
+
+    struct change *change;
     QVT_TRY(change_new(&change, &draft->change));
     qvt_status status = batch_add(draft->batch, change, &draft->overlays);
     if (status != QVT_OK) {
@@ -478,6 +557,7 @@ qvt_status draft_commit(struct draft *draft, uint32_t event, struct proposal *ou
         return status;
     }
     draft->batch->moves = draft->moves;
+
     out->change = change;
     out->image = has_answer ? image_ref(change->puts[0]) : NULL;
     out->position = change->position;
@@ -489,9 +569,10 @@ qvt_status draft_commit_with_report(struct draft *draft, uint32_t event, bool is
 {
     struct image *answer;
     QVT_TRY(image_new(&answer, 0, 0, qvt_slice_make(NULL, 0), report, (struct image_origin){0, 0}));
+
     qvt_status status = QVT_OK;
     if (is_dry_run) {
-        draft_keep(draft, NULL, out);
+        draft_answer_unchanged(draft, NULL, out);
     } else {
         draft->audit = AUDIT_ALL;
         status = draft_commit(draft, event, out);
@@ -500,12 +581,13 @@ qvt_status draft_commit_with_report(struct draft *draft, uint32_t event, bool is
         image_unref(answer);
         return status;
     }
+
     image_unref(out->image);
     out->image = answer;
     return QVT_OK;
 }
 
-void draft_keep(const struct draft *draft, struct image *image, struct proposal *out)
+void draft_answer_unchanged(const struct draft *draft, struct image *image, struct proposal *out)
 {
     out->image = image == NULL ? NULL : image_ref(image);
     out->position = draft->batch->head;

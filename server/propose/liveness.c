@@ -1,13 +1,16 @@
-/* What a tracker writes because heartbeats come or stay away. Silos become suspect, unhealthy or DEAD, displaced
- * silos are offered again, old DEAD records are deleted, and expiry pauses and resumes. The replica decides when. A
- * silo that has another incarnation by now is skipped. */
+/* What a tracker writes because heartbeats arrive or stop. Silos become suspect, unhealthy or DEAD, displaced silos are
+ * offered again, old DEAD records are deleted, and expiry pauses and resumes. The replica decides when. A silo that has
+ * another incarnation by now is skipped.
+ *
+ * Homes take part in an expiry. The other features react to these changes in draft_commit. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/check.h"
 #include "rules/address.h"
-#include "server/mirror/homes/homes.h"
-#include "server/propose/audit.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/draft.h"
+#include "server/propose/homes/homes.h"
 
 /* How much longer a patch may make a record: flags, the etag, the times when the silo died and crashed. */
 #define PATCH_GROWTH 64u
@@ -30,24 +33,29 @@ static bool changes_record(const struct registry_silo *silo, const struct silo_c
            condition->value != (field == SILO_PATCH_SUSPECT ? silo->suspect : silo->unhealthy);
 }
 
+/* Patches one field of each silo, while the change has room. SILO_PATCH_STATUS makes the silos DEAD. */
 static qvt_status set_conditions(struct draft *draft, const struct silo_conditions *conditions, unsigned field)
 {
     for (size_t i = 0; i < conditions->count; i++) {
         const struct silo_condition *condition = &conditions->silos[i];
         const struct registry_silo *silo = batch_silo(draft->batch, condition->silo_id);
-        const bool expires = field == SILO_PATCH_STATUS;
-        bool ends_homes = expires && condition->value && registry_silo_homed(silo) != HOMED_NOT;
-        const struct silo_patch patch = {
-            .fields = field | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
-            .status = SILO_STATUS_DEAD,
-            .suspect = expires || condition->value,
-            .unhealthy = condition->value,
-        };
         if (!changes_record(silo, condition, field)) {
             continue;
         }
         if (!has_room(draft, image_size_bytes(silo->image) + PATCH_GROWTH)) {
             break;
+        }
+
+        const bool expires = field == SILO_PATCH_STATUS;
+        struct silo_patch patch = {
+            .fields = field,
+            .status = SILO_STATUS_DEAD,
+            .suspect = expires || condition->value,
+            .unhealthy = condition->value,
+        };
+        if (expires) {
+            /* Homes may mark the lease as over, so that other silos get the actors without a further wait. */
+            homes_on_expiry(silo, condition->value, &patch);
         }
         QVT_TRY(draft_patch_silo(draft, silo, &patch));
     }
@@ -77,6 +85,7 @@ qvt_status propose_offer_again(struct draft *draft, const struct command *comman
     const struct silo_conditions *conditions = &command->conditions;
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("it sent a heartbeat after another silo had registered at its address");
+
     for (size_t i = 0; i < conditions->count; i++) {
         const struct registry_silo *silo = batch_silo(draft->batch, conditions->silos[i].silo_id);
         if (silo != NULL && silo->incarnation == conditions->silos[i].incarnation &&
@@ -88,6 +97,7 @@ qvt_status propose_offer_again(struct draft *draft, const struct command *comman
             QVT_TRY(draft_patch_silo(draft, silo, &patch));
         }
     }
+
     return draft_commit(draft, CHANGE_EVENT_SILO_UPDATED, out);
 }
 
@@ -100,11 +110,14 @@ static qvt_status purge_list(struct draft *draft, const struct list *dead, uint3
         if (!silo_is_forgotten(draft->batch->registry, &silo->view, count, bytes, draft->now_us)) {
             break;
         }
+
         if (!batch_has_overlay(draft->batch, RECORD_KIND_SILO, silo->view.id)) {
             QVT_TRY(draft_delete(draft, RECORD_KIND_SILO, silo->view.id));
-            QVT_TRY(draft_note_types(draft, &silo->view));
+            QVT_TRY(draft_add_previous_types(draft, &silo->view));
             count--;
-            bytes -= bytes > 0 ? image_size_bytes(silo->view.image) : 0;
+            if (bytes > 0) {
+                bytes -= image_size_bytes(silo->view.image);
+            }
         }
     }
     return QVT_OK;
@@ -118,6 +131,8 @@ qvt_status propose_purge(struct draft *draft, const struct command *command, str
     uint32_t dead = registry->counts.silos_by_status[SILO_STATUS_DEAD] - held_back;
     QVT_TRY(purge_list(draft, &registry->dead, dead, registry->dead_bytes));
     QVT_TRY(purge_list(draft, &registry->dead_cordoned, held_back, 0));
+
+    /* The floor keeps the incarnations of deleted records from being given again. */
     if (draft->change.delete_count > 0) {
         QVT_TRY(draft_put_setting(draft, SETTING_INCARNATION_FLOOR, draft->batch->last_incarnation, ""));
     }
@@ -128,13 +143,15 @@ qvt_status propose_pause(struct draft *draft, const struct command *command, str
 {
     const struct silo_conditions *conditions = &command->conditions;
     if (batch_image(draft->batch, RECORD_KIND_SETTING, qvt_slice_text(SETTING_EXPIRY_PAUSED)) != NULL) {
-        draft_keep(draft, NULL, out);
+        draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
+
     char why[160];
     (void)snprintf(why, sizeof why, "%zu silos fell silent at once; until enough are back, for at most %" PRId64 " s",
                    conditions->count, draft->batch->registry->limits.preserve_max_us / 1000000);
     draft->change.why = qvt_slice_text(why);
+
     QVT_TRY(draft_put_setting(draft, SETTING_EXPIRY_PAUSED, (uint64_t)draft->now_us, ""));
     QVT_TRY(set_conditions(draft, conditions, SILO_PATCH_SUSPECT));
     return draft_commit(draft, CHANGE_EVENT_EXPIRY_PAUSED, out);
@@ -164,6 +181,7 @@ qvt_status propose_resume_on_request(struct draft *draft, const struct command *
     if (draft->repeats) {
         return QVT_OK;
     }
+
     draft->audit = AUDIT_FIRST;
     return end_pause(draft, out);
 }

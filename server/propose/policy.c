@@ -15,6 +15,10 @@
 #include "rules/range.h"
 #include "rules/rollouts/rollout_settings.h"
 #include "server/propose/audit.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/policy.h"
+#include "server/propose/request_check.h"
+#include "server/propose/rollouts/rollouts.h"
 
 #define OTHER_CONTENTS(name) QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_##name
 #define BASIS_POINTS_MAX 10000u
@@ -106,14 +110,7 @@ qvt_status policy_check_asked(const struct draft *draft, const policy_message *p
     }
     QVT_TRY(draft_check_type(draft, actor_type, type_field));
     QVT_TRY(policy_check(policy, draft->error));
-    /* A name without silos may still become that of a service. */
-    if (policy->rollout != NULL && policy->rollout->n_steps > 0 && policy->rollout->steps[0]->basis_points == 0 &&
-        policy->service[0] == '\0' && (policy->inherited == NULL || policy->inherited->n_steps == 0) &&
-        registry_service(draft->batch->registry, actor_type) == NULL &&
-        OWNER_TYPE.has_silos(draft->batch->registry, actor_type)) {
-        return qvt_error_field(draft->error, "policy.rollout.steps", ZERO_STEP_NEEDS_SERVICE, UTF8_SHORT(actor_type));
-    }
-    return QVT_OK;
+    return policy_check_first_step(draft, policy, actor_type);
 }
 
 /* A ramp as records have it. */
@@ -284,12 +281,12 @@ qvt_status propose_set_policy(struct draft *draft, const struct command *command
         return QVT_OK;
     }
     struct image *image = batch_image(draft->batch, RECORD_KIND_POLICY, key);
-    QVT_TRY(draft_match(draft, policy_view(image).etag));
+    QVT_TRY(draft_check_etag(draft, policy_view(image).etag));
     QVT_TRY(policy_put(draft, request->policy,
                        request->actor_type[0] != 0 ? request->actor_type : policy_name(request->policy)));
     QVT_TRY(check_inheritance(draft->batch, key, draft->change.puts[0], draft->error));
     if (image != NULL && draft_is_unchanged(draft, image)) {
-        draft_keep(draft, image, out);
+        draft_answer_unchanged(draft, image, out);
         return QVT_OK;
     }
     draft->audit = AUDIT_FIRST;
@@ -312,7 +309,7 @@ qvt_status propose_delete_policy(struct draft *draft, const struct command *comm
     if (image == NULL) {
         return draft_commit(draft, CHANGE_EVENT_POLICY_DELETED, out);
     }
-    QVT_TRY(draft_match(draft, policy_view(image).etag));
+    QVT_TRY(draft_check_etag(draft, policy_view(image).etag));
     QVT_TRY(check_inheritance(draft->batch, key, NULL, draft->error));
     QVT_TRY(draft_delete(draft, RECORD_KIND_POLICY, key));
     draft->audit = AUDIT_FIRST;

@@ -10,6 +10,8 @@
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/propose/audit.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/policy.h"
 
 #define DEFAULT_KEY qvt_slice_make(NULL, 0)
 
@@ -72,7 +74,7 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
     size_t last = draft->change.put_count - 1;
     struct image *before = batch_image(draft->batch, RECORD_KIND_POLICY, key), *after = draft->change.puts[last];
     if (before != NULL && draft_is_unchanged(draft, before)) {
-        draft_take_back(draft, last);
+        draft_remove_put(draft, last);
         QVT_TRY(images_put(&apply->listed, before));
         return report_policy(apply, key, APPLY_OUTCOME_UNCHANGED, NULL, NULL);
     }

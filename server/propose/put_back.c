@@ -9,9 +9,13 @@
 #include "base/message.h"
 #include "rules/address.h"
 #include "server/mirror/audit.h"
+#include "server/mirror/drains/drain.h"
 #include "server/mirror/rollouts/rollout.h"
 #include "server/propose/audit.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/drains/drains.h"
 #include "server/propose/rollouts/owner.h"
+#include "server/propose/silo.h"
 
 /* ---- silos ---- */
 

@@ -3,14 +3,9 @@
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
-#include "server/mirror/homes/homes.h"
-#include "server/propose/batch_state.h"
-
-#define PEER_CERTIFICATE_MAX 8192u
-
-/* An empty record of homes, without its key. */
-#define HOME_BLOCK_BYTES 64u
+#include "server/propose/draft.h"
 
 qvt_status validate_status(int value, bool optional, const char *field, qvt_error *error)
 {
@@ -52,42 +47,6 @@ qvt_status validate_versions(const struct map *versions, const struct registry_l
     return QVT_OK;
 }
 
-qvt_status validate_homed(const struct map *versions, const struct registry_limits *limits, const char *field,
-                          bool *is_homed, qvt_error *error)
-{
-    size_t bytes = 0;
-    for (size_t i = 0; i < versions->count; i++) {
-        const struct map_entry *entry = &versions->entries[i];
-        int homed = (int)entry->version->homed;
-        if (homed < HOMED_NOT || homed > HOMED_CONTINUE) {
-            return qvt_error_field(error, field, "\"%s\": homed is STOP or CONTINUE, not %d", UTF8_SHORT(entry->key),
-                                   homed);
-        }
-        bytes += homed == HOMED_NOT ? 0 : HOME_BLOCKS * (entry->key.len + HOME_BLOCK_BYTES);
-    }
-    *is_homed = bytes > 0;
-    if (bytes > limits->registration_bytes) {
-        return qvt_error_field(error, field,
-                               "the records of its homed types need %zu bytes, and the limit is %" PRIu32
-                               " (--max-registration-bytes)",
-                               bytes, limits->registration_bytes);
-    }
-    return QVT_OK;
-}
-
-qvt_status validate_peer(const Quark__Version__V1__SiloInfo *silo, bool is_homed, qvt_error *error)
-{
-    if (!is_homed && silo->peer_port == 0 && silo->peer_certificate[0] == '\0') {
-        return QVT_OK;
-    }
-    if (silo->peer_port == 0 || silo->peer_certificate[0] == '\0') {
-        return qvt_error_field(error, silo->peer_port == 0 ? "silo.peer_port" : "silo.peer_certificate",
-                               "missing: other silos need peer_port and peer_certificate to send homed actors here");
-    }
-    QVT_TRY(validate_port(silo->peer_port, "silo.peer_port", error));
-    return validate_text(silo->peer_certificate, PEER_CERTIFICATE_MAX, "silo.peer_certificate", error);
-}
-
 qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct registry_limits *limits,
                           const char *field, uint32_t *lease_ms, qvt_error *error)
 {
@@ -99,8 +58,9 @@ qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct 
         return qvt_error_field(error, field, "%" PRId64 " s %" PRId32 " ns: a lease is a positive duration",
                                asked->seconds, asked->nanos);
     }
+
     int64_t longest_s = limits->lease_max_ms / 1000 + 1;
-    int64_t seconds = asked->seconds > longest_s ? longest_s : asked->seconds;
+    int64_t seconds = shorter_of(asked->seconds, longest_s);
     *lease_ms = limits_clamp_lease(limits, seconds * 1000 + asked->nanos / 1000000);
     return QVT_OK;
 }

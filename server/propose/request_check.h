@@ -10,34 +10,42 @@
 #include "rules/validate.h"
 #include "server/record/silo_encode.h"
 
-/* As in rules/validate.h: OK or INVALID_ARGUMENT with *error; `field` is the path to report. error may be NULL.
- * Pure. */
+#define INSTANCE_ID_LEN 16u
 
-/* JOINING to DEAD, SCHEDULABLE to DRAINING; UNSPECIFIED too where `optional`. */
+/* As in rules/validate.h, each function returns OK, or INVALID_ARGUMENT with *error. `field` is the path to report.
+ * error may be NULL. The functions have no other effect. */
+
+/* These accept JOINING to DEAD, and SCHEDULABLE to DRAINING. If `optional`, they accept UNSPECIFIED too. */
 QVT_MUST_CHECK qvt_status validate_status(int value, bool optional, const char *field, qvt_error *error);
 QVT_MUST_CHECK qvt_status validate_scheduling(int value, bool optional, const char *field, qvt_error *error);
 
-/* Count and sizes, keys not empty. */
+/* Checks the number and the sizes of the labels, and that no key is empty. */
 QVT_MUST_CHECK qvt_status validate_labels(const struct map *labels, const struct registry_limits *limits,
                                           const char *field, qvt_error *error);
 
-/* Count, and every version parses. The names of the types are for draft_check_types. */
+/* Checks the number of types, and that every version parses. draft_check_types checks the names of the types. */
 QVT_MUST_CHECK qvt_status validate_versions(const struct map *versions, const struct registry_limits *limits,
                                             const char *field, qvt_error *error);
 
-/* For versions that validate_versions accepts. *is_homed: one of them asks for homes. */
-QVT_MUST_CHECK qvt_status validate_homed(const struct map *versions, const struct registry_limits *limits,
-                                         const char *field, bool *is_homed, qvt_error *error);
-
-/* A silo has both peer_port and peer_certificate, or neither. With homed types it has both. */
-QVT_MUST_CHECK qvt_status validate_peer(const Quark__Version__V1__SiloInfo *silo, bool is_homed, qvt_error *error);
-
-/* The lease that a silo gets. If it asks for none or for 0, that is the default. Other values are moved into the
- * limits, and a negative one is refused. */
+/* Sets *lease_ms to the lease that a silo gets. If the silo asks for none or for 0, it gets the default. Other values
+ * are clamped to the limits, and a negative one is refused. */
 QVT_MUST_CHECK qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct registry_limits *limits,
                                          const char *field, uint32_t *lease_ms, qvt_error *error);
 
-/* Everything of a policy but its actor type. */
+/* Checks all fields of a policy except its actor type. */
 QVT_MUST_CHECK qvt_status policy_check(const Quark__Version__V1__Policy *policy, qvt_error *error);
+
+/* ---- new names. A name that the cluster has already stays valid ---- */
+
+struct draft;
+struct registry_silo;
+
+/* Whether the silo may register with its id, region and zone. silo: its record; NULL: it has none. */
+QVT_MUST_CHECK qvt_status draft_check_names(const struct draft *draft, const Quark__Version__V1__SiloInfo *asked,
+                                            const struct registry_silo *silo);
+
+/* As validate_new_type, if no silo and no policy has the actor type. */
+QVT_MUST_CHECK qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field);
+QVT_MUST_CHECK qvt_status draft_check_types(const struct draft *draft, const struct map *versions, const char *field);
 
 #endif

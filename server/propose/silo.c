@@ -2,20 +2,26 @@
  * two rules that they share with a registration: a silo displaces another one at its address, and a policy may
  * cordon or refuse a silo whose contract differs from that of another silo at the same version.
  *
- * Each write validates its request, checks the incarnation and the etag, and patches the record. If the new record
- * says the same as the old one, there is no change.
+ * Each write validates its request, checks the incarnation and the etag, patches the record, and commits. If the new
+ * record equals the old one, there is no change. Features take part through the calls that begin with homes_, services_
+ * and rollouts_, and in draft_commit. For example, an update to DRAINING gets the record of its drain there.
  *
  * A write is refused if a value is invalid, if the silo is unknown or superseded, or if the etag does not match.
  * Most are also refused if the silo is DEAD. Unregistering an unknown silo is no error. */
+#include "server/propose/silo.h"
+
 #include <stdio.h>
 
 #include "base/check.h"
 #include "base/utf8.h"
 #include "quark/version/v1/silo.encode.h"
 #include "rules/address.h"
-#include "server/mirror/homes/homes.h"
 #include "server/propose/audit.h"
-#include "server/propose/batch_state.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/draft.h"
+#include "server/propose/homes/homes.h"
+#include "server/propose/request_check.h"
+#include "server/propose/rollouts/rollouts.h"
 
 typedef Quark__Version__V1__UpdateSiloRequest update_request;
 typedef Quark__Version__V1__UnregisterSiloRequest unregister_request;
@@ -25,18 +31,27 @@ typedef Quark__Version__V1__RegisterSiloVersionsRequest versions_request;
 
 qvt_status draft_displace(struct draft *draft, const struct registry_silo *arrival)
 {
+    const struct registry_silo *silo;
+    size_t open = batch_neighbours(draft->batch, draft->caller, arrival, &silo);
+
+    /* Proxies still try an expired silo while it is suspect. They must stop when another silo has its address. */
+    if (open == 0) {
+        silo = batch_expired_neighbour(draft->batch, draft->caller, arrival);
+        if (silo != NULL) {
+            return draft_patch_silo(draft, silo, &(struct silo_patch){.fields = SILO_PATCH_SUSPECT, .suspect = false});
+        }
+    }
+
+    if (!address_displaces(open)) {
+        return QVT_OK;
+    }
     const struct silo_patch patch = {
         .fields = SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY,
         .scheduling = SCHEDULING_DRAINING,
         .suspect = true,
         .displaced_by = arrival->id,
     };
-    const struct registry_silo *silo;
-    size_t open = batch_neighbours(draft->batch, draft->caller, arrival, &silo);
-    if (open == 0 && (silo = batch_expired_neighbour(draft->batch, draft->caller, arrival)) != NULL) {
-        return draft_patch_silo(draft, silo, &(struct silo_patch){.fields = SILO_PATCH_SUSPECT, .suspect = false});
-    }
-    return address_displaces(open) ? draft_patch_silo(draft, silo, &patch) : QVT_OK;
+    return draft_patch_silo(draft, silo, &patch);
 }
 
 void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *patch, bool is_moved)
@@ -45,7 +60,10 @@ void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *
     if (!address_is_displaced(silo->scheduling, silo->displaced_by) || (!is_scheduled && !is_moved)) {
         return;
     }
-    patch->scheduling = is_scheduled ? patch->scheduling : address_scheduling_after(silo->operator_scheduling);
+
+    if (!is_scheduled) {
+        patch->scheduling = address_scheduling_after(silo->operator_scheduling);
+    }
     patch->fields |= SILO_PATCH_SCHEDULING | SILO_PATCH_SUSPECT | SILO_PATCH_DISPLACED_BY;
 }
 
@@ -62,7 +80,10 @@ static int read_action(const struct batch *batch, qvt_slice actor_type)
 static int action_for(const struct batch *batch, qvt_slice actor_type)
 {
     int own = read_action(batch, actor_type);
-    return own != ACTION(UNSPECIFIED) ? own : read_action(batch, qvt_slice_make(NULL, 0));
+    if (own != ACTION(UNSPECIFIED)) {
+        return own;
+    }
+    return read_action(batch, qvt_slice_make(NULL, 0));
 }
 
 static bool silo_differs(const struct registry_silo *silo, qvt_slice actor_type, const struct version_contents *own)
@@ -81,7 +102,7 @@ static bool silo_differs(const struct registry_silo *silo, qvt_slice actor_type,
 
 struct contents_search {
     const struct batch *batch;
-    qvt_slice silo_id; /* of the silo that registers */
+    qvt_slice silo_id; /* the silo that registers */
 };
 
 static bool is_other_and_unchanged(const void *data, const struct registry_silo *silo)
@@ -96,8 +117,11 @@ static const struct registry_silo *find_other_contents(const struct batch *batch
 {
     const struct contents_search search = {batch, silo_id};
     const struct actor_type *type = version_index_type(&batch->registry->index, actor_type);
-    const struct registry_silo *other =
-        type == NULL ? NULL : contents_find_other(type, own, type->set_count, is_other_and_unchanged, &search);
+    const struct registry_silo *other = NULL;
+    if (type != NULL) {
+        other = contents_find_other(type, own, type->set_count, is_other_and_unchanged, &search);
+    }
+
     size_t cursor = 0;
     const struct overlay *overlay;
     while (other == NULL && (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
@@ -111,18 +135,22 @@ static const struct registry_silo *find_other_contents(const struct batch *batch
 
 /* Returns the strictest action above WARN that the policies ask for because of this silo's versions, or UNSPECIFIED.
  * *out describes the conflict behind it. */
-static int contents_judge(const struct batch *batch, const struct registry_silo *silo,
-                          struct registry_other_contents *out)
+static int find_strictest_action(const struct batch *batch, const struct registry_silo *silo,
+                                 struct registry_other_contents *out)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
     int worst = ACTION(UNSPECIFIED);
     while (worst != ACTION(REFUSE) && silo_view_next_version(&versions, &version)) {
+        if (!version.has_fingerprint) {
+            continue;
+        }
         struct semver semver;
-        int action = version.has_fingerprint ? action_for(batch, version.actor_type) : ACTION(UNSPECIFIED);
+        int action = action_for(batch, version.actor_type);
         if (action <= ACTION(WARN) || action <= worst || !semver_read(&semver, version.text)) {
             continue;
         }
+
         const struct version_contents own = {&semver, version.fingerprint, true};
         const struct registry_silo *other = find_other_contents(batch, version.actor_type, &own, silo->id);
         if (other != NULL) {
@@ -142,19 +170,25 @@ static bool may_be_strict(const struct batch *batch)
 qvt_status contents_check(struct draft *draft, const struct registry_silo *silo, char *why, size_t size)
 {
     struct batch *batch = draft->batch;
-    struct registry_other_contents other;
     if (!may_be_strict(batch)) {
         return QVT_OK;
     }
+
     struct image *image = draft->change.puts[draft->change.put_count - 1];
     const struct registry_silo now = *image_silo(image);
     bool is_known =
         silo != NULL && silo->incarnation == now.incarnation && qvt_slice_equal(silo->versions, now.versions);
     /* The builds of a service are told apart by their names, so they may keep their versions. */
-    int action = is_known || now.has_service ? ACTION(UNSPECIFIED) : contents_judge(batch, &now, &other);
+    if (is_known || now.has_service) {
+        return QVT_OK;
+    }
+
+    struct registry_other_contents other;
+    int action = find_strictest_action(batch, &now, &other);
     if (action == ACTION(UNSPECIFIED)) {
         return QVT_OK;
     }
+
     (void)utf8_format(why, size,
                       "version %.*s of actor type \"%s\" has another contract fingerprint than on silo \"%.*s\"",
                       (int)other.version.len, (const char *)other.version.data, UTF8_SHORT(other.actor_type),
@@ -162,6 +196,7 @@ qvt_status contents_check(struct draft *draft, const struct registry_silo *silo,
     if (action == ACTION(REFUSE)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "OTHER_CONTENTS", "%s", why);
     }
+
     if (now.scheduling != SCHEDULING_SCHEDULABLE && now.scheduling != SCHEDULING_STAGED) {
         return QVT_OK;
     }
@@ -169,7 +204,7 @@ qvt_status contents_check(struct draft *draft, const struct registry_silo *silo,
     struct registry_silo cordoned = now;
     cordoned.operator_scheduling = SCHEDULING_CORDONED;
     QVT_TRY(draft_patch_silo(draft, &cordoned, &patch));
-    draft_take_back(draft, draft->change.put_count - 2);
+    draft_remove_put(draft, draft->change.put_count - 2);
     draft->change.why = qvt_slice_text(why);
     return QVT_OK;
 }
@@ -198,14 +233,26 @@ static qvt_status add_path(const char *path, unsigned *fields, qvt_error *error)
 }
 
 /* Returns the fields that the request sets. They count if there is no mask (google.aip.dev/134). */
-static unsigned set_fields(const Quark__Version__V1__SiloInfo *silo)
+static unsigned populated_fields(const Quark__Version__V1__SiloInfo *silo)
 {
     unsigned fields = 0;
-    fields |= silo->status != 0 ? SILO_PATCH_STATUS : 0u;
-    fields |= silo->scheduling != 0 ? SILO_PATCH_SCHEDULING : 0u;
-    fields |= silo->n_labels > 0 ? SILO_PATCH_LABELS : 0u;
-    fields |= silo->address[0] != 0 ? SILO_PATCH_ADDRESS : 0u;
-    fields |= silo->port != 0 ? SILO_PATCH_PORT : 0u;
+
+    if (silo->status != 0) {
+        fields |= SILO_PATCH_STATUS;
+    }
+    if (silo->scheduling != 0) {
+        fields |= SILO_PATCH_SCHEDULING;
+    }
+    if (silo->n_labels > 0) {
+        fields |= SILO_PATCH_LABELS;
+    }
+    if (silo->address[0] != 0) {
+        fields |= SILO_PATCH_ADDRESS;
+    }
+    if (silo->port != 0) {
+        fields |= SILO_PATCH_PORT;
+    }
+
     return fields;
 }
 
@@ -215,17 +262,20 @@ static qvt_status read_mask(const update_request *request, unsigned *fields, qvt
     if (request->silo == NULL) {
         return qvt_error_field(error, "silo", "missing: it holds the new values");
     }
+
     if (request->update_mask == NULL || request->update_mask->n_paths == 0) {
-        *fields = set_fields(request->silo);
+        *fields = populated_fields(request->silo);
     } else {
         for (size_t i = 0; i < request->update_mask->n_paths; i++) {
             QVT_TRY(add_path(request->update_mask->paths[i], fields, error));
         }
     }
-    return *fields != 0
-               ? QVT_OK
-               : qvt_error_field(error, "update_mask",
-                                 "names nothing, and silo sets none of status, scheduling, labels, address and port");
+
+    if (*fields == 0) {
+        return qvt_error_field(error, "update_mask",
+                               "names nothing, and silo sets none of status, scheduling, labels, address and port");
+    }
+    return QVT_OK;
 }
 
 static qvt_status validate_values(const struct silo_patch *patch, const struct draft *draft)
@@ -236,6 +286,7 @@ static qvt_status validate_values(const struct silo_patch *patch, const struct d
     if ((patch->fields & SILO_PATCH_SCHEDULING) != 0) {
         QVT_TRY(validate_scheduling((int)patch->scheduling, false, "silo.scheduling", draft->error));
     }
+
     if ((patch->fields & SILO_PATCH_ADDRESS) != 0) {
         QVT_TRY(validate_address(patch->address, "silo.address", draft->error));
     }
@@ -267,6 +318,7 @@ static qvt_status check_bytes(const struct draft *draft, const struct silo_patch
     size_t bytes = image_value(draft->change.puts[0]).len;
     uint32_t most = draft->batch->registry->limits.registration_bytes;
     const char *field = (patch->fields & SILO_PATCH_VERSIONS) != 0 ? "actor_type_versions" : "silo";
+
     if (!may_grow || bytes <= most) {
         return QVT_OK;
     }
@@ -275,22 +327,25 @@ static qvt_status check_bytes(const struct draft *draft, const struct silo_patch
 
 /* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it
  * stays. */
-static qvt_status draft_commit_patch(struct draft *draft, const struct registry_silo *silo,
-                                     const struct silo_patch *patch, const struct registry_silo *arrival,
-                                     uint32_t event, struct proposal *out)
+static qvt_status commit_patch(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch,
+                               const struct registry_silo *arrival, uint32_t event, struct proposal *out)
 {
-    char why[CONTENTS_WHY_MAX];
     QVT_TRY(draft_patch_silo(draft, silo, patch));
     if (draft_is_unchanged(draft, silo->image)) {
-        draft_keep(draft, silo->image, out);
+        draft_answer_unchanged(draft, silo->image, out);
         return QVT_OK;
     }
+
     QVT_TRY(check_bytes(draft, patch));
+
+    char why[CONTENTS_WHY_MAX];
     if ((patch->fields & SILO_PATCH_VERSIONS) != 0) {
         QVT_TRY(contents_check(draft, silo, why, sizeof why));
-        QVT_TRY(draft_follow_homes(draft, silo, NULL));
-        QVT_TRY(draft_note_types(draft, silo));
+        /* Homes may put or delete their own records, or refuse the versions if an actor could get two owners. */
+        QVT_TRY(homes_on_versions(draft, silo));
+        QVT_TRY(draft_add_previous_types(draft, silo));
     }
+
     if (arrival != NULL) {
         QVT_TRY(draft_displace(draft, arrival));
     }
@@ -309,7 +364,7 @@ static bool moves_address(const struct registry_silo *silo, const struct silo_pa
 }
 
 /* Whether the patch is refused for a DEAD silo. Operators may still cordon, stage or uncordon such a silo. */
-static bool needs_life(const struct silo_patch *patch)
+static bool needs_living_silo(const struct silo_patch *patch)
 {
     bool drains = (patch->fields & SILO_PATCH_SCHEDULING) != 0 && patch->scheduling == SCHEDULING_DRAINING;
     return drains || (patch->fields & ~(unsigned)SILO_PATCH_SCHEDULING) != 0;
@@ -346,8 +401,11 @@ static qvt_status find_changed(qvt_slice record, const Quark__Version__V1__SiloI
     *number = 0;
     for (qvt_slice rest = buf_slice(&bytes); *number == 0 && wire_next(&rest, &field);) {
         bool is_set = field.type == WIRE_BYTES ? field.bytes.len > 0 : field.value != 0;
-        *number = is_set && !has_field(record, field.raw) ? field.number : 0;
+        if (is_set && !has_field(record, field.raw)) {
+            *number = field.number;
+        }
     }
+
     buf_deinit(&bytes);
     return status;
 }
@@ -358,9 +416,13 @@ static bool has_versions(const struct registry_silo *silo, const struct map *ask
     struct silo_view_version version;
     size_t i = 0;
     while (silo_view_next_version(&versions, &version)) {
-        const struct map_entry *entry = i < asked->count ? &asked->entries[i++] : NULL;
-        qvt_slice text = qvt_slice_text(entry == NULL || entry->version == NULL ? "" : entry->version->version);
-        if (entry == NULL || !qvt_slice_equal(entry->key, version.actor_type) ||
+        if (i == asked->count) {
+            return false;
+        }
+
+        const struct map_entry *entry = &asked->entries[i++];
+        qvt_slice text = qvt_slice_text(entry->version == NULL ? "" : entry->version->version);
+        if (!qvt_slice_equal(entry->key, version.actor_type) ||
             !(qvt_slice_equal(text, version.text) || qvt_slice_equal(text, version.plain))) {
             return false;
         }
@@ -379,6 +441,7 @@ static qvt_status find_fixed(const struct registry_silo *silo, const Quark__Vers
     if (*number != 0 && *number < SILO_INFO_FIELD_PEER_PORT) {
         return QVT_OK; /* the error names these fields first */
     }
+
     QVT_TRY(map_collect_versions(&versions, asked));
     if (lease != NULL && lease->seconds * 1000 + lease->nanos / 1000000 != silo->lease_ttl_ms) {
         *number = SILO_INFO_FIELD_LEASE_TTL;
@@ -398,10 +461,12 @@ static qvt_status check_fixed(const struct draft *draft, const update_request *r
     if (request->update_mask != NULL && request->update_mask->n_paths > 0) {
         return QVT_OK;
     }
+
     QVT_TRY(find_fixed(silo, request->silo, &number));
     if (number == 0) {
         return QVT_OK;
     }
+
     char path[QVT_ERROR_FIELD_MAX];
     snprintf(path, sizeof path, "silo.%s",
              protobuf_c_message_descriptor_get_field(&quark__version__v1__silo_info__descriptor, number)->name);
@@ -417,28 +482,32 @@ static qvt_status apply_update(struct draft *draft, const update_request *reques
 {
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
+
     QVT_TRY(check_silo_id(request, draft->error));
     QVT_TRY(validate_values(patch, draft));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    QVT_TRY(
-        incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, needs_life(patch), draft->error));
-    QVT_TRY(draft_match(draft, silo->etag));
+    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, needs_living_silo(patch),
+                              draft->error));
+    QVT_TRY(draft_check_etag(draft, silo->etag));
     QVT_TRY(check_fixed(draft, request, silo));
     if ((patch->fields & SILO_PATCH_STATUS) != 0) {
         QVT_TRY(incarnation_check_status(registry_incarnation(silo), silo_id, patch->status, draft->error));
     }
+
     bool leaves = (patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == SILO_STATUS_DEAD;
-    struct registry_silo arrival;
     bool is_decision = leaves || (patch->fields & SILO_PATCH_SCHEDULING) != 0;
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, is_decision);
+
+    struct registry_silo arrival;
     bool is_moved = moves_address(silo, patch, &arrival);
     silo_end_displacement(silo, patch, is_moved);
-    return draft_commit_patch(draft, silo, patch, is_moved && !leaves ? &arrival : NULL,
-                              leaves ? CHANGE_EVENT_SILO_LEFT : CHANGE_EVENT_SILO_UPDATED, out);
+    return commit_patch(draft, silo, patch, is_moved && !leaves ? &arrival : NULL,
+                        leaves ? CHANGE_EVENT_SILO_LEFT : CHANGE_EVENT_SILO_UPDATED, out);
 }
 
 qvt_status propose_update(struct draft *draft, const struct command *command, struct proposal *out)
@@ -447,10 +516,12 @@ qvt_status propose_update(struct draft *draft, const struct command *command, st
     struct silo_patch patch = {.fields = 0};
     QVT_TRY(read_mask(request, &patch.fields, draft->error));
     QVT_TRY(map_collect_labels(&patch.labels, request->silo));
+
     patch.address = qvt_slice_text(request->silo->address);
     patch.port = request->silo->port;
     patch.status = (enum proto_silo_status)request->silo->status;
     patch.scheduling = (enum proto_scheduling)request->silo->scheduling;
+
     qvt_status status = apply_update(draft, request, &patch, out);
     map_deinit(&patch.labels);
     return status;
@@ -461,73 +532,72 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
     const unregister_request *request = command->unregister_silo;
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
+
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
-    if (request->homes_ended && request->incarnation == 0) {
-        return qvt_error_field(draft->error, "incarnation", "missing: homes_ended is true only for one incarnation");
-    }
+    /* Homes may refuse a request that says that the silo's actors have ended, but names no incarnation. */
+    QVT_TRY(homes_validate_unregistration(request, draft->error));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     if (silo == NULL) {
-        draft_keep(draft, NULL, out);
+        draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, false, draft->error));
-    bool ends_homes = request->homes_ended && registry_silo_homed(silo) != HOMED_NOT && draft_speaks_for(draft, silo);
-    struct silo_patch patch = {.fields = SILO_PATCH_SUSPECT | (ends_homes ? SILO_PATCH_LEASE_OVER : 0u),
-                               .status = SILO_STATUS_DEAD};
+
+    struct silo_patch patch = {.fields = SILO_PATCH_SUSPECT, .status = SILO_STATUS_DEAD};
+    /* Homes may mark the lease as over, so that other silos get the actors without waiting for it. */
+    homes_on_unregister(draft, request, silo, &patch);
     if (silo->status != SILO_STATUS_DEAD) {
-        QVT_TRY(draft_match(draft, silo->etag));
+        QVT_TRY(draft_check_etag(draft, silo->etag));
         patch.fields |= SILO_PATCH_STATUS;
     }
+
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, true);
-    draft->is_crash = request->crashed;
-    return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_EVENT_SILO_LEFT, out);
+    draft->is_crash = request->crashed; /* the guard counts the crash in draft_commit */
+    return commit_patch(draft, silo, &patch, NULL, CHANGE_EVENT_SILO_LEFT, out);
 }
 
 /* ---- RegisterSiloVersions ---- */
-
-/* Refuses a silo's first homed type. Only a registration sets the peer port and the shorter lease that homes need. */
-static qvt_status check_homed(const struct draft *draft, const struct registry_silo *silo, const struct map *versions)
-{
-    bool is_homed;
-    QVT_TRY(validate_homed(versions, &draft->batch->registry->limits, "actor_type_versions", &is_homed, draft->error));
-    if (is_homed && registry_silo_homed(silo) == HOMED_NOT) {
-        return qvt_error_field(draft->error, "actor_type_versions",
-                               "the silo has no homed type yet: register it again with the first one");
-    }
-    return QVT_OK;
-}
 
 static qvt_status replace_versions(struct draft *draft, const versions_request *request, struct map *versions,
                                    struct proposal *out)
 {
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
+
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
     if (versions->count == 0) {
         return qvt_error_field(draft->error, "actor_type_versions", "missing: at least one actor type");
     }
+
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     if (silo != NULL && silo->has_service) {
-        QVT_TRY(draft_fill_in_versions(draft, versions));
+        /* Services set the versions that the silo leaves out to 0. */
+        QVT_TRY(services_fill_in_versions(draft, versions));
     }
     QVT_TRY(validate_versions(versions, &draft->batch->registry->limits, "actor_type_versions", draft->error));
     QVT_TRY(draft_check_types(draft, versions, "actor_type_versions"));
+
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
-    QVT_TRY(draft_match(draft, silo->etag));
-    QVT_TRY(check_homed(draft, silo, versions));
+    QVT_TRY(draft_check_etag(draft, silo->etag));
+    /* Homes may refuse types that ask for homes, above all if the silo has registered without such a type. */
+    QVT_TRY(homes_validate_versions(draft, silo, versions));
+
+    struct silo_patch patch = {.fields = SILO_PATCH_VERSIONS, .versions = *versions};
+    /* Rollouts may reset the silo's readiness, because other versions must pass the readiness check again. */
+    rollouts_on_versions(silo, &patch);
+
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, false);
-    struct silo_patch patch = {.fields = SILO_PATCH_VERSIONS |
-                                         (silo_has_versions(silo, versions) ? 0u : SILO_PATCH_WAS_READY),
-                               .versions = *versions};
-    return draft_commit_patch(draft, silo, &patch, NULL, CHANGE_EVENT_SILO_VERSIONS_REGISTERED, out);
+    return commit_patch(draft, silo, &patch, NULL, CHANGE_EVENT_SILO_VERSIONS_REGISTERED, out);
 }
 
 qvt_status propose_versions(struct draft *draft, const struct command *command, struct proposal *out)

@@ -15,6 +15,9 @@
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/propose/audit.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/policy.h"
+#include "server/propose/request_check.h"
 #include "server/propose/rollouts/owner.h"
 #include "server/record/silo_view.h"
 
@@ -84,11 +87,11 @@ static enum proto_restore_outcome settle_put(struct restore *restore, const stru
         return RESTORE_OUTCOME_CREATED;
     }
     if (draft_is_unchanged(draft, current)) {
-        draft_take_back(draft, draft->change.put_count - 1);
+        draft_remove_put(draft, draft->change.put_count - 1);
         return RESTORE_OUTCOME_UNCHANGED;
     }
     if (newer && !restore->request->force) {
-        draft_take_back(draft, draft->change.put_count - 1);
+        draft_remove_put(draft, draft->change.put_count - 1);
         return RESTORE_OUTCOME_NEWER;
     }
     draft->forced |= newer;

@@ -12,8 +12,13 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "rules/address.h"
+#include "server/mirror/drains/drain.h"
 #include "server/propose/audit.h"
-#include "server/propose/batch_state.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/draft.h"
+#include "server/propose/drains/drains.h"
+#include "server/propose/request_check.h"
+#include "server/propose/silo.h"
 #include "server/record/message_time.h"
 
 typedef Quark__Version__V1__DrainSiloRequest drain_request;
@@ -94,7 +99,7 @@ static qvt_status take_over_drain(struct draft *draft, const struct registry_sil
         size_t last = draft->change.put_count - 1;
         puts[0] = puts[last];
         puts[last] = silo.image;
-        draft_take_back(draft, last);
+        draft_remove_put(draft, last);
     }
     return draft_put_drain(draft, &drain);
 }
@@ -149,7 +154,7 @@ static qvt_status delete_drains(struct draft *draft)
     return QVT_OK;
 }
 
-qvt_status draft_follow_drains(struct draft *draft, uint32_t event)
+qvt_status drains_on_commit(struct draft *draft, uint32_t event)
 {
     size_t count = draft->change.put_count;
     if (event == CHANGE_EVENT_SILO_PURGED) {
@@ -294,14 +299,14 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
                              int64_t timeout_us, struct proposal *out)
 {
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
-    QVT_TRY(draft_match(draft, drain.etag));
+    QVT_TRY(draft_check_etag(draft, drain.etag));
     if (drain_runs(drain.phase) && drain_has_silo(&drain, silo) &&
         change_pins(&drain, command->request, later_of(draft->now_us - drain.announced_at_us, 0) + timeout_us)) {
         QVT_TRY(draft_put_drain(draft, &drain));
         return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
     }
     if (is_done(&drain, silo, command) || is_about_own_pins(command->request)) {
-        draft_keep(draft, drain.image, out);
+        draft_answer_unchanged(draft, drain.image, out);
         return QVT_OK;
     }
     bool is_queued = drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
@@ -354,7 +359,7 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     const struct registry_drain last = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
     if (request->incarnation == 0 && has_left_empty(silo, &last)) {
-        draft_keep(draft, last.image, out);
+        draft_answer_unchanged(draft, last.image, out);
         return QVT_OK;
     }
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
@@ -377,10 +382,10 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
     if (drain.awaited_until_us == 0) {
         QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, 0, false, draft->error));
     }
-    QVT_TRY(draft_match(draft, drain.etag));
+    QVT_TRY(draft_check_etag(draft, drain.etag));
     bool is_draining = registry_silo_drains(silo);
     if (!is_draining && !drain_is_open(drain.phase)) {
-        draft_keep(draft, drain.image, out);
+        draft_answer_unchanged(draft, drain.image, out);
         return QVT_OK;
     }
     if (drain.image == NULL) { /* an older tracker made the silo DRAINING */

@@ -5,8 +5,10 @@
  * registers it counts one in the open rollouts. */
 #include "base/check.h"
 #include "base/message.h"
-#include "server/mirror/rollouts/type_rollout.h"
+#include "server/mirror/drains/drain.h"
 #include "server/mirror/rollouts/rollout_silos.h"
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/propose/guard/crashes.h"
 #include "server/propose/rollouts/rollout_draft.h"
 
 typedef Quark__Version__V1__Crashes crashes_message;
@@ -197,7 +199,7 @@ static qvt_status note_crash(struct draft *draft, size_t index)
     size_t last = change->put_count - 1;
     change->puts[index] = change->puts[last];
     change->puts[last] = old;
-    draft_take_back(draft, last);
+    draft_remove_put(draft, last);
     return QVT_OK;
 }
 

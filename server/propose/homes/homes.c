@@ -8,6 +8,9 @@
 #include "server/propose/homes/homes.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/homes/home_edit.h"
 
 /* ---- an edit ---- */
 
@@ -60,7 +63,7 @@ qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slic
         image_homes(edit->blocks[block], &edit->slots[(size_t)block * HOME_BLOCK_SLOTS]);
     }
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        edit->last_term = higher_term(edit->last_term, higher_term(edit->slots[i].term, edit->slots[i].target_term));
+        edit->last_term = max_u64(edit->last_term, max_u64(edit->slots[i].term, edit->slots[i].target_term));
     }
     read_links(edit, &edit->links);
     *out = edit;
@@ -114,11 +117,11 @@ static qvt_status put_block(struct home_edit *edit, uint32_t block)
 
 qvt_status home_edit_put(struct home_edit *edit)
 {
-    uint64_t term = higher_term(edit->last_term + 1, (uint64_t)edit->draft->now_us);
+    uint64_t term = max_u64(edit->last_term + 1, (uint64_t)edit->draft->now_us);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         struct home_slot *slot = &edit->slots[i];
         slot->term = slot->term == HOME_TERM_NEW ? term : slot->term;
-        slot->target_term = slot->target_term == HOME_TERM_NEW ? higher_term(term, slot->term + 1) : slot->target_term;
+        slot->target_term = slot->target_term == HOME_TERM_NEW ? max_u64(term, slot->term + 1) : slot->target_term;
     }
     for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
         QVT_TRY(put_block(edit, block));
@@ -128,7 +131,7 @@ qvt_status home_edit_put(struct home_edit *edit)
 
 qvt_status home_edit_delete(struct home_edit *edit)
 {
-    edit->draft->deleted_term = higher_term(edit->draft->deleted_term, edit->last_term);
+    edit->draft->deleted_term = max_u64(edit->draft->deleted_term, edit->last_term);
     for (uint32_t block = 0; block < HOME_BLOCKS && edit->blocks[block] != NULL; block++) {
         QVT_TRY(draft_delete(edit->draft, RECORD_KIND_HOMES, image_key(edit->blocks[block])));
     }
@@ -151,7 +154,7 @@ qvt_status propose_plan(struct draft *draft, const struct command *command, stru
     const struct planned_homes *planned = &command->planned_homes;
     struct home_edit *edit;
     if (*planned->is_outdated || batch_homes_are_on_hold(draft->batch)) {
-        draft_keep(draft, NULL, out);
+        draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
     QVT_TRY(home_edit_begin(&edit, draft, planned->actor_type));
@@ -166,7 +169,8 @@ qvt_status propose_plan(struct draft *draft, const struct command *command, stru
     return draft_commit(draft, planned->reports_overdue ? CHANGE_EVENT_MOVE_OVERDUE : CHANGE_EVENT_HOMES_CHANGED, out);
 }
 
-qvt_status draft_end_hold(struct draft *draft, struct proposal *out)
+/* The draft must be the first of its batch. */
+static qvt_status commit_end_of_hold(struct draft *draft, struct proposal *out)
 {
     const struct batch *batch = draft->batch;
     const struct image *cursor = NULL;
@@ -175,10 +179,29 @@ qvt_status draft_end_hold(struct draft *draft, struct proposal *out)
     while (registry_next_homed_type(batch->registry, &cursor, &actor_type)) {
         struct home_edit *edit;
         QVT_TRY(home_edit_begin(&edit, draft, actor_type));
-        term = higher_term(term, edit->last_term);
+        term = max_u64(term, edit->last_term);
     }
     QVT_TRY(draft_put_setting(draft, SETTING_HOMES, term, draft->change.position.store_id));
     return draft_commit(draft, CHANGE_EVENT_HOLD_ENDED, out);
+}
+
+qvt_status homes_on_create_cluster(struct draft *draft, const char *cluster, struct proposal *out)
+{
+    const struct batch *batch = draft->batch;
+    if (!batch_homes_are_on_hold(batch)) {
+        draft_answer_unchanged(draft, NULL, out);
+        return QVT_OK;
+    }
+
+    if (batch->had_holders || registry_has_holders(batch->registry)) {
+        return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CLUSTER_NOT_NEW",
+                             "cluster \"%s\" was deleted or lost data while silos held slots, and they may still run "
+                             "actors: the wait ends by itself within one --home-lease",
+                             cluster);
+    }
+
+    draft->audit = AUDIT_FIRST;
+    return commit_end_of_hold(draft, out);
 }
 
 qvt_status propose_end_hold(struct draft *draft, const struct command *command, struct proposal *out)
@@ -186,10 +209,10 @@ qvt_status propose_end_hold(struct draft *draft, const struct command *command, 
     const struct batch *batch = draft->batch;
     if (*command->is_outdated || !batch_homes_are_on_hold(batch) ||
         (command->is_early && registry_has_holders(batch->registry))) {
-        draft_keep(draft, NULL, out);
+        draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
     draft->change.why = qvt_slice_text(command->is_early ? "the cluster is new, and its store is older than a lease"
                                                          : "all silos had one lease time to say which slots they hold");
-    return draft_end_hold(draft, out);
+    return commit_end_of_hold(draft, out);
 }

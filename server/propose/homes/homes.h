@@ -1,48 +1,80 @@
-/* The edit of slots that homes.c, homes_register.c and homes_move.c share. */
+/* How homes take part in the writes of the version tracker.
+ *
+ * Homes divide the actors of a type into slots, and give each slot to one silo. In a new cluster and after a loss of
+ * data, homes are on hold: no slot moves while silos claim the slots that they have. */
 #ifndef QVT_SERVER_PROPOSE_HOMES_HOMES_H
 #define QVT_SERVER_PROPOSE_HOMES_HOMES_H
 
-#include "server/propose/batch_state.h"
+#include "server/propose/draft.h"
 
-/* The slots of one actor type while a draft changes them. */
-struct home_edit {
-    struct draft *draft;
-    qvt_slice actor_type;
-    struct image *blocks[HOME_BLOCKS]; /* as the batch leaves them; NULL: the type has no homes */
-    struct home_slot slots[HOME_SLOTS];
-    struct home_links links;
-    uint64_t last_term; /* no slot of the type ever had a higher one */
+/* ---- RegisterSilo, in the order of the calls. before: the silo's record until now, or NULL ---- */
+
+/* What homes_validate_registration finds out for the later calls. */
+struct homes_registration {
+    const Quark__Version__V1__RegisterSiloRequest *request;
+    bool is_homed;         /* the silo asks for homes for some type */
+    bool has_newer_claims; /* its claims have a later state of some slot than the records */
+    bool restarts_hold;    /* its claims show that the hold has ended too early */
 };
 
-static inline uint64_t higher_term(uint64_t a, uint64_t b)
+/* Validates the request's ended_instances. instance_id names the process that registers. INVALID_ARGUMENT. */
+QVT_MUST_CHECK qvt_status homes_validate_ended_instances(const Quark__Version__V1__RegisterSiloRequest *request,
+                                                         qvt_slice instance_id, qvt_error *error);
+
+/* Validates the homed types, the peer port and certificate, and the slot claims. The versions must have passed
+ * validate_versions. INVALID_ARGUMENT, NO_MEMORY. */
+QVT_MUST_CHECK qvt_status homes_validate_registration(struct homes_registration *out, struct draft *draft,
+                                                      const struct command *command, const struct map *versions,
+                                                      qvt_slice instance_id);
+
+/* Whether the silo must give up the incarnation that it holds, because it comes too late to claim its slots.
+ * is_unrecorded: the silo's record is missing, or has another incarnation than the held one. */
+bool homes_need_new_incarnation(const struct homes_registration *homes, const struct batch *batch, bool is_unrecorded);
+
+/* Sets the lease and the predecessors of a silo with homed types. `next` must have its incarnation. */
+void homes_fill_record(const struct homes_registration *homes, const struct draft *draft,
+                       const struct registry_silo *before, struct new_silo *next);
+
+/* Whether the registration must be stored even if the record stays the same. A silo with homed types relies on the
+ * lease that it gets, and only a change grants one for certain. */
+static inline bool homes_need_change(const struct homes_registration *homes)
 {
-    return a > b ? a : b;
+    return homes->is_homed;
 }
 
-/* The setting that has the hold and the highest term; NULL: there is none. */
-const struct image *batch_homes_setting(const struct batch *batch);
+/* As homes_on_versions. It also merges the silo's claims during the hold, and restarts a hold that ended too early. */
+QVT_MUST_CHECK qvt_status homes_on_register(const struct homes_registration *homes, struct draft *draft,
+                                            const struct registry_silo *before);
 
-/* The term in that setting, or 0. */
-uint64_t batch_recorded_term(const struct batch *batch);
+/* ---- RegisterSiloVersions ---- */
 
-/* The key of a block's record, borrowed until the next call. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status batch_home_key(struct batch *batch, qvt_slice actor_type, uint32_t block, qvt_slice *out);
+/* Validates the homed types, and refuses the silo's first one. Only a registration sets the peer port and the shorter
+ * lease that homes need. INVALID_ARGUMENT. */
+QVT_MUST_CHECK qvt_status homes_validate_versions(const struct draft *draft, const struct registry_silo *silo,
+                                                  const struct map *versions);
 
-/* Whether a silo with this incarnation lives after the changes of the batch. */
-bool batch_incarnation_lives(const void *batch, uint64_t incarnation);
+/* Creates or deletes the records of homes for the types of the silo in the draft's first put. FAILED_PRECONDITION
+ * HOMES_MIXED or HOMES_HELD: an actor could get two owners. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status homes_on_versions(struct draft *draft, const struct registry_silo *before);
 
-/* Reads the slots; all zero if the type has no homes. The edit is valid until the next one begins. NO_MEMORY,
- * DATA_LOSS. */
-QVT_MUST_CHECK qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slice actor_type);
+/* ---- the end of a silo ---- */
 
-/* Puts the changed or missing blocks. HOME_TERM_NEW becomes the next term; a target gets a higher one than its holder. */
-QVT_MUST_CHECK qvt_status home_edit_put(struct home_edit *edit);
+/* INVALID_ARGUMENT if the request sets homes_ended without an incarnation. */
+QVT_MUST_CHECK qvt_status homes_validate_unregistration(const Quark__Version__V1__UnregisterSiloRequest *request,
+                                                        qvt_error *error);
 
-/* Deletes the blocks. Call draft_keep_terms before the draft is committed. */
-QVT_MUST_CHECK qvt_status home_edit_delete(struct home_edit *edit);
+/* Adds to the patch that the silo's lease is over, if a caller that may say so reports that its actors have ended. */
+void homes_on_unregister(const struct draft *draft, const Quark__Version__V1__UnregisterSiloRequest *request,
+                         const struct registry_silo *silo, struct silo_patch *patch);
 
-/* If the draft deletes blocks, records their highest term. Later terms are then higher even if the clock is set
- * back. */
-QVT_MUST_CHECK qvt_status draft_keep_terms(struct draft *draft);
+/* Adds to the patch that the lease of a silo with homed types is over, if that is certain. It is certain if the store
+ * cannot have lost a renewal. */
+void homes_on_expiry(const struct registry_silo *silo, bool is_certain, struct silo_patch *patch);
+
+/* ---- CreateCluster ---- */
+
+/* Commits the end of the hold, or answers that nothing changes if there is no hold. The draft must be the first of its
+ * batch. FAILED_PRECONDITION CLUSTER_NOT_NEW: silos may still hold slots. */
+QVT_MUST_CHECK qvt_status homes_on_create_cluster(struct draft *draft, const char *cluster, struct proposal *out);
 
 #endif

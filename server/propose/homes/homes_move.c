@@ -6,7 +6,9 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/propose/audit.h"
-#include "server/propose/homes/homes.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/homes/home_edit.h"
+#include "server/propose/request_check.h"
 
 typedef Quark__Version__V1__EndMovesRequest end_request;
 typedef Quark__Version__V1__MoveActorRequest move_request;
@@ -107,6 +109,14 @@ qvt_status propose_end_moves(struct draft *draft, const struct command *command,
 }
 
 /* ---- MoveActor ---- */
+
+uint32_t command_moved_slot(const move_request *request)
+{
+    if (request->actor_id[0] == '\0') {
+        return request->slot;
+    }
+    return rollout_slot(qvt_slice_text(request->actor_type), qvt_slice_text(request->actor_id));
+}
 
 static qvt_status validate_move(const move_request *request, qvt_error *error)
 {
@@ -255,7 +265,7 @@ qvt_status propose_move_actor(struct draft *draft, const struct command *command
     QVT_TRY(change_slot(edit, request, index));
     QVT_TRY(home_edit_put(edit));
     if (draft->change.put_count == 0) {
-        draft_keep(draft, edit->blocks[index / HOME_BLOCK_SLOTS], out);
+        draft_answer_unchanged(draft, edit->blocks[index / HOME_BLOCK_SLOTS], out);
         return QVT_OK;
     }
     char why[WHY_MAX];

@@ -1,9 +1,16 @@
-/* The predecessors in the record of a silo with homed types: its earlier incarnations whose leases could still hold.
+/* Records that an incarnation of a silo with homed types has ended, so that its slots need not wait for its lease.
  *
- * A registration names the instances that have ended, and the record marks them. So every tracker learns of the proof.
- * The record keeps predecessors without a proof too, because a later process may bring one. */
+ * A silo's record lists its predecessors: its earlier incarnations whose leases could still hold. A registration names
+ * the instances that have ended, and the record marks them. So every tracker learns of the proof. The record keeps
+ * predecessors without a proof too, because a later process may bring one.
+ *
+ * An unregistration or an expiry may prove the same for the record's own incarnation. */
+#include "server/propose/homes/predecessors.h"
+
 #include "base/check.h"
-#include "server/propose/batch_state.h"
+#include "server/mirror/homes/homes.h"
+#include "server/propose/homes/homes.h"
+#include "server/propose/request_check.h"
 
 #define ENDED_INSTANCES_MAX 16u
 
@@ -20,25 +27,28 @@ static bool names_as_ended(const request_message *request, qvt_slice instance_id
     return false;
 }
 
-qvt_status predecessors_check(const request_message *request, qvt_slice instance_id, qvt_error *error)
+qvt_status homes_validate_ended_instances(const request_message *request, qvt_slice instance_id, qvt_error *error)
 {
     if (request->n_ended_instances > ENDED_INSTANCES_MAX) {
         return qvt_error_field(error, "ended_instances", "%zu ids: the limit is %u", request->n_ended_instances,
                                ENDED_INSTANCES_MAX);
     }
+
     for (size_t i = 0; i < request->n_ended_instances; i++) {
         if (request->ended_instances[i].len != INSTANCE_ID_LEN) {
             return qvt_error_field(error, "ended_instances", "id %zu has %zu bytes: an instance id has %u", i,
                                    request->ended_instances[i].len, INSTANCE_ID_LEN);
         }
     }
+
     if (names_as_ended(request, instance_id)) {
         return qvt_error_field(error, "ended_instances", "the instance that registers has not ended");
     }
     return QVT_OK;
 }
 
-bool draft_speaks_for(const struct draft *draft, const struct registry_silo *silo)
+/* Whether the caller may say that the silo's actors have ended. The patterns of two teams may match one silo id. */
+static bool caller_speaks_for(const struct draft *draft, const struct registry_silo *silo)
 {
     return !caller_is_limited(draft->caller) ||
            qvt_slice_equal(silo_view_team_name(silo), qvt_slice_text(draft->caller->name));
@@ -52,21 +62,46 @@ static void add_predecessor(struct new_silo *next, struct silo_predecessor prede
     }
 }
 
-void predecessors_follow(const struct draft *draft, const request_message *request, const struct registry_silo *before,
-                         struct new_silo *next)
+void predecessors_fill_in(const struct draft *draft, const request_message *request, const struct registry_silo *before,
+                          struct new_silo *next)
 {
-    if (before == NULL || !draft_speaks_for(draft, before)) {
+    if (before == NULL || !caller_speaks_for(draft, before)) {
         return;
     }
+
     bool is_superseded = before->incarnation != next->incarnation.number;
     if (is_superseded && registry_silo_homed(before) != HOMED_NOT && !before->is_lease_over) {
         add_predecessor(next, (struct silo_predecessor){before->instance_id, before->incarnation, false}, request);
     }
+
     qvt_slice rest = image_value(before->image);
     struct silo_predecessor earlier;
     while (silo_view_next_predecessor(&rest, &earlier)) {
         if (!is_superseded || !earlier.has_ended) {
             add_predecessor(next, earlier, request);
         }
+    }
+}
+
+qvt_status homes_validate_unregistration(const Quark__Version__V1__UnregisterSiloRequest *request, qvt_error *error)
+{
+    if (request->homes_ended && request->incarnation == 0) {
+        return qvt_error_field(error, "incarnation", "missing: homes_ended is true only for one incarnation");
+    }
+    return QVT_OK;
+}
+
+void homes_on_unregister(const struct draft *draft, const Quark__Version__V1__UnregisterSiloRequest *request,
+                         const struct registry_silo *silo, struct silo_patch *patch)
+{
+    if (request->homes_ended && registry_silo_homed(silo) != HOMED_NOT && caller_speaks_for(draft, silo)) {
+        patch->fields |= SILO_PATCH_LEASE_OVER;
+    }
+}
+
+void homes_on_expiry(const struct registry_silo *silo, bool is_certain, struct silo_patch *patch)
+{
+    if (is_certain && registry_silo_homed(silo) != HOMED_NOT) {
+        patch->fields |= SILO_PATCH_LEASE_OVER;
     }
 }

@@ -3,7 +3,8 @@
 #include "base/utf8.h"
 #include "server/mirror/rollouts/rollout.h"
 #include "server/mirror/rollouts/service.h"
-#include "server/propose/batch_state.h"
+#include "server/propose/rollouts/rollout_draft.h"
+#include "server/propose/rollouts/rollouts.h"
 
 /* ---- silos ---- */
 
@@ -93,7 +94,7 @@ static qvt_status check_rollout_name(const struct draft *draft, const char *name
     return draft_check_deployer(draft, owner);
 }
 
-qvt_status draft_check_caller(const struct draft *draft, const struct command *command)
+qvt_status rollouts_authorize_command(const struct draft *draft, const struct command *command)
 {
     if (!caller_is_limited(draft->caller)) {
         return QVT_OK;

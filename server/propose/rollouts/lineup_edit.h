@@ -3,8 +3,9 @@
 #ifndef QVT_SERVER_PROPOSE_ROLLOUTS_LINEUP_EDIT_H
 #define QVT_SERVER_PROPOSE_ROLLOUTS_LINEUP_EDIT_H
 
+#include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/type_state.h"
-#include "server/propose/batch_state.h"
+#include "server/propose/draft.h"
 
 /* So many versions of an actor type that were rolled back are remembered. */
 #define ROLLED_BACK_MAX 100u

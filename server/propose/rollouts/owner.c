@@ -3,6 +3,8 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/propose/audit.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/request_check.h"
 
 qvt_status owner_check_builds(build_message *const *builds, size_t count, const char *field, qvt_error *error)
 {

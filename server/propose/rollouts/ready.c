@@ -5,6 +5,8 @@
 #include "server/mirror/rollouts/ready.h"
 
 #include "base/check.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/request_check.h"
 #include "server/propose/rollouts/rollout_draft.h"
 
 /* Writes into the rollout how many silos it has let become ready, so that their successors get these places. */

@@ -13,6 +13,8 @@
 #include "base/utf8.h"
 #include "rules/guard/finding.h"
 #include "server/mirror/rollouts/rollout_silos.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/request_check.h"
 #include "server/propose/rollouts/owner.h"
 #include "server/propose/rollouts/rollout_action.h"
 
@@ -165,7 +167,7 @@ static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_re
         QVT_TRY(check_way_back(edit));
     }
     if (is_done || (int)request->action == ACTION(PREVIEW_ROLLBACK)) {
-        draft_keep(edit->draft, edit->before, out);
+        draft_answer_unchanged(edit->draft, edit->before, out);
         return QVT_OK;
     }
     QVT_TRY(rollout_note_step(edit, rollout_draft_evidence(edit)));
@@ -245,7 +247,7 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
         return roll_back_by_hand(edit, request, out);
     }
     if (is_done(rollout, action)) {
-        draft_keep(edit->draft, edit->before, out);
+        draft_answer_unchanged(edit->draft, edit->before, out);
         return QVT_OK;
     }
     QVT_TRY(rollout_note_step(edit, rollout_draft_evidence(edit)));
@@ -256,7 +258,7 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
         QVT_TRY(check_readable(edit));
     }
     if (action != (int)request->action) {
-        draft_keep(edit->draft, edit->before, out);
+        draft_answer_unchanged(edit->draft, edit->before, out);
         return QVT_OK;
     }
     switch (action) {
@@ -321,7 +323,7 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     QVT_TRY(rollout_check_caller(draft, image_message(image)));
     rollout_draft_init(&edit, draft);
     qvt_status status = rollout_draft_open(&edit, image);
-    status = status == QVT_OK ? draft_match(draft, qvt_slice_text(edit.rollout->etag)) : status;
+    status = status == QVT_OK ? draft_check_etag(draft, qvt_slice_text(edit.rollout->etag)) : status;
     status = status == QVT_OK ? apply_action(&edit, request, out) : status;
     rollout_draft_deinit(&edit);
     if (command->control_notes != NULL) {
@@ -408,7 +410,7 @@ static qvt_status move_rollout_on(struct rollout_draft *edit, struct proposal *o
     rollout_view_deinit(&view);
     QVT_TRY(status);
     if (evidence == NULL || (view.plan.next == ROLLOUT_STAYS && !view.needs_update)) {
-        draft_keep(edit->draft, edit->before, out);
+        draft_answer_unchanged(edit->draft, edit->before, out);
         return QVT_OK;
     }
     return follow_plan(edit, &view, out);
@@ -421,7 +423,7 @@ qvt_status propose_move_rollout(struct draft *draft, const struct command *comma
     struct image *image = batch_image(draft->batch, RECORD_KIND_ROLLOUT, rollout_key(key, move_asked->number));
     struct rollout_draft edit;
     if (image == NULL || image_origin(image).revision != move_asked->mod_revision) {
-        draft_keep(draft, image, out);
+        draft_answer_unchanged(draft, image, out);
         return QVT_OK;
     }
     rollout_draft_init(&edit, draft);

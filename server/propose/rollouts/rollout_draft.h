@@ -173,6 +173,11 @@ QVT_MUST_CHECK qvt_status rollout_accept_votes(struct rollout_draft *edit);
 /* Lists the endpoints and the types that the guard could not judge. Call it when a step ends, after rollout_note_step. */
 QVT_MUST_CHECK qvt_status rollout_note_unseen(struct rollout_draft *edit);
 
+/* ---- permissions ---- */
+
+/* Checks that the caller may start and control the rollouts of the owner. PERMISSION_DENIED. */
+QVT_MUST_CHECK qvt_status draft_check_deployer(const struct draft *draft, struct owner owner);
+
 /* PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED, unless the caller may start and control a rollout of all these types. */
 QVT_MUST_CHECK qvt_status rollout_check_caller(const struct draft *draft, const rollout_message *rollout);
 

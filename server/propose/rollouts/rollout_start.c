@@ -13,9 +13,12 @@
 #include "base/check.h"
 #include "base/message.h"
 #include "base/utf8.h"
-#include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/rollout_silos.h"
+#include "server/mirror/rollouts/type_rollout.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/request_check.h"
 #include "server/propose/rollouts/owner.h"
+#include "server/propose/rollouts/rollouts.h"
 
 typedef Quark__Version__V1__RolloutStep step_message;
 
@@ -23,6 +26,7 @@ typedef Quark__Version__V1__RolloutStep step_message;
 
 #define STEPS_MAX 100u
 #define STEP_SECONDS_MAX (INT64_C(366) * 86400)
+#define ZERO_STEP_NEEDS_SERVICE "only a service may begin with 0%%, and \"%s\" is an actor type: give it other steps"
 
 struct rollout_path rollout_path(const char *root, const char *list, size_t index, const char *field)
 {
@@ -142,6 +146,23 @@ qvt_status policy_check_steps(const Quark__Version__V1__Policy *whole, qvt_error
     }
     QVT_TRY(rollout_check_tolerance(policy->tolerate, "policy.rollout", error));
     return check_steps("policy.rollout", &rollout, error);
+}
+
+qvt_status policy_check_first_step(const struct draft *draft, const policy_message *policy, qvt_slice name)
+{
+    const struct registry *registry = draft->batch->registry;
+    bool begins_at_zero =
+        policy->rollout != NULL && policy->rollout->n_steps > 0 && policy->rollout->steps[0]->basis_points == 0;
+    bool inherits_steps = policy->inherited != NULL && policy->inherited->n_steps > 0;
+    if (!begins_at_zero || inherits_steps || policy->service[0] != '\0') {
+        return QVT_OK;
+    }
+
+    /* A name without silos may still become that of a service. */
+    if (registry_service(registry, name) != NULL || !OWNER_TYPE.has_silos(registry, name)) {
+        return QVT_OK;
+    }
+    return qvt_error_field(draft->error, "policy.rollout.steps", ZERO_STEP_NEEDS_SERVICE, UTF8_SHORT(name));
 }
 
 /* Validates the request. *owner is the service or the actor type that its first name means. */
@@ -484,7 +505,7 @@ static qvt_status start_or_repeat(struct rollout_draft *edit, const start_reques
         request->rollout->one_way > ((const rollout_message *)image_message(found))->one_way) {
         return make_one_way(edit, found, out);
     }
-    draft_keep(edit->draft, found, out);
+    draft_answer_unchanged(edit->draft, found, out);
     return QVT_OK;
 }
 

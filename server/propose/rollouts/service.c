@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "server/propose/rollouts/owner.h"
+#include "server/propose/rollouts/rollouts.h"
 #include "server/propose/rollouts/settling.h"
 
 enum { WHY_MAX = 1024 };
@@ -246,7 +247,7 @@ static bool is_first_of_service(const struct silo_move *newest, const struct sil
     return newest == move;
 }
 
-qvt_status draft_follow_services(struct draft *draft)
+qvt_status services_on_commit(struct draft *draft)
 {
     uint32_t event;
     for (size_t i = 0; i < draft->change.put_count; i++) {

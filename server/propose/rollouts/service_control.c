@@ -11,6 +11,8 @@
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/propose/audit.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/request_check.h"
 #include "server/propose/rollouts/owner.h"
 
 typedef Quark__Version__V1__ControlBuildRequest build_request;
@@ -27,7 +29,7 @@ static qvt_status open_service(struct lineup_edit *edit, struct draft *draft, qv
         return QVT_NOT_FOUND;
     }
     lineup_edit_service(edit, draft, service);
-    return draft_match(draft, qvt_slice_text(service->etag));
+    return draft_check_etag(draft, qvt_slice_text(service->etag));
 }
 
 /* Puts the audit entry about the draft's first record now, so that it comes before the entries about what follows from it. */

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "server/propose/request_check.h"
 #include "server/propose/rollouts/owner.h"
 
 /* ---- the record follows a rollout ---- */

@@ -142,7 +142,7 @@ static bool is_provisional(const struct draft *draft, const service_message *ser
            service_decided_us(service, service->builds[0]) == 0;
 }
 
-bool service_takes_claim(const struct draft *draft, const struct new_silo *silo)
+bool service_accepts_claim(const struct draft *draft, const struct new_silo *silo)
 {
     const service_message *service = draft_service(draft, qvt_slice_text(silo->asked->service));
     return service == NULL ||

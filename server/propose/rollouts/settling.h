@@ -8,7 +8,7 @@
 QVT_MUST_CHECK qvt_status service_create(struct draft *draft, const struct registry_silo *silo);
 
 /* Whether the claim of a silo that registers may still count. */
-bool service_takes_claim(const struct draft *draft, const struct new_silo *silo);
+bool service_accepts_claim(const struct draft *draft, const struct new_silo *silo);
 
 /* Begins, continues or ends the settling of the service. `silo` is the one that the draft puts, or NULL. If *is_done is false, the
  * service does not settle, and the edit is unchanged. NO_MEMORY. */

@@ -17,11 +17,12 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/rollout_silos.h"
+#include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/type_state.h"
 #include "server/propose/audit.h"
 #include "server/propose/rollouts/owner.h"
+#include "server/propose/rollouts/rollouts.h"
 
 enum { WHY_MAX = 1024 };
 
@@ -463,7 +464,7 @@ static bool may_matter(const struct batch *batch)
 
 /* A change that counts a crash has put a rollout already. Its silo has the same versions as before, so nothing
  * follows. */
-qvt_status draft_follow_versions(struct draft *draft, uint32_t event)
+qvt_status type_rollouts_on_commit(struct draft *draft, uint32_t event)
 {
     const struct registry_silo *silo = draft->change.put_count == 0 ? NULL : image_silo(draft->change.puts[0]);
     if (silo == NULL || !brings_build(draft, event, silo) || draft->batch->format < RECORD_FORMAT_AUTO_ROLLOUTS ||

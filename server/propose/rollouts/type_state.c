@@ -11,6 +11,8 @@
 #include "base/utf8.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/propose/audit.h"
+#include "server/propose/command_functions.h"
+#include "server/propose/request_check.h"
 #include "server/propose/rollouts/owner.h"
 
 typedef Quark__Version__V1__SetStateFloorRequest floor_request;
@@ -66,7 +68,7 @@ qvt_status propose_change_current(struct draft *draft, const struct command *com
     bool is_as_seen = state != NULL && state->mod_revision == asked->mod_revision && state->placement.current != NULL &&
                       !batch_has_overlay(draft->batch, RECORD_KIND_ACTOR_TYPE, asked->actor_type);
     if (!is_as_seen || registry_version_is_offered(registry, asked->actor_type, state->placement.current)) {
-        draft_keep(draft, NULL, out);
+        draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
     qvt_slice next = registry_next_current(registry, state);
@@ -106,9 +108,9 @@ static qvt_status put_floor(struct draft *draft, const floor_request *request, c
 static qvt_status change_floor(struct draft *draft, const floor_request *request, struct image *image,
                                const type_state_message *before, struct proposal *out)
 {
-    QVT_TRY(draft_match(draft, qvt_slice_text(before->etag)));
+    QVT_TRY(draft_check_etag(draft, qvt_slice_text(before->etag)));
     if (before->state_floor == request->state_floor && before->trial_schema == 0) {
-        draft_keep(draft, image, out);
+        draft_answer_unchanged(draft, image, out);
         return QVT_OK;
     }
     QVT_TRY(put_floor(draft, request, before));

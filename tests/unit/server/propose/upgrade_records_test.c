@@ -3,7 +3,7 @@
 
 #include <CUnit/CUnit.h>
 
-#include "server/propose/batch_state.h"
+#include "server/propose/draft.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/propose/scene.h"
 
