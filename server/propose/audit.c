@@ -1,3 +1,7 @@
+/* Writes the audit log. Each entry is a record with the next number as its key. It says who changed which record, why,
+ * and what the record said before and after. The change that adds entries also deletes old ones.
+ *
+ * Nothing here refuses a command. */
 #include "server/propose/audit.h"
 
 #include <inttypes.h>
@@ -6,12 +10,13 @@
 
 #include "base/check.h"
 #include "base/encode.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "server/mirror/audit.h"
 #include "server/propose/rollouts/rollouts.h"
 
 #define KEY_DIGITS 20
-#define FORGET_MAX 4u /* old entries that go with each new one */
+#define FORGET_MAX 4u /* each new entry deletes at most so many old ones */
 #define FORGET_FOR_ROOM_MAX 1000u
 
 uint64_t audit_number(const struct image *entry)
@@ -29,24 +34,27 @@ static uint64_t next_number(const struct draft *draft)
             break;
         }
     }
+
     const struct record *record =
         records_before(draft->batch->registry, RECORD_KIND_AUDIT + 1, qvt_slice_make(NULL, 0));
-    uint64_t stored =
-        record != NULL && image_kind(record->image) == RECORD_KIND_AUDIT ? audit_number(record->image) : 0;
-    return (stored > last ? stored : last) + 1;
+    if (record != NULL && image_kind(record->image) == RECORD_KIND_AUDIT) {
+        last = max_u64(last, audit_number(record->image));
+    }
+    return last + 1;
 }
 
 /* Writes the status and the scheduling of a silo. An entry keeps no more, because the rest is large and changes
  * often. */
-static void put_silo(struct encoder *encoder, struct image *image, enum audit_scope scope)
+static void encode_silo(struct encoder *encoder, struct image *image, enum audit_scope scope)
 {
     const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
         encode_note(encoder, QVT_DATA_LOSS);
         return;
     }
+
     encode_uint(encoder, SILO_INFO_FIELD_STATUS, (uint64_t)silo->status);
-    /* After a loss of data, trackers take the scheduling in an entry for the last word of the operators. */
+    /* After a loss of data, trackers treat the scheduling in an entry as the operators' last decision. */
     if (scope != AUDIT_DETAIL) {
         encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
     }
@@ -54,16 +62,17 @@ static void put_silo(struct encoder *encoder, struct image *image, enum audit_sc
 
 /* Writes a record as an AuditedRecord, whose fields have the same numbers as those of Record. names_all: as for
  * rollout_audit_encode. */
-static void put_record(struct encoder *encoder, uint32_t field, struct image *image, enum audit_scope scope,
-                       bool names_all)
+static void encode_record(struct encoder *encoder, uint32_t field, struct image *image, enum audit_scope scope,
+                          bool names_all)
 {
     if (image == NULL) {
         return;
     }
+
     size_t record = encode_begin(encoder);
     size_t value = encode_begin(encoder);
     switch (image_kind(image)) {
-    case RECORD_KIND_SILO: put_silo(encoder, image, scope); break;
+    case RECORD_KIND_SILO: encode_silo(encoder, image, scope); break;
     case RECORD_KIND_ROLLOUT: rollout_audit_encode(encoder, image, names_all); break;
     default: encode_raw(encoder, image_value(image));
     }
@@ -87,6 +96,7 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
     const bool names_all =
         name.kind == RECORD_KIND_ROLLOUT && after != NULL && rollout_audit_names_all_types(event, before, after);
     uint64_t number = next_number(draft);
+
     struct encoder encoder = {.out = draft_value(draft)};
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_NUMBER, number);
     encode_time_us(&encoder, AUDIT_ENTRY_FIELD_TIME, change->time_us);
@@ -95,11 +105,12 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_EVENT, event);
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_KIND, name.kind);
     encode_bytes(&encoder, AUDIT_ENTRY_FIELD_KEY, name.key);
-    put_record(&encoder, AUDIT_ENTRY_FIELD_BEFORE, before, draft->audit, false);
-    put_record(&encoder, AUDIT_ENTRY_FIELD_AFTER, after, draft->audit, names_all);
+    encode_record(&encoder, AUDIT_ENTRY_FIELD_BEFORE, before, draft->audit, false);
+    encode_record(&encoder, AUDIT_ENTRY_FIELD_AFTER, after, draft->audit, names_all);
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_FORCED, draft->forced ? 1 : 0);
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_REVISION, change->position.revision);
     QVT_TRY(encoder.status);
+
     return put_value(draft, number);
 }
 
@@ -113,8 +124,8 @@ qvt_status audit_put_again(struct draft *draft, const struct image *entry)
     return put_value(draft, number);
 }
 
-/* Whether the draft deletes the entry already. It deletes entries in the order of their keys, so its last deletion
- * tells. */
+/* Whether the draft deletes the entry already. A draft deletes entries in the order of their keys, so it is enough to
+ * compare with its last deletion. */
 static bool is_deleted(const struct draft *draft, qvt_slice key)
 {
     for (size_t i = draft->change.delete_count; i-- > 0;) {
@@ -131,19 +142,22 @@ static uint64_t count_bytes(const struct draft *draft)
     uint64_t bytes = draft->batch->registry->bytes_by_kind[RECORD_KIND_AUDIT];
     for (size_t i = 0; i < draft->change.put_count; i++) {
         const struct image *image = draft->change.puts[i];
-        bytes += image_kind(image) == RECORD_KIND_AUDIT ? image_memory_bytes(image) : 0;
+        if (image_kind(image) == RECORD_KIND_AUDIT) {
+            bytes += image_memory_bytes(image);
+        }
     }
     return bytes;
 }
 
-/* Deletes up to `most` entries that are too old, or too many with those of the draft. If the log is too large, more of
- * them go, because one large entry takes the room of many small ones. */
-static qvt_status forget_old(struct draft *draft, size_t most)
+/* Deletes up to `most` entries that are too old, or too many with those of the draft. If the log is too large, it
+ * deletes more, because one large entry takes the room of many small ones. */
+static qvt_status delete_old_entries(struct draft *draft, size_t most)
 {
     const struct registry_limits *limits = &draft->batch->registry->limits;
     const struct record *record = records_after(draft->batch->registry, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
     uint64_t newest = next_number(draft) - 1, bytes = count_bytes(draft);
     size_t deleted = 0;
+
     for (; record != NULL && image_kind(record->image) == RECORD_KIND_AUDIT; record = record->next[0]) {
         bool is_one_too_many = audit_number(record->image) + limits->audit_entries <= newest;
         bool is_too_old = image_origin(record->image).time_us <= draft->now_us - limits->audit_us;
@@ -151,6 +165,7 @@ static qvt_status forget_old(struct draft *draft, size_t most)
         if (!needs_room && (deleted >= most || !(is_one_too_many || is_too_old))) {
             break;
         }
+
         bytes -= image_memory_bytes(record->image);
         if (!batch_has_overlay(draft->batch, RECORD_KIND_AUDIT, image_key(record->image)) &&
             !is_deleted(draft, image_key(record->image))) {
@@ -169,7 +184,9 @@ qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct imag
     qvt_status status = put_entry(draft, event, (struct change_key){image_kind(after), image_key(after)}, after);
     draft->change.who = callers_who;
     draft->change.why = callers_why;
-    return status == QVT_OK ? forget_old(draft, FORGET_MAX) : status;
+
+    QVT_TRY(status);
+    return delete_old_entries(draft, FORGET_MAX);
 }
 
 qvt_status audit_put(struct draft *draft, uint32_t event)
@@ -178,10 +195,12 @@ qvt_status audit_put(struct draft *draft, uint32_t event)
     if (draft->audit == AUDIT_NOTHING || !draft_may_put_upgrades(draft)) {
         return QVT_OK;
     }
+
     if (draft->audit != AUDIT_ALL) {
-        puts = puts > 0 ? 1 : 0;
+        puts = min_size(puts, 1);
         deletes = puts == 0 ? 1 : 0;
     }
+
     for (size_t i = 0; i < puts; i++) {
         struct image *image = draft->change.puts[i];
         QVT_TRY(put_entry(draft, event, (struct change_key){image_kind(image), image_key(image)}, image));
@@ -189,7 +208,8 @@ qvt_status audit_put(struct draft *draft, uint32_t event)
     for (size_t i = 0; i < deletes; i++) {
         QVT_TRY(put_entry(draft, event, draft->change.deletes[i], NULL));
     }
-    return forget_old(draft, FORGET_MAX * (puts + deletes));
+
+    return delete_old_entries(draft, FORGET_MAX * (puts + deletes));
 }
 
 static bool is_by_silo(const struct caller *caller, const struct write_meta *meta, qvt_slice silo_id,
@@ -208,5 +228,8 @@ enum audit_scope audit_scope_for_silo(const struct draft *draft, const struct wr
     if (is_by_silo(draft->caller, meta, silo_id, incarnation)) {
         return AUDIT_NOTHING;
     }
-    return is_decision ? AUDIT_FIRST : draft->caller != NULL ? AUDIT_DETAIL : AUDIT_NOTHING;
+    if (is_decision) {
+        return AUDIT_FIRST;
+    }
+    return draft->caller != NULL ? AUDIT_DETAIL : AUDIT_NOTHING;
 }

@@ -20,10 +20,10 @@ QVT_MUST_CHECK qvt_status audit_put_again(struct draft *draft, const struct imag
 /* The number of an entry, from its record's key. */
 uint64_t audit_number(const struct image *entry);
 
-/* The audit entry for a write to a silo or its drain. incarnation: as the request names it. is_decision: the write sets the
- * scheduling, drains the silo or ends it.
+/* Decides which audit entry a write to a silo or its drain gets. incarnation: as the request names it. is_decision: the
+ * write sets the scheduling, drains the silo or ends it.
  *
- * What a silo does for itself gets no entry, because silos could otherwise push the operators' entries out of the log. */
+ * What a silo does for itself gets no entry, because silos could otherwise push operators' entries out of the log. */
 enum audit_scope audit_scope_for_silo(const struct draft *draft, const struct write_meta *meta, qvt_slice silo_id,
                                       uint64_t incarnation, bool is_decision);
 

@@ -11,6 +11,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rules/address.h"
 #include "server/propose/audit.h"
 
@@ -23,8 +24,12 @@ static bool has_name(const void *item, const void *key)
 
 static struct overlay *find_overlay(const struct batch *batch, uint32_t kind, qvt_slice key)
 {
+    if (batch->overlays.count == 0) {
+        return NULL;
+    }
+
     struct change_key name = {kind, key};
-    return batch->overlays.count == 0 ? NULL : table_find(&batch->overlays, table_hash(key, kind), has_name, &name);
+    return table_find(&batch->overlays, table_hash(key, kind), has_name, &name);
 }
 
 qvt_status batch_new(struct batch **out, const struct registry *registry)
@@ -33,16 +38,19 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
     if (batch == NULL) {
         return QVT_NO_MEMORY;
     }
+
     arena_init(&batch->memory, SIZE_MAX);
     quark__version__v1__actor_type_state__init(&batch->no_state);
     batch->registry = registry;
     batch->format = RECORD_FORMAT_NEWEST;
+
     batch->head = registry->head;
     batch->offers_revision = registry->offers_revision;
     batch->last_incarnation = registry->last_incarnation;
     batch->has_drains = registry->has_drains;
     batch->has_homes = registry->home_blocks > 0;
     batch->living_silos = registry->counts.silos - registry->counts.silos_by_status[SILO_STATUS_DEAD];
+
     *out = batch;
     return QVT_OK;
 }
@@ -72,7 +80,6 @@ void overlays_free(struct overlay *overlays)
     while (overlays != NULL) {
         struct overlay *overlay = overlays;
         overlays = overlay->next;
-
         free(overlay);
     }
 }
@@ -82,12 +89,14 @@ void batch_free(struct batch *batch)
     if (batch == NULL) {
         return;
     }
+
     overlays_free(batch->all);
     table_deinit(&batch->overlays);
     for (size_t i = 0; i < batch->change_count; i++) {
         change_unref(batch->changes[i]);
     }
     free(batch->changes);
+
     buf_deinit(&batch->scratch);
     buf_deinit(&batch->home_key);
     arena_deinit(&batch->memory);
@@ -100,6 +109,7 @@ struct image *batch_image(const struct batch *batch, uint32_t kind, qvt_slice ke
     if (overlay != NULL) {
         return overlay->image;
     }
+
     const struct record *record = records_find(batch->registry, kind, key);
     return record == NULL ? NULL : record->image;
 }
@@ -107,7 +117,10 @@ struct image *batch_image(const struct batch *batch, uint32_t kind, qvt_slice ke
 const struct registry_silo *batch_silo(const struct batch *batch, qvt_slice silo_id)
 {
     const struct overlay *overlay = find_overlay(batch, RECORD_KIND_SILO, silo_id);
-    return overlay == NULL ? registry_silo(batch->registry, silo_id) : overlay_silo(overlay);
+    if (overlay != NULL) {
+        return overlay_silo(overlay);
+    }
+    return registry_silo(batch->registry, silo_id);
 }
 
 bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key)
@@ -125,6 +138,7 @@ bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slic
             return true;
         }
     }
+
     return silo_another_has(batch->registry, incarnation, silo_id);
 }
 
@@ -146,17 +160,25 @@ size_t batch_neighbours(const struct batch *batch, const struct caller *caller, 
     const struct overlay *overlay;
     size_t count = 0, cursor = 0;
     *first = NULL;
+
     for (const struct silo *silo = begin; silo != NULL && count < 2; silo = addresses_next(begin, silo)) {
         if (is_other_of_caller(&silo->view, at, caller) && !batch_has_overlay(batch, RECORD_KIND_SILO, silo->view.id)) {
-            *first = count++ == 0 ? &silo->view : *first;
+            if (count == 0) {
+                *first = &silo->view;
+            }
+            count++;
         }
     }
+
     while (count < 2 && may_have_address(batch, at->address_hash) &&
            (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
         const struct registry_silo *silo = overlay_silo(overlay);
         if (silo != NULL && silo_is_open(silo) && silos_share_address(silo, at) &&
             is_other_of_caller(silo, at, caller)) {
-            *first = count++ == 0 ? silo : *first;
+            if (count == 0) {
+                *first = silo;
+            }
+            count++;
         }
     }
     return count;
@@ -180,27 +202,37 @@ const struct registry_silo *batch_expired_neighbour(const struct batch *batch, c
 }
 
 /* Updates the batch's counts for a silo's new overlay. `before` is its overlay until now, or NULL. */
-static void note_silo(struct batch *batch, const struct overlay *overlay, const struct overlay *before)
+static void count_silo(struct batch *batch, const struct overlay *overlay, const struct overlay *before)
 {
     const struct registry_silo *now = overlay_silo(overlay);
-    const struct registry_silo *old =
-        before == NULL ? registry_silo(batch->registry, overlay->name.key) : overlay_silo(before);
-    batch->living_silos -= silo_lives(old) ? 1u : 0u;
-    batch->living_silos += silo_lives(now) ? 1u : 0u;
+    const struct registry_silo *old;
+    if (before != NULL) {
+        old = overlay_silo(before);
+    } else {
+        old = registry_silo(batch->registry, overlay->name.key);
+    }
+
+    if (silo_lives(old)) {
+        batch->living_silos--;
+    }
+    if (silo_lives(now)) {
+        batch->living_silos++;
+    }
+
     if (now != NULL) {
         batch->address_filter[now->address_hash >> 6 & 63] |= UINT64_C(1) << (now->address_hash & 63);
-        batch->last_incarnation =
-            now->incarnation > batch->last_incarnation ? now->incarnation : batch->last_incarnation;
+        batch->last_incarnation = max_u64(batch->last_incarnation, now->incarnation);
     }
 }
 
 /* Adds the overlay, in place of an earlier one of the same record. The caller has reserved room in the table. */
-static void lay_over(struct batch *batch, struct overlay *overlay)
+static void insert_overlay(struct batch *batch, struct overlay *overlay)
 {
     overlay->hash = table_hash(overlay->name.key, overlay->name.kind);
     struct overlay *before = table_find(&batch->overlays, overlay->hash, has_name, &overlay->name);
+
     if (overlay->name.kind == RECORD_KIND_SILO) {
-        note_silo(batch, overlay, before);
+        count_silo(batch, overlay, before);
     } else if (overlay->name.kind == RECORD_KIND_POLICY) {
         batch->sets_policy = true;
     } else if (overlay->name.kind == RECORD_KIND_ROLLOUT) {
@@ -210,9 +242,9 @@ static void lay_over(struct batch *batch, struct overlay *overlay)
     } else if (overlay->name.kind == RECORD_KIND_HOMES) {
         batch->has_homes = true;
     } else if (overlay->name.kind == RECORD_KIND_AUDIT && overlay->image != NULL) {
-        uint64_t number = audit_number(overlay->image);
-        batch->last_audit = number > batch->last_audit ? number : batch->last_audit;
+        batch->last_audit = max_u64(batch->last_audit, audit_number(overlay->image));
     }
+
     if (before != NULL) {
         table_remove(&batch->overlays, before->hash, before);
     }
@@ -228,19 +260,24 @@ qvt_status batch_add(struct batch *batch, struct change *change, struct overlay 
     }
     batch->changes = changes;
     QVT_TRY(table_reserve(&batch->overlays, change->put_count + deletes));
+
+    /* Nothing can fail from here on. */
     while (*overlays != NULL) {
         struct overlay *overlay = *overlays;
         *overlays = overlay->next;
         if (overlay->image == NULL) {
             overlay->name = change->deletes[--deletes];
         }
-        lay_over(batch, overlay);
+        insert_overlay(batch, overlay);
         overlay->next = batch->all;
         batch->all = overlay;
     }
+
     batch->changes[batch->change_count++] = change_ref(change);
     batch->head = change->position;
-    batch->offers_revision = change_moves_offers(change) ? change->position.revision : batch->offers_revision;
+    if (change_moves_offers(change)) {
+        batch->offers_revision = change->position.revision;
+    }
     batch->bytes += change_size_bytes(change);
     return QVT_OK;
 }

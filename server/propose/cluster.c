@@ -2,8 +2,9 @@
  *
  * Any first write creates a cluster. CreateCluster also ends the hold of homes, unless the tracker knows of holders.
  * If a silo shows slots of another history afterwards, the hold begins again (homes/homes_register.c).
- * A deletion is one change that deletes every record. The log goes on, so every tracker and watcher learns of it like of
- * any other change, also one that was away. */
+ *
+ * A deletion is one change that deletes every record. The log continues, so every tracker and watcher learns of the
+ * deletion as of any other change, even if it was unreachable at the time. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -16,9 +17,10 @@ typedef Quark__Version__V1__DeleteClusterRequest delete_request;
 
 static qvt_status check_name(const struct draft *draft, const char *name)
 {
-    return name[0] != '\0'
-               ? QVT_OK
-               : qvt_error_field(draft->error, "cluster", "missing: name the cluster, also if it is \"default\"");
+    if (name[0] == '\0') {
+        return qvt_error_field(draft->error, "cluster", "missing: name the cluster, even if it is \"default\"");
+    }
+    return QVT_OK;
 }
 
 qvt_status propose_create_cluster(struct draft *draft, const struct command *command, struct proposal *out)
@@ -42,17 +44,18 @@ static qvt_status refuse_in_use(const struct draft *draft, const char *name)
     return QVT_FAILED_PRECONDITION;
 }
 
-/* Lists all actor types of the cluster in the change, so that their watchers hear of it. */
-static qvt_status name_types(struct draft *draft)
+/* Lists all actor types of the cluster in the change, so that their watchers are notified. */
+static qvt_status list_all_types(struct draft *draft)
 {
     const struct registry *registry = draft->batch->registry;
     struct change *change = &draft->change;
-    size_t cursor = 0;
-    qvt_slice type;
     change->previous_types = malloc((registry->index.types.count + 1) * sizeof *change->previous_types);
     if (change->previous_types == NULL) {
         return QVT_NO_MEMORY;
     }
+
+    size_t cursor = 0;
+    qvt_slice type;
     while (registry_next_type(registry, &cursor, &type)) {
         change->previous_types[change->previous_type_count++] = type;
     }
@@ -66,12 +69,13 @@ static qvt_status delete_all(struct draft *draft)
     const struct registry *registry = draft->batch->registry;
     struct change *change = &draft->change;
     QVT_ASSERT(draft->batch->change_count == 0);
+
     change->deletes = registry_take_keys(registry);
     if (change->deletes == NULL) {
         return QVT_NO_MEMORY;
     }
     change->delete_count = registry->table.count;
-    return name_types(draft);
+    return list_all_types(draft);
 }
 
 /* Encodes the ClusterInfo that the caller gets as the answer. */
@@ -87,17 +91,20 @@ qvt_status propose_delete_cluster(struct draft *draft, const struct command *com
 {
     const delete_request *request = command->delete_cluster;
     const struct write_meta meta = {&request->base, "", "", request->who, request->why};
-    struct image *info;
+
     QVT_TRY(check_name(draft, request->cluster));
     QVT_TRY(draft_begin(draft, &meta, 0, qvt_slice_make(NULL, 0), out));
     if (draft->batch->living_silos > 0 && !request->force) {
         return refuse_in_use(draft, request->cluster);
     }
+
     QVT_TRY(delete_all(draft));
     if (draft->change.delete_count == 0) {
         draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
+
+    struct image *info;
     QVT_TRY(describe_cluster(draft, request->cluster, &info));
     qvt_status status = draft_commit(draft, CHANGE_EVENT_CLUSTER_DELETED, out);
     if (status != QVT_OK) {

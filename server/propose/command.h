@@ -1,4 +1,4 @@
-/* What may be asked of a cluster's registry: the writes of the contract, and the tracker's own. */
+/* The commands that change a cluster: the write methods of the API, and the tracker's own writes. */
 #ifndef QVT_SERVER_PROPOSE_COMMAND_H
 #define QVT_SERVER_PROPOSE_COMMAND_H
 
@@ -19,16 +19,17 @@ enum command_kind {
     COMMAND_SET_POLICY,
     COMMAND_DELETE_POLICY,
     COMMAND_APPLY_POLICIES,
-    COMMAND_EXPIRE, /* silos whose lease is over become DEAD; silo_condition.value: the store cannot have lost a renewal */
-    COMMAND_SET_SUSPECT,  /* or clears it: silo_condition.value */
-    COMMAND_SET_HEALTH,   /* sets or clears unhealthy: silo_condition.value */
-    COMMAND_OFFER_AGAIN,  /* displaced silos that sent a heartbeat: rules/address.h */
+    /* Silos whose lease is over become DEAD. silo_condition.value: the store cannot have lost a renewal. */
+    COMMAND_EXPIRE,
+    COMMAND_SET_SUSPECT,  /* sets `suspect` to silo_condition.value */
+    COMMAND_SET_HEALTH,   /* sets `unhealthy` to silo_condition.value */
+    COMMAND_OFFER_AGAIN,  /* ends the displacement of silos that sent a heartbeat (rules/address.h) */
     COMMAND_PURGE,        /* deletes DEAD records that are too old or too many */
-    COMMAND_PAUSE_EXPIRY, /* and makes the lapsed silos suspect, in the same change */
+    COMMAND_PAUSE_EXPIRY, /* also makes the lapsed silos suspect, in the same change */
     COMMAND_RESUME_EXPIRY,
     COMMAND_RESUME_ON_REQUEST,
     COMMAND_PUT_BACK,           /* puts back the decisions that the store has lost */
-    COMMAND_END_AWAITED_DRAINS, /* drains that were put back, and whose silos have not registered in time */
+    COMMAND_END_AWAITED_DRAINS, /* ends drains that were put back, if their silos have not registered in time */
     COMMAND_RESTORE_SNAPSHOT,
     COMMAND_CREATE_CLUSTER,
     COMMAND_DELETE_CLUSTER,
@@ -37,16 +38,16 @@ enum command_kind {
     COMMAND_CONTROL_BUILD,
     COMMAND_DELETE_SERVICE,
     COMMAND_MOVE_ROLLOUT,   /* what a tracker does when it has evidence for or against the target version */
-    COMMAND_FOLLOW_BUILDS,  /* services and rollouts follow the silos that are registered already */
+    COMMAND_FOLLOW_BUILDS,  /* updates services and rollouts for the silos that are registered already */
     COMMAND_CHANGE_CURRENT, /* no silo offers the current version of a type any more */
-    COMMAND_CHANGE_SHARES,  /* the sizes and overflows of all types follow their silos */
-    COMMAND_NOTE_READY,     /* a readiness check of a silo: refused, or the silo was ready from now on */
+    COMMAND_CHANGE_SHARES,  /* adjusts the sizes and overflows of all types to their silos */
+    COMMAND_NOTE_READY,     /* checks whether a silo is ready, and records the first success */
     COMMAND_DRAIN_SILO,
     COMMAND_CANCEL_DRAIN,
-    COMMAND_DRAIN_STEPS, /* the next phases of drains */
+    COMMAND_DRAIN_STEPS, /* moves drains to their next phases */
     COMMAND_SET_STATE_FLOOR,
     COMMAND_PLAN_HOMES, /* only plans of other actor types come before it in its batch */
-    COMMAND_END_HOLD,   /* as registry_homes_are_on_hold */
+    COMMAND_END_HOLD,   /* ends the hold that registry_homes_are_on_hold reports */
     COMMAND_END_MOVES,
     COMMAND_MOVE_ACTOR
 };
@@ -56,7 +57,7 @@ enum batching {
     BATCHING_ANYWHERE,
     BATCHING_FIRST, /* it reads the mirror, which does not show the earlier commands of the batch */
     BATCHING_ALONE, /* the same, and no command may follow it */
-    /* Not after a COMMAND_REGISTER_SILO. That may be of the same silo, and renews its lease when it is answered. */
+    /* Not after a registration, which may be for the same silo and renews its lease when it is answered. */
     BATCHING_BEFORE_REGISTRATIONS
 };
 
@@ -103,14 +104,16 @@ struct drain_command {
 };
 
 /* Takes a silo's drain from one phase to the next. If it is no longer in the phase `from`, nothing changes. A step from
- * QUEUED to QUEUED notes that callers need the silo. */
+ * QUEUED to QUEUED records that callers need the silo. */
 struct drain_step {
     qvt_slice silo_id;
     uint64_t incarnation;
     enum proto_drain_phase from;
     enum proto_drain_phase to;
-    uint64_t offers_revision; /* to ANNOUNCED: as in drain_command; if it is outdated, the drain stays in the queue */
-    uint64_t announced_revision; /* of the drain that the step is for; a later drain of the silo has another one */
+    /* For a step to ANNOUNCED, as in drain_command. If it is outdated, the drain stays in the queue. */
+    uint64_t offers_revision;
+    /* Identifies the drain that the step is for. A later drain of the silo has another revision. */
+    uint64_t announced_revision;
 };
 
 struct drain_steps {
@@ -121,7 +124,7 @@ struct drain_steps {
 /* What rules/homes/home_plan.h made of the slots of an actor type. */
 struct planned_homes {
     qvt_slice actor_type;
-    const struct home_slot *slots; /* all of them; NULL: no silo on record asks for homes, so the records are deleted */
+    const struct home_slot *slots; /* all slots; NULL: no silo on record asks for homes, so the records are deleted */
     const bool *is_outdated;       /* the registry has changed since, so the command is skipped */
     bool reports_overdue;
 };
@@ -133,10 +136,11 @@ uint32_t command_moved_slot(const Quark__Version__V1__MoveActorRequest *request)
 struct command {
     enum command_kind kind;
     const struct caller *caller; /* credentials/caller.h; NULL: the tracker itself, or nobody is authenticated */
-    const char *traceparent;     /* of the call, for the change; NULL or "": none */
-    const struct rollout_witness
-        *witness; /* for the commands of rollouts (mirror/rollouts/rollout.h); NULL: nothing was measured */
-    /* Called with the data of replica_submit each time before the command is proposed. An error refuses it. May be NULL. */
+    const char *traceparent;     /* the call's trace context, which the change keeps; NULL or "": none */
+    /* What the tracker has measured, for the commands of rollouts (mirror/rollouts/rollout.h). NULL: nothing. */
+    const struct rollout_witness *witness;
+    /* The replica calls this with the data of replica_submit each time before it proposes the command. An error refuses
+ * the command. May be NULL. */
     qvt_status (*check_wanted)(void *data, qvt_error *error);
     bool is_history_young; /* for a registration, as replica_is_history_young */
     union {
@@ -148,7 +152,7 @@ struct command {
         const Quark__Version__V1__DeletePolicyRequest *delete_policy;
         const Quark__Version__V1__ApplyPoliciesRequest *apply_policies;
         const Quark__Version__V1__ResumeExpiryRequest *resume_expiry;
-        struct silo_conditions conditions; /* EXPIRE, MARK_SUSPECT, MARK_HEALTH, OFFER_AGAIN, PAUSE_EXPIRY */
+        struct silo_conditions conditions; /* EXPIRE, SET_SUSPECT, SET_HEALTH, OFFER_AGAIN, PAUSE_EXPIRY */
         struct put_back put_back;
         const Quark__Version__V1__RestoreSnapshotRequest *restore_snapshot;
         const Quark__Version__V1__CreateClusterRequest *create_cluster;
@@ -156,7 +160,7 @@ struct command {
         const Quark__Version__V1__StartRolloutRequest *start_rollout;
         struct {
             const Quark__Version__V1__ControlRolloutRequest *control_rollout;
-            struct control_notes *control_notes; /* are set when the command is proposed; may be NULL */
+            struct control_notes *control_notes; /* filled in when the command is proposed; may be NULL */
         };
         const Quark__Version__V1__ControlBuildRequest *control_build;
         const Quark__Version__V1__DeleteServiceRequest *delete_service;

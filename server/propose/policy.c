@@ -6,6 +6,8 @@
  *
  * A write is refused if a value is invalid, if the etag does not match, or if some policy would have the mode RANGE
  * without a range. */
+#include "server/propose/policy.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -16,7 +18,6 @@
 #include "rules/rollouts/rollout_settings.h"
 #include "server/propose/audit.h"
 #include "server/propose/command_functions.h"
-#include "server/propose/policy.h"
 #include "server/propose/request_check.h"
 #include "server/propose/rollouts/rollouts.h"
 
@@ -54,23 +55,26 @@ qvt_status policy_check(const policy_message *policy, qvt_error *error)
     int mode = (int)policy->mode;
     int selector = (int)policy->selector;
     if (mode < COMPATIBILITY_MODE_UNSPECIFIED || mode > PLACEMENT_MODE_LAST) {
-        return qvt_error_field(error, "policy.mode", "%d: " PLACEMENT_MODE_NAMES, mode);
+        return qvt_error_field(error, "policy.mode", "must be " PLACEMENT_MODE_NAMES ", got %d", mode);
     }
     if (selector < SELECTOR_UNSPECIFIED || selector > PLACEMENT_SELECTOR_LAST) {
-        return qvt_error_field(error, "policy.selector", "%d: " PLACEMENT_SELECTOR_NAMES, selector);
+        return qvt_error_field(error, "policy.selector", "must be " PLACEMENT_SELECTOR_NAMES ", got %d", selector);
     }
     if (selector == SELECTOR_RAMP) {
         return qvt_error_field(error, "policy.selector",
                                "RAMP: leave it out, finds follow rollouts with every selector");
     }
+
     int other_contents = (int)policy->other_contents;
     if (other_contents < OTHER_CONTENTS(UNSPECIFIED) || other_contents > OTHER_CONTENTS(REFUSE)) {
-        return qvt_error_field(error, "policy.other_contents", "%d: WARN, CORDON or REFUSE", other_contents);
+        return qvt_error_field(error, "policy.other_contents", "must be WARN, CORDON or REFUSE, got %d",
+                               other_contents);
     }
     int balance = (int)policy->balance;
     if (balance < BALANCE_UNSPECIFIED || balance > BALANCE_COUNT) {
-        return qvt_error_field(error, "policy.balance", "%d: LOAD or COUNT", balance);
+        return qvt_error_field(error, "policy.balance", "must be LOAD or COUNT, got %d", balance);
     }
+
     if (policy->service[0] != '\0' && policy->actor_type[0] != '\0' &&
         strcmp(policy->service, policy->actor_type) != 0) {
         return qvt_error_field(error, "policy.service",
@@ -80,6 +84,7 @@ qvt_status policy_check(const policy_message *policy, qvt_error *error)
     if (policy->service[0] != '\0') {
         QVT_TRY(validate_service(qvt_slice_text(policy->service), "policy.service", error));
     }
+
     QVT_TRY(validate_range(policy->range, error));
     if (policy->rollout != NULL) {
         QVT_TRY(policy_check_steps(policy, error));
@@ -92,6 +97,7 @@ static qvt_status pick_type(const set_request *request, qvt_slice *actor_type, q
     if (request->policy == NULL) {
         return qvt_error_field(error, "policy", "missing");
     }
+
     qvt_slice outer = qvt_slice_text(request->actor_type);
     qvt_slice inner = qvt_slice_text(policy_name(request->policy));
     *actor_type = outer.len > 0 ? outer : inner;
@@ -126,26 +132,32 @@ static Quark__Version__V1__Ramp *make_ramp(struct ramp_record *out, const Quark_
     if (asked == NULL) {
         return NULL;
     }
+
     semver_texts(&texts, qvt_slice_text(asked->target_version), qvt_slice_text(asked->typed_target_version));
     snprintf(out->target, sizeof out->target, "%.*s", (int)texts.plain.len, (const char *)texts.plain.data);
     snprintf(out->typed, sizeof out->typed, "%.*s", (int)texts.typed.len, (const char *)texts.typed.data);
+
     out->ramp = *asked;
     out->ramp.target_version = out->target;
     out->ramp.typed_target_version = out->typed;
     return &out->ramp;
 }
 
-/* Leaves only what the policy sets itself, and `inherits` only where it has an effect. */
+/* Keeps only the values that the policy sets itself. Keeps `inherits` only if it has an effect. */
 static void drop_inherited(policy_message *policy, struct rollout_settings *room)
 {
     const bool is_default = policy->actor_type[0] == '\0';
-    policy->inherited = is_default ? NULL : policy->inherited;
+    if (is_default) {
+        policy->inherited = NULL;
+    }
+
     if (policy->rollout != NULL) {
         policy->rollout = rollout_settings_own(room, policy);
         if (rollout_settings_are_empty(policy->rollout) && (policy->inherits || policy->service[0] == '\0')) {
             policy->rollout = NULL;
         }
     }
+
     if (is_default || policy->rollout == NULL || !policy->inherits) {
         policy->_inherits_case = QUARK__VERSION__V1__POLICY___INHERITS__NOT_SET;
         policy->inherits = false;
@@ -163,6 +175,7 @@ qvt_status policy_put(struct draft *draft, const policy_message *asked, char *ac
     policy.base.unknown_fields = NULL;
     policy.actor_type = actor_type;
     drop_inherited(&policy, &settings);
+
     return draft_put_message(draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text(actor_type), &policy.base);
 }
 
@@ -181,9 +194,10 @@ static bool lacks_range(const struct registry_policy *own, const struct registry
 qvt_status policy_check_range(struct image *policy, struct image *general, qvt_error *error)
 {
     struct registry_policy own = policy_view(policy), inherited = policy_view(general);
-    return lacks_range(&own, &inherited)
-               ? qvt_error_field(error, "policy.range", "missing: the mode RANGE needs a range")
-               : QVT_OK;
+    if (lacks_range(&own, &inherited)) {
+        return qvt_error_field(error, "policy.range", "missing: the mode RANGE needs a range");
+    }
+    return QVT_OK;
 }
 
 /* Refuses if the new default would leave this policy without a range. If it lacked one before too, the change may
@@ -193,6 +207,7 @@ static qvt_status check_heir(const struct inheritance *step, const struct regist
     if (!lacks_range(heir, &step->after) || lacks_range(heir, &step->before)) {
         return QVT_OK;
     }
+
     qvt_slice actor_type = heir->actor_type;
     qvt_error_set(error, QVT_FAILED_PRECONDITION, "RANGE_INHERITED",
                   "the policy of actor type \"%s\" has the mode RANGE and takes its range from the cluster's default: "
@@ -217,6 +232,7 @@ static qvt_status check_heirs(const struct batch *batch, const struct inheritanc
             QVT_TRY(check_heir(step, policy, error));
         }
     }
+
     size_t cursor = 0;
     const struct overlay *overlay;
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
@@ -238,10 +254,14 @@ static qvt_status check_inheritance(const struct batch *batch, qvt_slice actor_t
     struct image *before = batch_image(batch, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0));
     struct image *after = actor_type.len == 0 ? next : before;
     const struct inheritance step = {policy_view(before), policy_view(after)};
+
     if (next != NULL) {
         QVT_TRY(policy_check_range(next, after, error));
     }
-    return actor_type.len == 0 ? check_heirs(batch, &step, NULL, error) : QVT_OK;
+    if (actor_type.len == 0) {
+        return check_heirs(batch, &step, NULL, error);
+    }
+    return QVT_OK;
 }
 
 qvt_status policy_check_set(const struct batch *batch, const struct images *set, qvt_error *error)
@@ -249,13 +269,14 @@ qvt_status policy_check_set(const struct batch *batch, const struct images *set,
     static const struct registry_policy nothing;
     struct inheritance step;
     struct image *image = images_find(set, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0));
-    size_t cursor = 0;
     step.before = policy_view(batch_image(batch, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0)));
     step.after = step.before;
     if (image != NULL) {
         step.after = policy_view(image);
         QVT_TRY(check_heirs(batch, &step, set, error));
     }
+
+    size_t cursor = 0;
     while ((image = table_next(&set->table, &cursor)) != NULL) {
         if (image_kind(image) != RECORD_KIND_POLICY) {
             continue;
@@ -273,6 +294,7 @@ qvt_status propose_set_policy(struct draft *draft, const struct command *command
 {
     const set_request *request = command->set_policy;
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
+
     qvt_slice key = {NULL, 0};
     QVT_TRY(pick_type(request, &key, draft->error));
     QVT_TRY(policy_check_asked(draft, request->policy, key, "actor_type"));
@@ -280,15 +302,18 @@ qvt_status propose_set_policy(struct draft *draft, const struct command *command
     if (draft->repeats) {
         return QVT_OK;
     }
+
     struct image *image = batch_image(draft->batch, RECORD_KIND_POLICY, key);
     QVT_TRY(draft_check_etag(draft, policy_view(image).etag));
     QVT_TRY(policy_put(draft, request->policy,
                        request->actor_type[0] != 0 ? request->actor_type : policy_name(request->policy)));
+
     QVT_TRY(check_inheritance(draft->batch, key, draft->change.puts[0], draft->error));
     if (image != NULL && draft_is_unchanged(draft, image)) {
         draft_answer_unchanged(draft, image, out);
         return QVT_OK;
     }
+
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_EVENT_POLICY_SET, out);
 }
@@ -298,6 +323,7 @@ qvt_status propose_delete_policy(struct draft *draft, const struct command *comm
     const delete_request *request = command->delete_policy;
     struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice key = qvt_slice_text(request->actor_type);
+
     if (key.len > 0) {
         QVT_TRY(validate_actor_type(key, "actor_type", draft->error));
     }
@@ -305,12 +331,14 @@ qvt_status propose_delete_policy(struct draft *draft, const struct command *comm
     if (draft->repeats) {
         return QVT_OK;
     }
+
     struct image *image = batch_image(draft->batch, RECORD_KIND_POLICY, key);
     if (image == NULL) {
         return draft_commit(draft, CHANGE_EVENT_POLICY_DELETED, out);
     }
     QVT_TRY(draft_check_etag(draft, policy_view(image).etag));
     QVT_TRY(check_inheritance(draft->batch, key, NULL, draft->error));
+
     QVT_TRY(draft_delete(draft, RECORD_KIND_POLICY, key));
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_EVENT_POLICY_DELETED, out);

@@ -19,12 +19,12 @@ struct apply {
     struct draft *draft;
     const Quark__Version__V1__ApplyPoliciesRequest *request;
     struct images listed; /* the policies of the request, as the change leaves them */
-    size_t old_bytes;     /* of the policies that it replaces or deletes; audit entries keep them */
+    size_t old_bytes;     /* the size of the replaced and deleted policies, which audit entries keep */
     struct buf report;
 };
 
 /* The rules name fields as SetPolicy has them. This turns "policy.range" into "policies[3].range". */
-static qvt_status name_policy(qvt_status status, size_t index, qvt_error *error)
+static qvt_status add_index_to_error(qvt_status status, size_t index, qvt_error *error)
 {
     char field[sizeof error->field];
     if (status != QVT_OK && error != NULL) {
@@ -51,7 +51,10 @@ static qvt_status report_policy(struct apply *apply, qvt_slice actor_type, enum 
 {
     struct buf *out = &apply->report;
     size_t offset = 0;
-    apply->old_bytes += before != NULL ? image_value(before).len : 0;
+    if (before != NULL) {
+        apply->old_bytes += image_value(before).len;
+    }
+
     QVT_TRY(wire_open(out, APPLY_REPORT_FIELD_POLICIES, &offset));
     QVT_TRY(wire_put_text(out, APPLIED_POLICY_FIELD_ACTOR_TYPE, actor_type));
     QVT_TRY(wire_put_uint(out, APPLIED_POLICY_FIELD_OUTCOME, (uint64_t)outcome));
@@ -65,11 +68,13 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
     struct draft *draft = apply->draft;
     qvt_slice key = qvt_slice_text(policy_name(policy));
     if (images_find(&apply->listed, RECORD_KIND_POLICY, key) != NULL) {
-        return key.len == 0
-                   ? qvt_error_field(draft->error, "policy.actor_type", "the cluster's default is given twice")
-                   : qvt_error_field(draft->error, "policy.actor_type", "\"%s\" is given twice", UTF8_SHORT(key));
+        if (key.len == 0) {
+            return qvt_error_field(draft->error, "policy.actor_type", "the cluster's default is given twice");
+        }
+        return qvt_error_field(draft->error, "policy.actor_type", "\"%s\" is given twice", UTF8_SHORT(key));
     }
     QVT_TRY(policy_check_asked(draft, policy, key, "policy.actor_type"));
+
     QVT_TRY(policy_put(draft, policy, policy_name(policy)));
     size_t last = draft->change.put_count - 1;
     struct image *before = batch_image(draft->batch, RECORD_KIND_POLICY, key), *after = draft->change.puts[last];
@@ -78,6 +83,7 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
         QVT_TRY(images_put(&apply->listed, before));
         return report_policy(apply, key, APPLY_OUTCOME_UNCHANGED, NULL, NULL);
     }
+
     QVT_TRY(images_put(&apply->listed, after));
     return report_policy(apply, key, before == NULL ? APPLY_OUTCOME_CREATED : APPLY_OUTCOME_CHANGED, before, after);
 }
@@ -111,13 +117,18 @@ static qvt_status check_ranges(const struct apply *apply)
     if (general == NULL && !apply->request->prune) {
         general = batch_image(draft->batch, RECORD_KIND_POLICY, DEFAULT_KEY);
     }
+
     for (size_t i = 0; i < apply->request->n_policies; i++) {
         qvt_slice key = qvt_slice_text(policy_name(apply->request->policies[i]));
         struct image *own = images_find(&apply->listed, RECORD_KIND_POLICY, key);
-        QVT_TRY(name_policy(policy_check_range(own, general, draft->error), i, draft->error));
+        QVT_TRY(add_index_to_error(policy_check_range(own, general, draft->error), i, draft->error));
     }
+
     /* After pruning, no other policy is left that could inherit from the default. */
-    return apply->request->prune ? QVT_OK : policy_check_set(draft->batch, &apply->listed, draft->error);
+    if (apply->request->prune) {
+        return QVT_OK;
+    }
+    return policy_check_set(draft->batch, &apply->listed, draft->error);
 }
 
 static qvt_status check_size(const struct apply *apply)
@@ -137,13 +148,15 @@ static qvt_status propose_policies(struct apply *apply, struct proposal *out)
     const struct write_meta meta = {&request->base, "", "", request->who, request->why};
     struct draft *draft = apply->draft;
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_POLICY, DEFAULT_KEY, out));
+
     for (size_t i = 0; i < request->n_policies; i++) {
-        QVT_TRY(name_policy(apply_policy(apply, request->policies[i]), i, draft->error));
+        QVT_TRY(add_index_to_error(apply_policy(apply, request->policies[i]), i, draft->error));
         QVT_TRY(check_size(apply));
     }
     if (request->prune) {
         QVT_TRY(prune_policies(apply));
     }
+
     QVT_TRY(check_size(apply));
     QVT_TRY(check_ranges(apply));
     return draft_commit_with_report(draft, CHANGE_EVENT_POLICIES_APPLIED, request->dry_run, buf_slice(&apply->report),

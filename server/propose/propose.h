@@ -18,11 +18,11 @@ void batch_free(struct batch *batch); /* NULL is fine */
  * FAILED_PRECONDITION, reason STORE_FORMAT. */
 void batch_limit_format(struct batch *batch, enum record_format format);
 
-/* Call it while the store may have lost a decision. Registrations then start no rollout, because a start would overrule a
- * lost rollback. */
+/* Call it while the store may have lost a decision. Registrations then start no rollout, because a start would overrule
+ * a lost rollback. */
 void batch_set_recovering(struct batch *batch);
 
-/* The store has lost silos that may register again. The shares of services do not follow the silos meanwhile. */
+/* Call it while silos that the store has lost may register again. The shares of services then stay as they are. */
 void batch_await_silos(struct batch *batch);
 
 /* Call it while holders that the registry has lost may still have leases. CreateCluster then ends no hold. */
@@ -49,7 +49,7 @@ struct change *const *batch_changes(const struct batch *batch, size_t *count);
 /* The silo as the batch leaves it, or NULL. */
 const struct registry_silo *batch_silo(const struct batch *batch, qvt_slice silo_id);
 
-/* The sum of their change_size_bytes. */
+/* The sum of change_size_bytes over the batch's changes. */
 size_t batch_size_bytes(const struct batch *batch);
 
 #endif

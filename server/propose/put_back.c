@@ -7,6 +7,7 @@
  * format, the records that need the newer one are left out. */
 #include "base/check.h"
 #include "base/message.h"
+#include "base/minmax.h"
 #include "rules/address.h"
 #include "server/mirror/audit.h"
 #include "server/mirror/drains/drain.h"
@@ -25,7 +26,7 @@ struct silo_edit {
     const struct lost_silo *lost;
     const struct registry_silo *known;  /* as the tracker last saw it; NULL: only its drain is known */
     const struct registry_silo *stored; /* NULL: the store has no record */
-    bool drains;                        /* after this change */
+    bool drains;                        /* the silo is DRAINING after this change */
 };
 
 static qvt_status cancel_drain(struct silo_edit *edit, const struct registry_drain *known, struct registry_drain stored)
@@ -34,6 +35,7 @@ static qvt_status cancel_drain(struct silo_edit *edit, const struct registry_dra
         (!drain_is_open(stored.phase) && !edit->drains)) {
         return QVT_OK;
     }
+
     edit->drains = false;
     draft_enter_phase(edit->draft, &stored, DRAIN_PHASE_CANCELLED);
     return draft_put_drain(edit->draft, &stored);
@@ -63,12 +65,14 @@ static bool is_drain_settled(const struct silo_edit *edit, const struct registry
     if (drains || stored->image == NULL || stored->started_at_us != known->started_at_us) {
         return drains || stored->started_at_us > known->started_at_us;
     }
+
     if (drain_is_open(stored->phase)) {
         bool has_silo = silo_lives(edit->stored) && edit->stored->incarnation == stored->incarnation;
         bool is_behind = stored->phase == DRAIN_PHASE_QUEUED &&
                          (known->phase != DRAIN_PHASE_QUEUED || known->forced > stored->forced);
         return (stored->awaited_until_us != 0 ? !has_registered(edit, stored) : has_silo) && !is_behind;
     }
+
     /* An older tracker copies drains into an emptied store, and ends them there because their silos are missing. */
     bool is_copy = edit->lost->was_emptied && !stored->was_put_back;
     return !is_copy || (stored->phase != DRAIN_PHASE_LOST && stored->phase != known->phase);
@@ -86,12 +90,14 @@ static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drai
     if (!is_there && is_of_known && !silo_lives(known)) {
         return QVT_OK;
     }
+
     drain.instance_id = instance_of(edit, &drain);
     drain.was_put_back = true;
     if (is_there && drain_is_of_another(&drain, stored)) {
         draft_enter_phase(draft, &drain, DRAIN_PHASE_LOST);
         return draft_put_drain(draft, &drain);
     }
+
     draft_enter_phase(draft, &drain, drain.phase == DRAIN_PHASE_QUEUED ? DRAIN_PHASE_QUEUED : DRAIN_PHASE_ANNOUNCED);
     if (is_there) {
         drain.incarnation = stored->incarnation;
@@ -110,40 +116,54 @@ static qvt_status put_drain(struct silo_edit *edit)
     if (known.phase == DRAIN_PHASE_CANCELLED) {
         return cancel_drain(edit, &known, stored);
     }
-    /* A drain that ended with its silo matters only while the store takes that process for alive. */
+
+    /* A drain that ended with its silo matters only while the store shows that process as alive. */
     bool has_ended = !drain_is_open(known.phase) && !registry_silo_drains(edit->known);
     if (has_ended && !(silo_lives(edit->stored) && edit->stored->incarnation == known.incarnation)) {
         return QVT_OK;
     }
-    return is_drain_settled(edit, &known, &stored) ? QVT_OK : renew_drain(edit, known);
+    if (is_drain_settled(edit, &known, &stored)) {
+        return QVT_OK;
+    }
+    return renew_drain(edit, known);
 }
 
-/* Puts a DEAD record with what operators set. That holds when the silo registers again. */
+/* Puts a DEAD record with the scheduling that operators set. The silo gets it when it registers again. */
 static qvt_status put_dead_silo(struct draft *draft, const struct registry_silo *known)
 {
     const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = SILO_STATUS_DEAD};
-    return known->operator_scheduling == SCHEDULING_UNSPECIFIED ? QVT_OK : draft_patch_silo(draft, known, &patch);
+    if (known->operator_scheduling == SCHEDULING_UNSPECIFIED) {
+        return QVT_OK;
+    }
+    return draft_patch_silo(draft, known, &patch);
 }
 
 static qvt_status patch_silo(const struct silo_edit *edit)
 {
     const struct lost_silo *lost = edit->lost;
     struct registry_silo silo = *edit->stored;
+    if (lost->has_scheduling) {
+        silo.operator_scheduling = edit->known->operator_scheduling;
+    }
+
+    const enum proto_scheduling without_drain = address_scheduling_after(silo.operator_scheduling);
     struct silo_patch patch = {.fields = 0, .was_ready = true};
-    silo.operator_scheduling = lost->has_scheduling ? edit->known->operator_scheduling : silo.operator_scheduling;
     if (edit->drains != registry_silo_drains(&silo)) {
         patch.fields = SILO_PATCH_SCHEDULING;
-        patch.scheduling = edit->drains ? SCHEDULING_DRAINING : address_scheduling_after(silo.operator_scheduling);
+        patch.scheduling = edit->drains ? SCHEDULING_DRAINING : without_drain;
         silo_end_displacement(&silo, &patch, false);
     } else if (silo.operator_scheduling != edit->stored->operator_scheduling) {
         patch.fields = SILO_PATCH_SCHEDULING;
-        patch.scheduling = silo.scheduling == SCHEDULING_DRAINING ? SCHEDULING_DRAINING
-                                                                  : address_scheduling_after(silo.operator_scheduling);
+        patch.scheduling = silo.scheduling == SCHEDULING_DRAINING ? SCHEDULING_DRAINING : without_drain;
     }
     if (lost->has_ready && !silo.was_ready && silo_view_same_versions(&silo, edit->known)) {
         patch.fields |= SILO_PATCH_WAS_READY;
     }
-    return patch.fields == 0 ? QVT_OK : draft_patch_silo(edit->draft, &silo, &patch);
+
+    if (patch.fields == 0) {
+        return QVT_OK;
+    }
+    return draft_patch_silo(edit->draft, &silo, &patch);
 }
 
 static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
@@ -157,10 +177,12 @@ static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
     if (edit.known == NULL && (lost->has_scheduling || lost->has_ready)) {
         return QVT_DATA_LOSS;
     }
+
     edit.drains = registry_silo_drains(edit.stored);
     if (lost->has_drain && draft_may_put_upgrades(draft)) {
         QVT_TRY(put_drain(&edit));
     }
+
     if (edit.stored == NULL) {
         return lost->has_scheduling ? put_dead_silo(draft, edit.known) : QVT_OK;
     }
@@ -183,9 +205,11 @@ static const struct image *find_stored_rollout(const struct registry *registry, 
     const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
     for (; image != NULL; image = registry_next_of_kind(registry, image)) {
         uint64_t number = ((const rollout_message *)image_message(image))->number;
-        found = audit_rollout_identity(image_value(image)) == identity ? image : found;
-        numbers->last_rollout = number > numbers->last_rollout ? number : numbers->last_rollout;
-        numbers->last = rollout_last_number(image) > numbers->last ? rollout_last_number(image) : numbers->last;
+        if (audit_rollout_identity(image_value(image)) == identity) {
+            found = image;
+        }
+        numbers->last_rollout = max_u64(numbers->last_rollout, number);
+        numbers->last = max_u64(numbers->last, rollout_last_number(image));
     }
     return found;
 }
@@ -196,7 +220,8 @@ static bool is_undone(const struct image *rollout)
 }
 
 /* Whether the store's record of the rollout stays as it is. A rollback is final, but an undo may become a rollback.
- * A rollout that nobody stopped keeps the steps that it has taken since, unless it lacks an approval or differs in its skip. */
+ * A rollout that nobody stopped keeps the steps that it has taken since, unless it lacks an approval or differs in its
+ * skip. */
 static bool is_rollout_settled(const struct image *known_image, const struct image *stored_image)
 {
     enum proto_rollout_state known = rollout_state_of(known_image), stored = rollout_state_of(stored_image);
@@ -207,6 +232,7 @@ static bool is_rollout_settled(const struct image *known_image, const struct ima
     if (known == ROLLOUT_STATE_ROLLED_BACK && is_undone(stored_image)) {
         return is_undone(known_image);
     }
+
     bool went_on = known == ROLLOUT_STATE_RUNNING || known == ROLLOUT_STATE_COMPLETED;
     return stored == ROLLOUT_STATE_ROLLED_BACK || (went_on && !rollout_is_open(stored));
 }
@@ -217,12 +243,15 @@ static void number_rollout(rollout_message *rollout, const struct image *stored,
     if (stored != NULL) {
         rollout->number = ((const rollout_message *)image_message(stored))->number;
     } else {
-        rollout->number = rollout->number > numbers->last_rollout ? rollout->number : numbers->last + 1;
+        if (rollout->number <= numbers->last_rollout) {
+            rollout->number = numbers->last + 1;
+        }
         numbers->last_rollout = rollout->number;
     }
-    numbers->last = rollout->number > numbers->last ? rollout->number : numbers->last;
+    numbers->last = max_u64(numbers->last, rollout->number);
+
     if (rollout->rolled_back_as != 0) {
-        numbers->last = rollout->rolled_back_as > numbers->last ? rollout->rolled_back_as : numbers->last + 1;
+        numbers->last = max_u64(rollout->rolled_back_as, numbers->last + 1);
         rollout->rolled_back_as = numbers->last;
     }
 }
@@ -235,18 +264,20 @@ static qvt_status keep_joined_types(struct draft *draft, rollout_message *rollou
     if (types == NULL) {
         return QVT_NO_MEMORY;
     }
+
     memcpy(types, rollout->actor_types, count * sizeof *types);
     for (size_t i = 0; i < stored->n_actor_types; i++) {
         if (rollout_find_type(rollout, qvt_slice_text(stored->actor_types[i]->actor_type)) == NULL) {
             types[count++] = stored->actor_types[i];
         }
     }
+
     rollout->actor_types = types;
     rollout->n_actor_types = count;
     return QVT_OK;
 }
 
-/* The last rollout of the service or the actor type, if it has the target of this rejection and is open or complete. */
+/* Returns the owner's last rollout if it has the target of this rejection and is open or complete. Otherwise NULL. */
 static struct image *find_retry(const struct draft *draft, const rollout_message *rejection, struct owner owner)
 {
     struct image *last = batch_last_rollout(draft->batch, owner);
@@ -263,12 +294,14 @@ static qvt_status put_retry(struct rollout_draft *edit, const rollout_message *r
     char room[ROLLOUT_KEY_MAX];
     struct draft *draft = edit->draft;
     const qvt_slice key = rollout_key(room, edit->rollout->number);
+
     rollout_draft_set_state(edit, ROLLOUT_STATE_ROLLED_BACK);
     edit->rollout->rolled_back_as = rolled_back_as;
     edit->rollout->absolute = rejection->absolute;
     edit->rollout->reason = why;
     edit->changed_at = timestamp_of(draft->now_us);
     edit->rollout->changed_at = &edit->changed_at;
+
     QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, key, &edit->rollout->base));
     QVT_TRY(owners_follow_rollout(draft, edit->rollout, LINEUP_PUT_ALWAYS));
     return audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_ROLLED_BACK,
@@ -282,7 +315,10 @@ static qvt_status roll_back_retry(struct draft *draft, struct image *retry, cons
     struct rollout_draft edit;
     rollout_draft_init(&edit, draft);
     qvt_status status = rollout_draft_open(&edit, retry);
-    status = status == QVT_OK ? put_retry(&edit, rejection, ++numbers->last) : status;
+    if (status == QVT_OK) {
+        numbers->last++;
+        status = put_retry(&edit, rejection, numbers->last);
+    }
     rollout_draft_deinit(&edit);
     return status;
 }
@@ -296,28 +332,34 @@ static qvt_status put_rejection(struct draft *draft, const rollout_message *roll
     if (stored == NULL || owner.kind->rejects(stored, transition.target)) {
         return QVT_OK;
     }
+
     struct image *retry = find_retry(draft, rollout, owner);
-    if (retry != NULL) {
-        return audit_rollout_is_automatic(image_value(retry)) ? roll_back_retry(draft, retry, rollout, numbers)
-                                                              : QVT_OK;
+    if (retry == NULL) {
+        return owner_writer(owner)->follow_rollout(draft, rollout, &transition, LINEUP_PUT_ALWAYS);
     }
-    return owner_writer(owner)->follow_rollout(draft, rollout, &transition, LINEUP_PUT_ALWAYS);
+    if (audit_rollout_is_automatic(image_value(retry))) {
+        return roll_back_retry(draft, retry, rollout, numbers);
+    }
+    return QVT_OK;
 }
 
 /* Puts the rollout's service, or the states of its types. */
 static qvt_status put_owners(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
                              bool is_followed, struct rollout_numbers *numbers)
 {
-    const struct image *owner;
-    size_t cursor = 0;
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
         const struct transition transition = rollout_transition(rollout, i);
         QVT_TRY(owner_writer(transition.owner)->put_back(draft, lost, rollout, &transition, is_followed));
     }
+
+    const struct image *owner;
+    size_t cursor = 0;
     while ((owner = table_next(&lost->rejections.table, &cursor)) != NULL) {
         qvt_status status = put_rejection(draft, rollout, owner_of_record(owner), numbers);
         /* A type with too many versions must not keep the other decisions from coming back. */
-        QVT_TRY(status == QVT_RESOURCE_EXHAUSTED ? QVT_OK : status);
+        if (status != QVT_OK && status != QVT_RESOURCE_EXHAUSTED) {
+            return status;
+        }
     }
     return QVT_OK;
 }
@@ -330,6 +372,7 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
     if ((stored != NULL && is_rollout_settled(lost->image, stored)) || !draft_may_put(draft, lost->image)) {
         return QVT_OK;
     }
+
     rollout_message *rollout = message_clone(&draft->batch->memory, image_message(lost->image));
     if (rollout == NULL) {
         return QVT_NO_MEMORY;
@@ -338,6 +381,7 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
         QVT_TRY(keep_joined_types(draft, rollout, image_message(stored)));
     }
     number_rollout(rollout, stored, numbers);
+
     bool is_followed = lost->is_followed;
     for (size_t i = 0; !is_followed && i < rollout_owner_count(rollout); i++) {
         const uint64_t open = draft_open_number(draft, rollout_owner(rollout, i));
@@ -346,6 +390,7 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
     if (is_followed && rollout_is_open(phase)) {
         return QVT_OK;
     }
+
     /* With a new number, the record would seem newer than the rollout that follows it. */
     if (stored != NULL || !is_followed) {
         QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
@@ -362,6 +407,7 @@ static qvt_status put_entry(struct draft *draft, struct image *image, struct tab
     if (audit_index_find(index, &entry) != NULL) {
         return QVT_OK;
     }
+
     QVT_TRY(table_reserve(index, 1));
     table_add(index, entry.identity, image);
     return audit_put_again(draft, image);
@@ -369,8 +415,12 @@ static qvt_status put_entry(struct draft *draft, struct image *image, struct tab
 
 static qvt_status put_entries(struct draft *draft, const struct decisions *decisions)
 {
+    if (decisions->entry_count == 0) {
+        return QVT_OK;
+    }
+
     struct table index = {NULL, 0, 0};
-    qvt_status status = decisions->entry_count == 0 ? QVT_OK : audit_index_new(&index, draft->batch->registry);
+    qvt_status status = audit_index_new(&index, draft->batch->registry);
     for (size_t i = 0; status == QVT_OK && i < decisions->entry_count; i++) {
         status = put_entry(draft, decisions->entries[i], &index);
     }
@@ -409,7 +459,7 @@ static qvt_status put_silos(struct draft *draft, const struct decisions *decisio
     return QVT_OK;
 }
 
-/* The event of the change, by the most important thing that waits. */
+/* Chooses the event of the change by the most important decision that waits. */
 static enum proto_change_event choose_event(const struct decisions *decisions)
 {
     const struct lost_silo *silo;
@@ -418,6 +468,7 @@ static enum proto_change_event choose_event(const struct decisions *decisions)
     while (!has_decision && (silo = table_next(&decisions->silos, &cursor)) != NULL) {
         has_decision = silo->has_scheduling || silo->has_drain;
     }
+
     if (has_decision) {
         return CHANGE_EVENT_DECISIONS_PUT_BACK;
     }
@@ -429,6 +480,7 @@ qvt_status propose_put_back(struct draft *draft, const struct command *command, 
     const struct decisions *decisions = command->put_back.decisions;
     bool *is_whole = command->put_back.is_whole;
     struct rollout_numbers numbers = {0, 0};
+
     *is_whole = true;
     QVT_TRY(put_records(draft, decisions, is_whole));
     QVT_TRY(put_silos(draft, decisions, is_whole));
@@ -438,6 +490,7 @@ qvt_status propose_put_back(struct draft *draft, const struct command *command, 
         }
         QVT_TRY(put_entries(draft, decisions));
     }
+
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("the store lost writes that a tracker still knew");
     return draft_commit(draft, choose_event(decisions), out);

@@ -7,7 +7,8 @@
  * and keeps the incarnation that the silo holds.
  *
  * The whole restore is refused if a record is invalid, if the change would be too large, or if a newer record would
- * be replaced without `force`. It is also refused if it would change the standings of a service whose rollout is open. */
+ * be replaced without `force`. It is also refused if it would change the standings of a service whose rollout is
+ * open. */
 #include <inttypes.h>
 
 #include "base/check.h"
@@ -32,7 +33,7 @@ struct restore {
     int64_t taken_us;
     uint64_t taken_revision; /* 0: the snapshot is of another history */
     uint64_t next_incarnation;
-    struct images set; /* those that the change puts */
+    struct images set; /* the records that the change puts */
     struct images seen;
     struct buf report;
     size_t newer;
@@ -64,6 +65,7 @@ static qvt_status read_snapshot(struct restore *restore, qvt_error *error)
     if (snapshot->time == NULL || snapshot->time->seconds < 0 || snapshot->time->seconds > SECONDS_MAX) {
         return qvt_error_field(error, "snapshot.time", "missing, or not between 1970 and 9999: when it was taken");
     }
+
     restore->taken_us = snapshot->time->seconds * 1000000 + snapshot->time->nanos / 1000;
     bool is_ours =
         snapshot->position != NULL && head->revision > 0 && strcmp(snapshot->position->store_id, head->store_id) == 0;
@@ -79,13 +81,14 @@ static bool is_newer(const struct restore *restore, const struct image *image)
 
 /* ---- one record ---- */
 
-/* Keeps the draft's last put or takes it back. current: the cluster's record, or NULL. */
-static enum proto_restore_outcome settle_put(struct restore *restore, const struct image *current, bool newer)
+/* Keeps the draft's last put, or removes it. current: the cluster's record, or NULL. */
+static enum proto_restore_outcome keep_or_remove_put(struct restore *restore, const struct image *current, bool newer)
 {
     struct draft *draft = restore->draft;
     if (current == NULL) {
         return RESTORE_OUTCOME_CREATED;
     }
+
     if (draft_is_unchanged(draft, current)) {
         draft_remove_put(draft, draft->change.put_count - 1);
         return RESTORE_OUTCOME_UNCHANGED;
@@ -94,6 +97,7 @@ static enum proto_restore_outcome settle_put(struct restore *restore, const stru
         draft_remove_put(draft, draft->change.put_count - 1);
         return RESTORE_OUTCOME_NEWER;
     }
+
     draft->forced |= newer;
     return RESTORE_OUTCOME_REPLACED;
 }
@@ -107,7 +111,7 @@ static qvt_status put_policy(struct draft *draft, const record_message *record)
     return policy_put(draft, record->policy, record->key);
 }
 
-/* Restores a policy or an owner. `put` checks the record, and puts it at most once. */
+/* Restores a policy, a service or the state of a type. `put` checks the record, and puts it at most once. */
 static qvt_status restore_with(struct restore *restore, const record_message *record,
                                qvt_status (*put)(struct draft *, const record_message *),
                                enum proto_restore_outcome *out)
@@ -117,7 +121,7 @@ static qvt_status restore_with(struct restore *restore, const record_message *re
     const size_t puts = draft->change.put_count;
     QVT_TRY(put(draft, record));
     if (draft->change.put_count > puts) {
-        *out = settle_put(restore, current, current != NULL && is_newer(restore, current));
+        *out = keep_or_remove_put(restore, current, current != NULL && is_newer(restore, current));
     }
     return QVT_OK;
 }
@@ -136,17 +140,17 @@ static qvt_status restore_setting(struct restore *restore, const record_message 
         return qvt_error_field(draft->error, "snapshot.records.record.setting.number",
                                "%" PRIu64 ": more than an hour ahead of the tracker's clock", number);
     }
+
     *out = RESTORE_OUTCOME_UNCHANGED;
     if (number > draft->batch->last_incarnation) {
-        *out = batch_image(draft->batch, RECORD_KIND_SETTING, qvt_slice_text(record->key)) == NULL
-                   ? RESTORE_OUTCOME_CREATED
-                   : RESTORE_OUTCOME_REPLACED;
+        bool exists = batch_image(draft->batch, RECORD_KIND_SETTING, qvt_slice_text(record->key)) != NULL;
+        *out = exists ? RESTORE_OUTCOME_REPLACED : RESTORE_OUTCOME_CREATED;
         return draft_put_setting(draft, record->key, number, "");
     }
     return QVT_OK;
 }
 
-static uint64_t take_incarnation(struct restore *restore, qvt_slice silo_id)
+static uint64_t next_free_incarnation(struct restore *restore, qvt_slice silo_id)
 {
     do {
         restore->next_incarnation++;
@@ -159,7 +163,7 @@ static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum pr
     struct draft *draft = restore->draft;
     struct buf *out = draft_value(draft);
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_SILO_ID, silo_id));
-    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_INCARNATION, take_incarnation(restore, silo_id)));
+    QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_INCARNATION, next_free_incarnation(restore, silo_id)));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_STATUS, SILO_STATUS_DEAD));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)by_operator));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_MOD_REVISION, draft->change.position.revision));
@@ -174,15 +178,18 @@ static qvt_status put_known(struct restore *restore, const struct registry_silo 
                             enum proto_scheduling by_operator, bool drains, enum proto_restore_outcome *out)
 {
     struct registry_silo restored = *silo;
-    restored.operator_scheduling = by_operator == SCHEDULING_UNSPECIFIED ? silo->operator_scheduling : by_operator;
+    if (by_operator != SCHEDULING_UNSPECIFIED) {
+        restored.operator_scheduling = by_operator;
+    }
     drains = drains || silo->scheduling == SCHEDULING_DRAINING;
     const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
                                      .scheduling = drains ? SCHEDULING_DRAINING : restored.operator_scheduling};
+
     bool has_another = silo->operator_scheduling != SCHEDULING_UNSPECIFIED &&
                        silo->operator_scheduling != restored.operator_scheduling;
     bool is_set = restore->taken_revision > 0 || has_another;
     QVT_TRY(draft_patch_silo(restore->draft, &restored, &patch));
-    *out = settle_put(restore, silo->image, is_set && is_newer(restore, silo->image));
+    *out = keep_or_remove_put(restore, silo->image, is_set && is_newer(restore, silo->image));
     return QVT_OK;
 }
 
@@ -194,11 +201,13 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
     QVT_TRY(validate_silo_id(silo_id, "snapshot.records.record.key", draft->error));
     QVT_TRY(
         validate_scheduling((int)asked->scheduling, false, "snapshot.records.record.silo.scheduling", draft->error));
+
     enum proto_scheduling by_operator = incarnation_operator_scheduling(
         (enum proto_scheduling)asked->scheduling, (enum proto_scheduling)asked->scheduling_after_drain);
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     bool drained = asked->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
     bool drains = drained && silo_lives(silo) && silo->incarnation == asked->incarnation;
+
     *out = RESTORE_OUTCOME_UNCHANGED;
     if (silo == NULL && by_operator != SCHEDULING_UNSPECIFIED) {
         *out = RESTORE_OUTCOME_CREATED;
@@ -206,7 +215,10 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
     } else if (silo != NULL && (drains || by_operator != SCHEDULING_UNSPECIFIED)) {
         QVT_TRY(put_known(restore, silo, by_operator, drains, out));
     }
-    *out = drained && !drains && *out != RESTORE_OUTCOME_NEWER ? RESTORE_OUTCOME_NOT_REGISTERED : *out;
+
+    if (drained && !drains && *out != RESTORE_OUTCOME_NEWER) {
+        *out = RESTORE_OUTCOME_NOT_REGISTERED;
+    }
     return QVT_OK;
 }
 
@@ -239,13 +251,14 @@ static qvt_status report_record(struct restore *restore, const record_message *r
 }
 
 /* Refuses a record that the snapshot has twice, because a change may put it only once. */
-static qvt_status note_seen(struct restore *restore, const record_message *record)
+static qvt_status check_not_seen(struct restore *restore, const record_message *record)
 {
     struct image *name;
     qvt_slice key = qvt_slice_text(record->key);
     if (images_find(&restore->seen, kind_of(record), key) != NULL) {
         return qvt_error_field(restore->draft->error, "snapshot.records", "\"%s\" is there twice", UTF8_SHORT(key));
     }
+
     QVT_TRY(image_new(&name, kind_of(record), 0, key, qvt_slice_make(NULL, 0), (struct image_origin){0, 0}));
     qvt_status status = images_put(&restore->seen, name);
     image_unref(name);
@@ -260,13 +273,18 @@ static qvt_status restore_one(struct restore *restore, const Quark__Version__V1_
     if (item->record == NULL) {
         return qvt_error_field(restore->draft->error, "snapshot.records.record", "missing");
     }
-    QVT_TRY(note_seen(restore, item->record));
+    QVT_TRY(check_not_seen(restore, item->record));
+
     QVT_TRY(restore_value(restore, item->record, &outcome));
     if (change->put_count > puts) {
         QVT_TRY(images_put(&restore->set, change->puts[puts]));
     }
+
     if (outcome == RESTORE_OUTCOME_NEWER) {
-        restore->first_newer = restore->newer++ == 0 ? item->record : restore->first_newer;
+        if (restore->newer == 0) {
+            restore->first_newer = item->record;
+        }
+        restore->newer++;
     }
     return report_record(restore, item->record, outcome);
 }
@@ -292,8 +310,12 @@ static qvt_status check_restore(const struct restore *restore)
                              "the restore would be one change of %zu bytes; --bulk-bytes allows %u", draft->bytes,
                              (unsigned)most);
     }
+
     QVT_TRY(policy_check_set(draft->batch, &restore->set, draft->error));
-    return restore->newer > 0 && !restore->request->dry_run ? refuse_newer(restore) : QVT_OK;
+    if (restore->newer > 0 && !restore->request->dry_run) {
+        return refuse_newer(restore);
+    }
+    return QVT_OK;
 }
 
 static qvt_status propose_restored(struct restore *restore, struct proposal *out)
@@ -302,11 +324,13 @@ static qvt_status propose_restored(struct restore *restore, struct proposal *out
     const struct write_meta meta = {&request->base, "", "", request->who, request->why};
     QVT_TRY(read_snapshot(restore, restore->draft->error));
     QVT_TRY(draft_begin(restore->draft, &meta, 0, qvt_slice_make(NULL, 0), out));
+
     const char *cluster = request->cluster[0] == '\0' ? "default" : request->cluster;
     QVT_TRY(wire_put_text(&restore->report, RESTORE_REPORT_FIELD_CLUSTER, qvt_slice_text(cluster)));
     for (size_t i = 0; i < request->snapshot->n_records; i++) {
         QVT_TRY(restore_one(restore, request->snapshot->records[i]));
     }
+
     QVT_TRY(check_restore(restore));
     return draft_commit_with_report(restore->draft, CHANGE_EVENT_SNAPSHOT_RESTORED, request->dry_run,
                                     buf_slice(&restore->report), out);

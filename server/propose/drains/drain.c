@@ -2,8 +2,8 @@
  * that stops itself.
  *
  * The first part keeps that record in step with the silo, within the same change. The second part has the commands.
- * A drain is announced at once, or a careful one waits in the queue. server/control/drains/drain.c decides when the next
- * step is due.
+ * A drain is announced at once, or a careful one waits in the queue. server/control/drains/drain.c decides when the
+ * next step is due.
  *
  * DrainSilo is refused if the timeout is out of range, if the silo is unknown, superseded or DEAD, or if the etag
  * does not match. A step is skipped without an error if its drain has changed since the tracker saw it. */
@@ -24,7 +24,7 @@
 typedef Quark__Version__V1__DrainSiloRequest drain_request;
 typedef Quark__Version__V1__CancelDrainRequest cancel_request;
 
-/* ---- the record follows the silo ---- */
+/* ---- the record of a drain changes with its silo ---- */
 
 void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum proto_drain_phase phase)
 {
@@ -45,6 +45,7 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     Google__Protobuf__Timestamp announced_at = timestamp_of(drain->announced_at_us);
     Google__Protobuf__Timestamp awaited_until = timestamp_of(drain->awaited_until_us);
     Google__Protobuf__Duration timeout = duration_of(drain->timeout_us);
+
     Quark__Version__V1__Drain message;
     quark__version__v1__drain__init(&message);
     message.silo_id = draft_text(draft, drain->silo_id);
@@ -68,6 +69,7 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     if (message.silo_id == NULL || message.instance_id.data == NULL) {
         return QVT_NO_MEMORY;
     }
+
     return draft_put_message(draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, drain->silo_id, &message.base);
 }
 
@@ -78,6 +80,7 @@ static enum proto_drain_phase phase_after(const struct registry_drain *drain, co
     if (now->status == SILO_STATUS_DEAD || now->incarnation != drain->incarnation) {
         return has_left ? DRAIN_PHASE_EMPTY : DRAIN_PHASE_LOST;
     }
+
     bool drains = registry_silo_drains(now);
     if (drain->phase == DRAIN_PHASE_QUEUED) {
         return drains ? DRAIN_PHASE_ANNOUNCED : DRAIN_PHASE_QUEUED;
@@ -93,24 +96,29 @@ static qvt_status take_over_drain(struct draft *draft, const struct registry_sil
     bool waits = drain.phase == DRAIN_PHASE_QUEUED && !registry_silo_drains(&silo);
     drain.incarnation = silo.incarnation;
     draft_enter_phase(draft, &drain, waits ? DRAIN_PHASE_QUEUED : DRAIN_PHASE_ANNOUNCED);
+
     if (!waits) {
         QVT_TRY(draft_patch_silo(draft, &silo, &patch));
+
+        /* The patched record must be the first put, because that is the caller's answer. */
         struct image **puts = draft->change.puts;
         size_t last = draft->change.put_count - 1;
         puts[0] = puts[last];
         puts[last] = silo.image;
         draft_remove_put(draft, last);
     }
+
     return draft_put_drain(draft, &drain);
 }
 
 /* Keeps the record of the silo's drain in step with the silo's new record. */
-static qvt_status follow_silo(struct draft *draft, const struct registry_silo *now, uint32_t event)
+static qvt_status update_drain(struct draft *draft, const struct registry_silo *now, uint32_t event)
 {
     const struct registry_silo *before = batch_silo(draft->batch, now->id);
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, now->id));
     bool goes_on = before != NULL && before->incarnation == now->incarnation && now->status != SILO_STATUS_DEAD;
     bool drains = registry_silo_drains(now);
+
     if (drain.awaited_until_us != 0) {
         if (event != CHANGE_EVENT_SILO_REGISTERED || now->image != draft->change.puts[0]) {
             return QVT_OK;
@@ -118,11 +126,17 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *n
         if (!drain_is_of_another(&drain, now)) {
             return take_over_drain(draft, now, drain);
         }
-    } else if (goes_on ? registry_silo_drains(before) == drains : before == NULL && !drains) {
+    } else if (goes_on && registry_silo_drains(before) == drains) {
+        return QVT_OK;
+    } else if (before == NULL && !drains) {
         return QVT_OK;
     }
+
     bool has_left = event == CHANGE_EVENT_SILO_LEFT && !draft->is_crash;
-    enum proto_drain_phase phase = drain_is_open(drain.phase) ? phase_after(&drain, now, has_left) : drain.phase;
+    enum proto_drain_phase phase = drain.phase;
+    if (drain_is_open(phase)) {
+        phase = phase_after(&drain, now, has_left);
+    }
     if (drains && !drain_runs(phase)) {
         drain = (struct registry_drain){
             .silo_id = now->id,
@@ -134,6 +148,7 @@ static qvt_status follow_silo(struct draft *draft, const struct registry_silo *n
         };
         phase = DRAIN_PHASE_ANNOUNCED;
     }
+
     if (phase == drain.phase) {
         return QVT_OK;
     }
@@ -160,17 +175,19 @@ qvt_status drains_on_commit(struct draft *draft, uint32_t event)
     if (event == CHANGE_EVENT_SILO_PURGED) {
         return delete_drains(draft);
     }
+
     bool is_settled = event == CHANGE_EVENT_DRAIN_CHANGED || event == CHANGE_EVENT_DECISIONS_PUT_BACK ||
                       event == CHANGE_EVENT_SILO_SUSPECT || event == CHANGE_EVENT_SILO_HEALTH;
     if (is_settled || !draft_may_put_upgrades(draft)) {
         return QVT_OK; /* the first two events put the records themselves, the others change nothing about drains */
     }
+
     for (size_t i = 0; i < count; i++) {
         struct image *image = draft->change.puts[i];
         if (image_kind(image) == RECORD_KIND_SILO) {
             const struct registry_silo *now = image_silo(image);
             if (draft->batch->has_drains || registry_silo_drains(now)) {
-                QVT_TRY(follow_silo(draft, now, event));
+                QVT_TRY(update_drain(draft, now, event));
             }
         }
     }
@@ -185,46 +202,53 @@ static qvt_status read_timeout(const Google__Protobuf__Duration *asked, int64_t 
     if (asked == NULL) {
         return QVT_OK;
     }
+
     bool is_in_range = asked->seconds >= 0 && asked->seconds <= DRAIN_TIMEOUT_MAX_S && asked->nanos >= 0 &&
                        asked->nanos <= 999999999 && (asked->seconds > 0 || asked->nanos >= 1000);
     if (!is_in_range) {
         return qvt_error_field(error, "timeout",
-                               "%" PRId64 " s %" PRId32 " ns: at least 1000 ns, and at most %" PRId64 " s",
+                               "%" PRId64 " s %" PRId32 " ns: must be at least 1000 ns, and at most %" PRId64 " s",
                                asked->seconds, asked->nanos, DRAIN_TIMEOUT_MAX_S);
     }
+
     *timeout_us = asked->seconds * 1000000 + asked->nanos / 1000;
     return QVT_OK;
 }
 
 /* ---- how many drain ---- */
 
-struct tally {
+struct drain_tally {
     uint32_t running;
     uint32_t queued;
 };
 
-static void count_drain(struct tally *tally, const struct batch *batch, struct image *image,
+static void count_drain(struct drain_tally *tally, const struct batch *batch, struct image *image,
                         const struct registry_silo *waiting)
 {
     const struct registry_drain drain = drain_view(image);
     if (drain_is_open(drain.phase) && drain_delays(&drain, batch_silo(batch, drain.silo_id), waiting)) {
-        tally->running += drain_runs(drain.phase) ? 1 : 0;
-        tally->queued += drain.phase == DRAIN_PHASE_QUEUED ? 1 : 0;
+        if (drain_runs(drain.phase)) {
+            tally->running++;
+        }
+        if (drain.phase == DRAIN_PHASE_QUEUED) {
+            tally->queued++;
+        }
     }
 }
 
-/* The drains that a careful drain of the silo waits for. This reads the record of every silo that ever drained. */
-static struct tally count_drains(const struct batch *batch, const struct registry_silo *waiting)
+/* Counts the drains that a careful drain of the silo waits for. Reads the record of every silo that ever drained. */
+static struct drain_tally count_drains(const struct batch *batch, const struct registry_silo *waiting)
 {
-    struct tally tally = {.running = 0};
-    size_t cursor = 0;
-    const struct overlay *overlay;
+    struct drain_tally tally = {.running = 0};
     const struct record *record = records_after(batch->registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
     for (; record != NULL && image_kind(record->image) == RECORD_KIND_DRAIN; record = record->next[0]) {
         if (!batch_has_overlay(batch, RECORD_KIND_DRAIN, image_key(record->image))) {
             count_drain(&tally, batch, record->image, waiting);
         }
     }
+
+    size_t cursor = 0;
+    const struct overlay *overlay;
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
         if (overlay->name.kind == RECORD_KIND_DRAIN && overlay->image != NULL) {
             count_drain(&tally, batch, overlay->image, waiting);
@@ -242,8 +266,12 @@ static bool has_room(const struct draft *draft, uint32_t running)
 static bool must_wait(const struct draft *draft, const struct registry_silo *silo, const struct drain_command *command)
 {
     bool is_outdated = command->offers_revision != draft->batch->offers_revision && !command->request->force;
-    struct tally tally = is_outdated ? (struct tally){.running = 0} : count_drains(draft->batch, silo);
-    return is_outdated || tally.queued > 0 || !has_room(draft, tally.running);
+    if (is_outdated) {
+        return true;
+    }
+
+    struct drain_tally tally = count_drains(draft->batch, silo);
+    return tally.queued > 0 || !has_room(draft, tally.running);
 }
 
 /* ---- one silo ---- */
@@ -254,6 +282,7 @@ static qvt_status announce_drain(struct draft *draft, const struct registry_silo
     struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = SCHEDULING_DRAINING};
     draft_enter_phase(draft, drain, DRAIN_PHASE_ANNOUNCED);
     QVT_TRY(draft_put_drain(draft, drain));
+
     if (registry_silo_drains(silo)) {
         return QVT_OK;
     }
@@ -273,24 +302,28 @@ static bool is_done(const struct registry_drain *last, const struct registry_sil
     return waits_on || drain_runs(last->phase) || (last->phase == DRAIN_PHASE_EMPTY && registry_silo_drains(silo));
 }
 
-/* Whether the silo itself tells of its pins. That begins no drain, because an operator may just have cancelled it. */
+/* Whether the silo itself reports on its pins. Such a request begins no drain, because an operator may just have
+ * cancelled the drain. */
 static bool is_about_own_pins(const drain_request *request)
 {
     return request->incarnation != 0 && (int)request->pins != DRAIN_PINS_UNSPECIFIED;
 }
 
-/* Takes the request's pins and time into a drain that runs. Returns whether it has changed. */
+/* Applies the request's pins and timeout to a running drain. Returns whether the drain must be put again. */
 static bool change_pins(struct registry_drain *drain, const drain_request *request, int64_t timeout_us)
 {
     const bool is_next = (int)request->pins > (int)drain->pins;
     const bool fixes_time =
         request->timeout != NULL && !is_about_own_pins(request) && drain->pins == DRAIN_PINS_AWAITED;
-    drain->pins = is_next ? (enum proto_drain_pins)request->pins : drain->pins;
+
+    if (is_next) {
+        drain->pins = (enum proto_drain_pins)request->pins;
+    }
     if (fixes_time) {
         drain->timeout_us = timeout_us;
         drain->is_timeout_fixed = true;
     } else if (drain->pins == DRAIN_PINS_AWAITED && !drain->is_timeout_fixed) {
-        drain->timeout_us = later_of(drain->timeout_us, timeout_us);
+        drain->timeout_us = longer_of(drain->timeout_us, timeout_us);
     }
     return is_next || fixes_time;
 }
@@ -300,20 +333,25 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
 {
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
     QVT_TRY(draft_check_etag(draft, drain.etag));
-    if (drain_runs(drain.phase) && drain_has_silo(&drain, silo) &&
-        change_pins(&drain, command->request, later_of(draft->now_us - drain.announced_at_us, 0) + timeout_us)) {
-        QVT_TRY(draft_put_drain(draft, &drain));
-        return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
+
+    if (drain_runs(drain.phase) && drain_has_silo(&drain, silo)) {
+        int64_t elapsed_us = longer_of(draft->now_us - drain.announced_at_us, 0);
+        if (change_pins(&drain, command->request, elapsed_us + timeout_us)) {
+            QVT_TRY(draft_put_drain(draft, &drain));
+            return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
+        }
     }
     if (is_done(&drain, silo, command) || is_about_own_pins(command->request)) {
         draft_answer_unchanged(draft, drain.image, out);
         return QVT_OK;
     }
+
     bool is_queued = drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
     if (!is_queued) {
         drain = (struct registry_drain){
             .silo_id = silo->id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
     }
+
     bool waits = command->request->careful && (is_queued || must_wait(draft, silo, command));
     drain.forced = drain.forced || command->forced || (waits && command->request->force);
     draft->forced = drain.forced;
@@ -322,6 +360,7 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
     drain.pins = (enum proto_drain_pins)command->request->pins;
     drain.is_limited = caller_is_limited(draft->caller);
     drain.is_by_silo = command->request->incarnation != 0 && command->request->who[0] == '\0';
+
     if (waits) {
         draft_enter_phase(draft, &drain, DRAIN_PHASE_QUEUED);
         QVT_TRY(draft_put_drain(draft, &drain));
@@ -344,6 +383,7 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
     const drain_request *request = command->drain_silo.request;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
+
     int64_t timeout_us;
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
     QVT_TRY(read_timeout(request->timeout, &timeout_us, draft->error));
@@ -352,10 +392,12 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
         (pins != DRAIN_PINS_AWAITED || request->incarnation == 0)) {
         return qvt_error_field(draft->error, "pins", "pins must be ENDED, or AWAITED with the silo's incarnation");
     }
+
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_DRAIN, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     const struct registry_drain last = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
     if (request->incarnation == 0 && has_left_empty(silo, &last)) {
@@ -363,6 +405,7 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
         return QVT_OK;
     }
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
+
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, true);
     return drain_silo(draft, silo, &command->drain_silo, timeout_us, out);
 }
@@ -372,22 +415,26 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
     const cancel_request *request = command->cancel_drain;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
+
     QVT_TRY(validate_silo_id(silo_id, "silo_id", draft->error));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_DRAIN, silo_id, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
     const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
     if (drain.awaited_until_us == 0) {
         QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, 0, false, draft->error));
     }
     QVT_TRY(draft_check_etag(draft, drain.etag));
+
     bool is_draining = registry_silo_drains(silo);
     if (!is_draining && !drain_is_open(drain.phase)) {
         draft_answer_unchanged(draft, drain.image, out);
         return QVT_OK;
     }
+
     if (drain.image == NULL) { /* an older tracker made the silo DRAINING */
         drain = (struct registry_drain){
             .silo_id = silo_id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
@@ -399,36 +446,42 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
                                          .scheduling = address_scheduling_after(silo->operator_scheduling)};
         QVT_TRY(draft_patch_silo(draft, silo, &patch));
     }
+
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
 }
 
 /* ---- steps ---- */
 
-/* Takes the step, unless its drain has changed since the tracker saw it. *begun counts the drains that begin with this
- * change. */
-static qvt_status take_step(struct draft *draft, const struct drain_step *step, uint32_t *begun)
+/* Applies the step, unless its drain has changed since the tracker saw it. *begun counts the drains that begin with
+ * this change. */
+static qvt_status apply_step(struct draft *draft, const struct drain_step *step, uint32_t *begun)
 {
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, step->silo_id));
     if (drain.incarnation != step->incarnation || drain.announced_revision != step->announced_revision ||
         drain.phase != step->from || drain.awaited_until_us != 0) {
         return QVT_OK;
     }
+
     if (step->to == DRAIN_PHASE_QUEUED) {
-        bool has_changed = !drain.needed;
+        if (drain.needed) {
+            return QVT_OK;
+        }
         drain.needed = true;
-        return has_changed ? draft_put_drain(draft, &drain) : QVT_OK;
+        return draft_put_drain(draft, &drain);
     }
     if (step->to != DRAIN_PHASE_ANNOUNCED) {
         draft_enter_phase(draft, &drain, step->to);
         return draft_put_drain(draft, &drain);
     }
+
     const struct registry_silo *silo = batch_silo(draft->batch, step->silo_id);
     bool is_outdated = step->offers_revision != draft->batch->offers_revision || *begun > 0;
     if (!drain_has_silo(&drain, silo) || (is_outdated && !drain.forced) ||
         !has_room(draft, count_drains(draft->batch, silo).running + *begun)) {
         return QVT_OK;
     }
+
     ++*begun;
     return announce_drain(draft, silo, &drain);
 }
@@ -439,7 +492,7 @@ qvt_status propose_drain_steps(struct draft *draft, const struct command *comman
     uint32_t begun = 0;
     draft->change.who = qvt_slice_text("qvtd");
     for (size_t i = 0; i < steps->count; i++) {
-        QVT_TRY(take_step(draft, &steps->steps[i], &begun));
+        QVT_TRY(apply_step(draft, &steps->steps[i], &begun));
     }
     return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
 }
@@ -450,6 +503,7 @@ qvt_status propose_end_awaited_drains(struct draft *draft, const struct command 
     const struct record *record = records_after(draft->batch->registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("the silo did not register again after the store had lost it");
+
     for (; record != NULL && image_kind(record->image) == RECORD_KIND_DRAIN; record = record->next[0]) {
         struct registry_drain drain =
             drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, image_key(record->image)));
@@ -458,5 +512,6 @@ qvt_status propose_end_awaited_drains(struct draft *draft, const struct command 
             QVT_TRY(draft_put_drain(draft, &drain));
         }
     }
+
     return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
 }

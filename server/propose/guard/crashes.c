@@ -1,14 +1,16 @@
 /* Counts crashes. The change that ends a crashed silo also counts the crash in the open rollouts of its types. So each
  * crash counts once, and a restart of the trackers forgets none.
  *
- * A process that ends in order is no crash. But if it ended by itself and comes back under its id, the change that
- * registers it counts one in the open rollouts. */
+ * An orderly end of a process is no crash. But if the process ended by itself and the silo comes back under its id, the
+ * change that registers it counts a crash in the open rollouts. */
+#include "server/propose/guard/crashes.h"
+
 #include "base/check.h"
 #include "base/message.h"
+#include "base/minmax.h"
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/mirror/rollouts/type_rollout.h"
-#include "server/propose/guard/crashes.h"
 #include "server/propose/rollouts/rollout_draft.h"
 
 typedef Quark__Version__V1__Crashes crashes_message;
@@ -39,6 +41,7 @@ static bool has_crashed(const struct draft *draft, const struct registry_silo *b
     if (before == NULL || before->status == SILO_STATUS_DEAD) {
         return false;
     }
+
     bool is_taken = now->incarnation != before->incarnation && !qvt_slice_equal(now->instance_id, before->instance_id);
     return (now->status == SILO_STATUS_DEAD || (is_taken && silo_view_same_versions(before, now))) &&
            !has_emptied_itself(draft, before);
@@ -51,11 +54,18 @@ static bool has_restarted(const struct draft *draft, const struct registry_silo 
     if (before == NULL || !silo_lives(now) || now->incarnation == before->incarnation) {
         return false;
     }
+
     const struct registry_drain drain = find_drain(draft, before);
     bool was_drained =
         drain.phase != DRAIN_PHASE_UNSPECIFIED && drain.phase != DRAIN_PHASE_CANCELLED && !drain.is_by_silo;
-    bool has_ended_in_order =
-        silo_lives(before) ? has_emptied_itself(draft, before) : before->crashed_at_us < before->dead_since_us;
+
+    bool has_ended_in_order;
+    if (silo_lives(before)) {
+        has_ended_in_order = has_emptied_itself(draft, before);
+    } else {
+        has_ended_in_order = before->crashed_at_us < before->dead_since_us;
+    }
+
     bool is_same_process = now->instance_id.len > 0 && qvt_slice_equal(now->instance_id, before->instance_id);
     return has_ended_in_order && !was_drained && !is_same_process && silo_view_same_versions(before, now);
 }
@@ -74,10 +84,12 @@ static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **lis
             return QVT_OK;
         }
     }
+
     const struct image *image = batch_rollout(draft->batch, number);
     if (image == NULL || !rollout_is_open(rollout_state_of(image))) {
         return QVT_OK;
     }
+
     rollout_message *rollout = message_clone(&draft->batch->memory, image_message(image));
     struct crashed_rollout *crashed = arena_alloc(&draft->batch->memory, sizeof *crashed);
     if (rollout == NULL || crashed == NULL) {
@@ -90,12 +102,12 @@ static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **lis
 
 enum { LAST_CRASHES_MAX = 10 };
 
-/* Lists the newest of the earlier crashes, and then the new one. before NULL: there were none. Returns their number. */
+/* Lists the newest earlier crashes, and then the new one. Returns their number. `before` may be NULL. */
 static size_t list_crashes(Quark__Version__V1__Crash *out[LAST_CRASHES_MAX], const crashes_message *before,
                            Quark__Version__V1__Crash *crash)
 {
     size_t count = 0, earlier = before == NULL ? 0 : before->n_last;
-    for (size_t i = earlier < LAST_CRASHES_MAX ? 0 : earlier - LAST_CRASHES_MAX + 1; i < earlier; i++) {
+    for (size_t i = earlier - min_size(earlier, LAST_CRASHES_MAX - 1); i < earlier; i++) {
         out[count++] = before->last[i];
     }
     out[count] = crash;
@@ -110,6 +122,7 @@ static qvt_status add_crash(struct draft *draft, crashes_message **kept, const s
                                          .lease_us = has_expired ? (int64_t)silo->lease_ttl_ms * 1000 : 0,
                                          .lived_us = ended_at_us(draft, silo) - silo->started_at_us,
                                          .now_us = draft->now_us});
+
     Google__Protobuf__Timestamp same_until = timestamp_of(crashes.same_until_us);
     crashes_message message;
     quark__version__v1__crashes__init(&message);
@@ -120,6 +133,10 @@ static qvt_status add_crash(struct draft *draft, crashes_message **kept, const s
     message.late = crashes.late;
     message.same_until = crashes.same_until_us == 0 ? NULL : &same_until;
     message.silo_id = draft_text(draft, silo->id);
+    if (message.silo_id == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
     Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
     Quark__Version__V1__Crash crash, *last[LAST_CRASHES_MAX];
     quark__version__v1__crash__init(&crash);
@@ -127,7 +144,8 @@ static qvt_status add_crash(struct draft *draft, crashes_message **kept, const s
     crash.time = &now;
     message.n_last = list_crashes(last, *kept, &crash);
     message.last = last;
-    *kept = message.silo_id == NULL ? NULL : message_clone(&draft->batch->memory, &message.base);
+
+    *kept = message_clone(&draft->batch->memory, &message.base);
     return *kept == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
@@ -140,8 +158,8 @@ static void restart_step(rollout_message *rollout)
     }
 }
 
-/* Whether the list has a crash of this process already. A fail-over may lose the change that ended the process, and the
- * rollout then comes back with that crash. */
+/* Whether the list has a crash of this process already. A fail-over may lose the change that ended the process, and
+ * the rollout then comes back with that crash. */
 static bool is_counted(const crashes_message *crashes, const struct registry_silo *silo)
 {
     for (size_t i = 0; crashes != NULL && i < crashes->n_last; i++) {
@@ -162,6 +180,7 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
     const struct rollout_place place = registry_rollout_place(registry, silo, actor_type);
     const bool is_target = place.side == ROLLOUT_SIDE_TARGET;
     const bool is_leaving = silo->status == SILO_STATUS_SHUTTING_DOWN || registry_silo_drains(silo);
+
     struct crashed_rollout *crashed = NULL;
     if (is_target || (place.side == ROLLOUT_SIDE_CURRENT && !is_leaving)) {
         QVT_TRY(find_rollout(draft, list, place.rollout->number, &crashed));
@@ -172,11 +191,13 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
         return QVT_OK;
     }
     crashed->last = silo;
+
     /* A build that was rolled back or replaced may share the version of a library type with the target. */
     if (is_target && place.rollout->whole_build && !rollout_has_service(place.rollout) &&
         registry_silo_was_given_up(registry, silo)) {
         return QVT_OK;
     }
+
     if (is_target) {
         restart_step(crashed->rollout);
     }
@@ -185,17 +206,18 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
         rollout_side_facts(registry, place.rollout, type != NULL ? type : place.rollout->actor_types[0], place.side)
             .silos.living;
     return add_crash(draft, is_target ? &crashed->rollout->crashes : &crashed->rollout->current_crashes, silo,
-                     silos > 0 ? silos : 1, has_expired);
+                     max_u32(silos, 1), has_expired);
 }
 
 /* Sets crashed_at in the silo's record that the draft puts at `index`. The record keeps its place in the change. */
-static qvt_status note_crash(struct draft *draft, size_t index)
+static qvt_status set_crashed_at(struct draft *draft, size_t index)
 {
     struct change *change = &draft->change;
     struct image *old = change->puts[index];
     const struct silo_patch patch = {.crashed_at_us = draft->now_us};
     QVT_TRY(silo_patch_encode(old, &patch, change->position.revision, draft->etag, draft_value(draft)));
     QVT_TRY(draft_put_silo(draft, image_key(old)));
+
     size_t last = change->put_count - 1;
     change->puts[index] = change->puts[last];
     change->puts[last] = old;
@@ -205,12 +227,13 @@ static qvt_status note_crash(struct draft *draft, size_t index)
 
 qvt_status crashes_on_commit(struct draft *draft, uint32_t event)
 {
-    struct crashed_rollout *list = NULL;
     if (event != CHANGE_EVENT_SILO_EXPIRED && event != CHANGE_EVENT_SILO_REGISTERED && !draft->is_crash) {
         return QVT_OK;
     }
+
     const struct registry *registry = draft->batch->registry;
     const bool may_have_rollouts = registry_has_services(registry) || registry_has_type_states(registry);
+    struct crashed_rollout *list = NULL;
     for (size_t i = 0; i < draft->change.put_count; i++) {
         const struct registry_silo *now = image_silo(draft->change.puts[i]);
         const struct registry_silo *before = now == NULL ? NULL : batch_silo(draft->batch, now->id);
@@ -218,9 +241,11 @@ qvt_status crashes_on_commit(struct draft *draft, uint32_t event)
         if (!is_crash && (now == NULL || !has_restarted(draft, before, now))) {
             continue;
         }
+
         if (is_crash) {
-            QVT_TRY(note_crash(draft, i));
+            QVT_TRY(set_crashed_at(draft, i));
         }
+
         qvt_slice versions = before->versions, actor_type;
         /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
         bool has_expired = event == CHANGE_EVENT_SILO_EXPIRED ||
@@ -229,6 +254,7 @@ qvt_status crashes_on_commit(struct draft *draft, uint32_t event)
             QVT_TRY(count_for_type(draft, &list, before, actor_type, has_expired));
         }
     }
+
     for (; list != NULL; list = list->next) {
         char key[ROLLOUT_KEY_MAX];
         QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT,

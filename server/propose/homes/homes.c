@@ -1,8 +1,8 @@
 /* Changes the slots of actor types with homes (docs/actors/homes.md).
  *
- * Each write reads all slots of a type into an edit, changes some, and puts the blocks that differ. The first block also
- * has the links between silos (rules/homes/home_links.h). This file has the edit, and the commands of the tracker itself:
- * its plan and the end of the hold. Registrations are in homes_register.c, and moves are in homes_move.c.
+ * Each write reads all slots of a type into an edit, changes some, and puts the blocks that differ. The first block
+ * also has the links between silos (rules/homes/home_links.h). This file has the edit, the tracker's plan, and the end
+ * of the hold. Registrations are in homes_register.c, and moves are in homes_move.c.
  *
  * An outdated plan is skipped without an error. */
 #include "server/propose/homes/homes.h"
@@ -53,6 +53,7 @@ qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slic
     if (edit == NULL) {
         return QVT_NO_MEMORY;
     }
+
     edit->draft = draft;
     edit->actor_type = actor_type;
     edit->last_term = batch_recorded_term(batch);
@@ -62,6 +63,7 @@ qvt_status home_edit_begin(struct home_edit **out, struct draft *draft, qvt_slic
         edit->blocks[block] = batch_image(batch, RECORD_KIND_HOMES, key);
         image_homes(edit->blocks[block], &edit->slots[(size_t)block * HOME_BLOCK_SLOTS]);
     }
+
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         edit->last_term = max_u64(edit->last_term, max_u64(edit->slots[i].term, edit->slots[i].target_term));
     }
@@ -100,10 +102,10 @@ static qvt_status put_block(struct home_edit *edit, uint32_t block)
 {
     const struct home_slot *slots = &edit->slots[(size_t)block * HOME_BLOCK_SLOTS];
     struct draft *draft = edit->draft;
-    qvt_slice key;
     if (has_slots(edit->blocks[block], slots) && (block > 0 || !has_new_links(edit))) {
         return QVT_OK;
     }
+
     struct buf *value = draft_value(draft);
     QVT_TRY(home_block_write(value, slots));
     if (block == 0) {
@@ -111,6 +113,8 @@ static qvt_status put_block(struct home_edit *edit, uint32_t block)
     }
     QVT_TRY(wire_put_uint(value, RECORD_MOD_REVISION, draft->change.position.revision));
     QVT_TRY(wire_put_text(value, RECORD_ETAG, qvt_slice_text(draft->etag)));
+
+    qvt_slice key;
     QVT_TRY(batch_home_key(draft->batch, edit->actor_type, block, &key));
     return draft_put(draft, RECORD_KIND_HOMES, RECORD_FIELD_HOMES, key, slots);
 }
@@ -120,9 +124,14 @@ qvt_status home_edit_put(struct home_edit *edit)
     uint64_t term = max_u64(edit->last_term + 1, (uint64_t)edit->draft->now_us);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         struct home_slot *slot = &edit->slots[i];
-        slot->term = slot->term == HOME_TERM_NEW ? term : slot->term;
-        slot->target_term = slot->target_term == HOME_TERM_NEW ? max_u64(term, slot->term + 1) : slot->target_term;
+        if (slot->term == HOME_TERM_NEW) {
+            slot->term = term;
+        }
+        if (slot->target_term == HOME_TERM_NEW) {
+            slot->target_term = max_u64(term, slot->term + 1);
+        }
     }
+
     for (uint32_t block = 0; block < HOME_BLOCKS; block++) {
         QVT_TRY(put_block(edit, block));
     }
@@ -152,11 +161,12 @@ qvt_status draft_keep_terms(struct draft *draft)
 qvt_status propose_plan(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const struct planned_homes *planned = &command->planned_homes;
-    struct home_edit *edit;
     if (*planned->is_outdated || batch_homes_are_on_hold(draft->batch)) {
         draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
+
+    struct home_edit *edit;
     QVT_TRY(home_edit_begin(&edit, draft, planned->actor_type));
     if (planned->slots == NULL) {
         QVT_TRY(home_edit_delete(edit));
@@ -166,6 +176,7 @@ qvt_status propose_plan(struct draft *draft, const struct command *command, stru
         home_links_prune(&edit->links, batch_incarnation_lives, draft->batch);
         QVT_TRY(home_edit_put(edit));
     }
+
     return draft_commit(draft, planned->reports_overdue ? CHANGE_EVENT_MOVE_OVERDUE : CHANGE_EVENT_HOMES_CHANGED, out);
 }
 
@@ -181,6 +192,7 @@ static qvt_status commit_end_of_hold(struct draft *draft, struct proposal *out)
         QVT_TRY(home_edit_begin(&edit, draft, actor_type));
         term = max_u64(term, edit->last_term);
     }
+
     QVT_TRY(draft_put_setting(draft, SETTING_HOMES, term, draft->change.position.store_id));
     return draft_commit(draft, CHANGE_EVENT_HOLD_ENDED, out);
 }
@@ -212,7 +224,11 @@ qvt_status propose_end_hold(struct draft *draft, const struct command *command, 
         draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
-    draft->change.why = qvt_slice_text(command->is_early ? "the cluster is new, and its store is older than a lease"
-                                                         : "all silos had one lease time to say which slots they hold");
+
+    if (command->is_early) {
+        draft->change.why = qvt_slice_text("the cluster is new, and its store is older than a lease");
+    } else {
+        draft->change.why = qvt_slice_text("all silos had one lease time to say which slots they hold");
+    }
     return commit_end_of_hold(draft, out);
 }

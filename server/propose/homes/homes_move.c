@@ -18,9 +18,10 @@ typedef Quark__Version__V1__MoveActorRequest move_request;
 
 static qvt_status validate_slot(uint32_t slot, const char *field, qvt_error *error)
 {
-    return slot < HOME_SLOTS
-               ? QVT_OK
-               : qvt_error_field(error, field, "slot %" PRIu32 ": the last slot is %u", slot, HOME_SLOTS - 1);
+    if (slot >= HOME_SLOTS) {
+        return qvt_error_field(error, field, "slot %" PRIu32 ": the last slot is %u", slot, HOME_SLOTS - 1);
+    }
+    return QVT_OK;
 }
 
 /* ---- EndMoves ---- */
@@ -54,6 +55,7 @@ static void end_move(struct home_edit *edit, uint64_t holder, const Quark__Versi
     if (slot->holder != holder || slot->target == 0 || slot->target_term != end->target_term) {
         return;
     }
+
     if (end->given_up) {
         keep_slot(edit, slot, (enum proto_move_failure)end->failure);
     } else if (batch_incarnation_lives(edit->draft->batch, slot->target)) {
@@ -63,7 +65,6 @@ static void end_move(struct home_edit *edit, uint64_t holder, const Quark__Versi
 
 static qvt_status commit_ends(struct home_edit *edit, const end_request *request, struct proposal *out)
 {
-    char why[WHY_MAX];
     uint32_t kept = 0;
     enum proto_move_failure failure = MOVE_FAILURE_UNSPECIFIED;
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
@@ -72,8 +73,11 @@ static qvt_status commit_ends(struct home_edit *edit, const end_request *request
             failure = edit->slots[i].failure;
         }
     }
+
+    char why[WHY_MAX];
     (void)utf8_format(why, sizeof why, "silo \"%s\" keeps %" PRIu32 " of its moving slots: %s", request->silo_id, kept,
                       move_failure_text(failure));
+
     home_links_prune(&edit->links, batch_incarnation_lives, edit->draft->batch);
     edit->draft->change.why = qvt_slice_text(kept > 0 ? why : "");
     QVT_TRY(home_edit_put(edit));
@@ -85,21 +89,25 @@ qvt_status propose_end_moves(struct draft *draft, const struct command *command,
     const end_request *request = command->end_moves;
     const struct write_meta meta = {&request->base, "", "", request->who, ""};
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
-    struct home_edit *edit;
+
     QVT_TRY(validate_ends_of_moves(request, draft->error));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_HOMES, qvt_slice_make(NULL, 0), out));
     QVT_TRY(incarnation_check(registry_incarnation(batch_silo(draft->batch, silo_id)), silo_id, request->incarnation,
                               true, draft->error));
+
+    struct home_edit *edit;
     QVT_TRY(home_edit_begin(&edit, draft, qvt_slice_text(request->actor_type)));
     if (edit->blocks[0] == NULL) {
         return registry_homes_error(QVT_NOT_FOUND, request->actor_type, draft->error);
     }
+
     for (size_t i = 0; i < request->n_reached; i++) {
         if (home_links_bar(&edit->links, request->incarnation, request->reached[i])) {
             home_links_put(&edit->links,
                            (struct home_link){request->incarnation, request->reached[i], MOVE_FAILURE_UNSPECIFIED});
         }
     }
+
     if (!batch_homes_are_on_hold(draft->batch)) {
         for (size_t i = 0; i < request->n_moves; i++) {
             end_move(edit, request->incarnation, request->moves[i]);
@@ -122,22 +130,29 @@ static qvt_status validate_move(const move_request *request, qvt_error *error)
 {
     QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
     QVT_TRY(validate_actor_id(qvt_slice_text(request->actor_id), "actor_id", error));
+
     const bool has_id = request->actor_id[0] != '\0';
     const bool has_slot = request->_slot_case != QUARK__VERSION__V1__MOVE_ACTOR_REQUEST___SLOT__NOT_SET;
     if (request->from_storage) {
-        return has_id || has_slot || request->to_silo_id[0] != '\0' || request->cancel
-                   ? qvt_error_field(error, "from_storage",
-                                     "it is for a whole type: leave out actor_id, slot, to_silo_id and cancel")
-                   : QVT_OK;
+        if (has_id || has_slot || request->to_silo_id[0] != '\0' || request->cancel) {
+            return qvt_error_field(error, "from_storage",
+                                   "it is for a whole type: leave out actor_id, slot, to_silo_id and cancel");
+        }
+        return QVT_OK;
     }
+
     if (has_id == has_slot) {
         return qvt_error_field(error, "actor_id", "give either actor_id or slot");
     }
     QVT_TRY(validate_slot(command_moved_slot(request), "slot", error));
+
     if ((request->to_silo_id[0] != '\0') == (request->cancel != 0)) {
         return qvt_error_field(error, "to_silo_id", "give either to_silo_id or cancel");
     }
-    return request->cancel ? QVT_OK : validate_silo_id(qvt_slice_text(request->to_silo_id), "to_silo_id", error);
+    if (request->cancel) {
+        return QVT_OK;
+    }
+    return validate_silo_id(qvt_slice_text(request->to_silo_id), "to_silo_id", error);
 }
 
 /* Says why a silo takes no slots. */
@@ -161,12 +176,14 @@ static const char *find_obstacle(const struct registry_homes *homes, uint32_t in
     const struct home_slot *slot = &homes->slots[index];
     const struct home_silo *holder = home_scene_find(&homes->scene, slot->holder);
     const struct home_silo *taker = home_scene_find(&homes->scene, target);
+
     if (holder == NULL || holder->role >= HOME_ENDED) {
         return "no living silo holds the slot";
     }
     if (slot->target != 0 && (slot->target != target || slot->is_cancelled)) {
         return "the slot is moving already; wait for the end of that move, or cancel it";
     }
+
     if (taker == NULL) {
         return "the silo does not have the actor type";
     }
@@ -176,12 +193,14 @@ static const char *find_obstacle(const struct registry_homes *homes, uint32_t in
     if (home_links_bar(&homes->scene.links, slot->holder, target)) {
         return "the holder has not reached the silo's peer port; `qvtctl homes` names the port";
     }
+
     if (!home_plan_allows(&homes->scene, homes->slots, index, NULL, taker)) {
         return "the slot belongs to another version";
     }
-    return home_plan_allows(&homes->scene, homes->slots, index, holder, taker)
-               ? NULL
-               : "the silo cannot read the states that the holder writes";
+    if (!home_plan_allows(&homes->scene, homes->slots, index, holder, taker)) {
+        return "the silo cannot read the states that the holder writes";
+    }
+    return NULL;
 }
 
 static qvt_status order_move(struct home_edit *edit, const move_request *request, uint32_t index)
@@ -189,10 +208,11 @@ static qvt_status order_move(struct home_edit *edit, const move_request *request
     const struct draft *draft = edit->draft;
     const struct registry_silo *silo = batch_silo(draft->batch, qvt_slice_text(request->to_silo_id));
     struct home_slot *slot = &edit->slots[index];
-    struct registry_homes *homes;
     if (silo == NULL) {
         return incarnation_refuse_unknown(qvt_slice_text(request->to_silo_id), draft->error);
     }
+
+    struct registry_homes *homes;
     QVT_TRY(registry_homes_new(&homes, draft->batch->registry, edit->actor_type));
     const char *obstacle = find_obstacle(homes, index, silo);
     registry_homes_free(homes);
@@ -200,6 +220,7 @@ static qvt_status order_move(struct home_edit *edit, const move_request *request
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
                              "slot %" PRIu32 " cannot move to \"%s\": %s", index, UTF8_SHORT(silo->id), obstacle);
     }
+
     if (slot->target == 0 && slot->holder != silo->incarnation) {
         slot->target = silo->incarnation;
         slot->target_term = HOME_TERM_NEW;
@@ -221,10 +242,13 @@ static qvt_status allow_failed_saves(struct home_edit *edit)
             }
         }
     }
-    return marked != 0 ? QVT_OK
-                       : qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
-                                       "no silo has reported that a failed save keeps a slot of \"%s\" from moving",
-                                       UTF8_SHORT(edit->actor_type));
+
+    if (marked == 0) {
+        return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
+                             "no silo has reported that a failed save keeps a slot of \"%s\" from moving",
+                             UTF8_SHORT(edit->actor_type));
+    }
+    return QVT_OK;
 }
 
 static qvt_status change_slot(struct home_edit *edit, const move_request *request, uint32_t index)
@@ -236,12 +260,14 @@ static qvt_status change_slot(struct home_edit *edit, const move_request *reques
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
                              "the cluster is new or its store lost data, so no slot moves for one --home-lease");
     }
+
     if (request->from_storage) {
         return allow_failed_saves(edit);
     }
     if (!request->cancel) {
         return order_move(edit, request, index);
     }
+
     edit->slots[index].is_cancelled = edit->slots[index].target != 0;
     edit->slots[index].is_pinned = false;
     return QVT_OK;
@@ -252,8 +278,8 @@ qvt_status propose_move_actor(struct draft *draft, const struct command *command
     const move_request *request = command->move_actor;
     const struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
     qvt_slice actor_type = qvt_slice_text(request->actor_type), key;
-    struct home_edit *edit;
     QVT_ASSERT(draft->batch->change_count == 0);
+
     QVT_TRY(validate_move(request, draft->error));
     uint32_t index = command_moved_slot(request);
     QVT_TRY(batch_home_key(draft->batch, actor_type, index / HOME_BLOCK_SLOTS, &key));
@@ -261,6 +287,8 @@ qvt_status propose_move_actor(struct draft *draft, const struct command *command
     if (draft->repeats) {
         return QVT_OK;
     }
+
+    struct home_edit *edit;
     QVT_TRY(home_edit_begin(&edit, draft, actor_type));
     QVT_TRY(change_slot(edit, request, index));
     QVT_TRY(home_edit_put(edit));
@@ -268,6 +296,7 @@ qvt_status propose_move_actor(struct draft *draft, const struct command *command
         draft_answer_unchanged(draft, edit->blocks[index / HOME_BLOCK_SLOTS], out);
         return QVT_OK;
     }
+
     char why[WHY_MAX];
     const char *space = request->why[0] == '\0' ? "" : " ";
     if (request->from_storage) {

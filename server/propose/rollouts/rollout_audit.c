@@ -17,19 +17,25 @@ bool rollout_audit_names_all_types(uint32_t event, const struct image *before, c
     if (old == NULL || old->n_actor_types != now->n_actor_types) {
         return true;
     }
+
     const struct audit_view entry = {
         .event = event, .kind = RECORD_KIND_ROLLOUT, .before = image_value(before), .after = image_value(after)};
     return !rollout_has_service(now) && event != CHANGE_EVENT_ROLLOUT_APPROVED &&
            audit_effect_on_rollout(&entry) != AUDIT_LEAVES;
 }
 
-/* The type whose calls have stopped the rollout, or else the first one under suspicion; NULL: there is none. */
+/* Returns the type whose calls have stopped the rollout, or else the first one under suspicion, or NULL. */
 static const rollout_type_message *find_blamed_type(const rollout_message *rollout)
 {
-    const rollout_type_message *type =
-        rollout->decision == NULL ? NULL : rollout_find_type(rollout, qvt_slice_text(rollout->decision->actor_type));
+    const rollout_type_message *type = NULL;
+    if (rollout->decision != NULL) {
+        type = rollout_find_type(rollout, qvt_slice_text(rollout->decision->actor_type));
+    }
+
     for (size_t i = 0; type == NULL && i < rollout->n_actor_types; i++) {
-        type = rollout->actor_types[i]->suspicion != NULL ? rollout->actor_types[i] : NULL;
+        if (rollout->actor_types[i]->suspicion != NULL) {
+            type = rollout->actor_types[i];
+        }
     }
     return type;
 }
@@ -47,6 +53,7 @@ void rollout_audit_encode(struct encoder *encoder, const struct image *image, bo
 {
     const rollout_message *rollout = image_message(image);
     const rollout_type_message *blamed = find_blamed_type(rollout);
+
     qvt_slice rest = image_value(image);
     struct wire_field field;
     size_t types = 0, bytes = 0, left_out = 0;
@@ -55,10 +62,14 @@ void rollout_audit_encode(struct encoder *encoder, const struct image *image, bo
             field.number == ROLLOUT_FIELD_UNSEEN_TYPES) {
             continue;
         }
-        const rollout_type_message *type =
-            field.number == ROLLOUT_FIELD_ACTOR_TYPES ? rollout->actor_types[types++] : NULL;
-        bytes += type == NULL ? 0 : field.raw.len;
-        if (type == NULL || type == blamed || types <= WHOLE_TYPES || bytes < WHOLE_TYPES_BYTES) {
+        if (field.number != ROLLOUT_FIELD_ACTOR_TYPES) {
+            encode_raw(encoder, field.raw);
+            continue;
+        }
+
+        const rollout_type_message *type = rollout->actor_types[types++];
+        bytes += field.raw.len;
+        if (type == blamed || types <= WHOLE_TYPES || bytes < WHOLE_TYPES_BYTES) {
             encode_raw(encoder, field.raw);
         } else if (names_all) {
             encode_type_without_calls(encoder, type);
@@ -66,5 +77,6 @@ void rollout_audit_encode(struct encoder *encoder, const struct image *image, bo
             left_out++;
         }
     }
+
     encode_uint(encoder, ROLLOUT_FIELD_ACTOR_TYPES_LEFT_OUT, left_out);
 }
