@@ -43,7 +43,7 @@ propose_function propose_move_rollout;
 propose_function propose_follow_builds;
 propose_function propose_change_current;
 propose_function propose_shares;
-propose_function propose_note_ready;
+propose_function propose_check_ready;
 propose_function propose_state_floor;
 
 /* Drains. */

@@ -303,7 +303,7 @@ static qvt_status put_retry(struct rollout_draft *edit, const rollout_message *r
     edit->rollout->changed_at = &edit->changed_at;
 
     QVT_TRY(draft_put_message(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, key, &edit->rollout->base));
-    QVT_TRY(owners_follow_rollout(draft, edit->rollout, LINEUP_PUT_ALWAYS));
+    QVT_TRY(owners_apply_rollout(draft, edit->rollout, LINEUP_PUT_ALWAYS));
     return audit_put_by_tracker(draft, CHANGE_EVENT_ROLLOUT_ROLLED_BACK,
                                 draft_own_image(draft, RECORD_KIND_ROLLOUT, key), why);
 }
@@ -335,7 +335,7 @@ static qvt_status put_rejection(struct draft *draft, const rollout_message *roll
 
     struct image *retry = find_retry(draft, rollout, owner);
     if (retry == NULL) {
-        return owner_writer(owner)->follow_rollout(draft, rollout, &transition, LINEUP_PUT_ALWAYS);
+        return owner_writer(owner)->apply_rollout(draft, rollout, &transition, LINEUP_PUT_ALWAYS);
     }
     if (audit_rollout_is_automatic(image_value(retry))) {
         return roll_back_retry(draft, retry, rollout, numbers);

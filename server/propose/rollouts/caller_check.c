@@ -15,18 +15,20 @@ static qvt_slice team_in(const struct registry_silo *silo, qvt_slice service)
     return is_in ? silo_view_team_name(silo) : qvt_slice_make(NULL, 0);
 }
 
-/* Returns the team in the service's record, or else that of a living silo of the service. Empty: the service belongs to
- * nobody. */
+/* Returns the team in the service's record, or else that of a living silo of the service. Empty: the service belongs
+ * to nobody. */
 static qvt_slice find_team(const struct batch *batch, qvt_slice service)
 {
     const struct image *image = batch_image(batch, RECORD_KIND_SERVICE, service);
     qvt_slice team = qvt_slice_text(image == NULL ? "" : ((const service_message *)image_message(image))->team);
+
     const struct version_set *first = version_family_first(&batch->registry->index, service, 0);
     for (const struct version_set *set = first; team.len == 0 && set != NULL; set = version_family_next(first, set)) {
         for (uint32_t i = 0; team.len == 0 && i < set->member_count; i++) {
             team = team_in(&set->members[i]->view, service);
         }
     }
+
     for (const struct overlay *overlay = batch->all; team.len == 0 && overlay != NULL; overlay = overlay->next) {
         team = team_in(overlay_silo(overlay), service);
     }
@@ -38,6 +40,7 @@ static qvt_status check_team(const struct draft *draft, qvt_slice service)
     if (service.len == 0 || draft->batch->format < RECORD_FORMAT_SERVICES) {
         return QVT_OK;
     }
+
     const qvt_slice team = find_team(draft->batch, service);
     if (team.len == 0 || qvt_slice_equal(team, qvt_slice_text(draft->caller->name))) {
         return QVT_OK;
@@ -51,33 +54,37 @@ static qvt_status check_team(const struct draft *draft, qvt_slice service)
 
 /* Whether the deployer may act on each type that the service's silos or its last rollout have. If it has neither silos
  * nor a rollout, its name counts as a type. */
-static bool fits_all_types(const struct draft *draft, qvt_slice service)
+static bool may_deploy_all_types(const struct draft *draft, qvt_slice service)
 {
     const struct registry *registry = draft->batch->registry;
     const struct version_set *first = version_family_first(&registry->index, service, 0);
     const struct image *last = registry_last_rollout(registry, owner_service(service));
     const rollout_message *rollout = last == NULL ? NULL : image_message(last);
-    bool fits = first != NULL || rollout != NULL || caller_fits_type(draft->caller, ROLE_DEPLOYER, service);
-    for (const struct version_set *set = first; fits && set != NULL; set = version_family_next(first, set)) {
-        for (uint32_t i = 0; fits && i < set->type_count; i++) {
+    bool matches = first != NULL || rollout != NULL || caller_fits_type(draft->caller, ROLE_DEPLOYER, service);
+
+    for (const struct version_set *set = first; matches && set != NULL; set = version_family_next(first, set)) {
+        for (uint32_t i = 0; matches && i < set->type_count; i++) {
             const struct actor_type *type = set->types[i].type;
-            fits = caller_fits_type(draft->caller, ROLE_DEPLOYER, qvt_slice_make(type->name, type->name_len));
+            matches = caller_fits_type(draft->caller, ROLE_DEPLOYER, qvt_slice_make(type->name, type->name_len));
         }
     }
-    for (size_t i = 0; fits && rollout != NULL && i < rollout->n_actor_types; i++) {
-        fits = caller_fits_type(draft->caller, ROLE_DEPLOYER, qvt_slice_text(rollout->actor_types[i]->actor_type));
+
+    for (size_t i = 0; matches && rollout != NULL && i < rollout->n_actor_types; i++) {
+        matches = caller_fits_type(draft->caller, ROLE_DEPLOYER, qvt_slice_text(rollout->actor_types[i]->actor_type));
     }
-    return fits;
+    return matches;
 }
 
 qvt_status draft_check_deployer(const struct draft *draft, struct owner owner)
 {
     if (owner.kind == &OWNER_TYPE) {
-        return caller_fits_type(draft->caller, ROLE_DEPLOYER, owner.name)
-                   ? QVT_OK
-                   : credential_refuse_rollout(draft->caller->name, owner.name, draft->error);
+        if (caller_fits_type(draft->caller, ROLE_DEPLOYER, owner.name)) {
+            return QVT_OK;
+        }
+        return credential_refuse_rollout(draft->caller->name, owner.name, draft->error);
     }
-    if (caller_deploys_service(draft->caller, owner.name) || fits_all_types(draft, owner.name)) {
+
+    if (caller_deploys_service(draft->caller, owner.name) || may_deploy_all_types(draft, owner.name)) {
         return QVT_OK;
     }
     return qvt_error_set(draft->error, QVT_PERMISSION_DENIED, "SERVICE_NOT_ALLOWED",
@@ -86,7 +93,7 @@ qvt_status draft_check_deployer(const struct draft *draft, struct owner owner)
                          draft->caller->name, UTF8_SHORT(owner.name));
 }
 
-/* If several services offer a type with this name, the name counts as that type. The command itself refuses it later. */
+/* If several services offer a type with this name, the name counts as that type. The command refuses it later. */
 static qvt_status check_rollout_name(const struct draft *draft, const char *name)
 {
     struct owner owner;
@@ -99,6 +106,7 @@ qvt_status rollouts_authorize_command(const struct draft *draft, const struct co
     if (!caller_is_limited(draft->caller)) {
         return QVT_OK;
     }
+
     if (command->kind == COMMAND_REGISTER_SILO && command->register_silo->silo != NULL) {
         return check_team(draft, qvt_slice_text(command->register_silo->silo->service));
     }
@@ -108,6 +116,7 @@ qvt_status rollouts_authorize_command(const struct draft *draft, const struct co
     if (command->kind == COMMAND_CONTROL_BUILD) {
         return draft_check_deployer(draft, owner_service(qvt_slice_text(command->control_build->service)));
     }
+
     const rollout_message *asked = command->kind == COMMAND_START_ROLLOUT ? command->start_rollout->rollout : NULL;
     for (size_t i = 0; asked != NULL && i < asked->n_actor_types; i++) {
         QVT_TRY(check_rollout_name(draft, asked->actor_types[i]->actor_type));

@@ -2,6 +2,7 @@
 #include "server/propose/rollouts/lineup_edit.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/propose/rollouts/rollout_draft.h"
 
@@ -32,13 +33,21 @@ uint64_t draft_open_number(const struct draft *draft, struct owner owner)
 
 static void begin_edit(struct lineup_edit *edit, struct draft *draft, uint64_t rollout)
 {
-    char key[ROLLOUT_KEY_MAX];
-    const struct image *before = rollout == 0 ? NULL : batch_rollout(draft->batch, rollout);
     edit->draft = draft;
     edit->given_up = NULL;
-    edit->open = before != NULL ? image_message(before)
-                 : rollout != 0 ? find_message(draft, RECORD_KIND_ROLLOUT, rollout_key(key, rollout))
-                                : NULL;
+    edit->open = NULL;
+    if (rollout == 0) {
+        return;
+    }
+
+    char key[ROLLOUT_KEY_MAX];
+    const struct image *before = batch_rollout(draft->batch, rollout);
+    if (before != NULL) {
+        edit->open = image_message(before);
+    } else {
+        edit->open = find_message(draft, RECORD_KIND_ROLLOUT, rollout_key(key, rollout));
+    }
+
     if (edit->open != NULL && !rollout_is_open((enum proto_rollout_state)edit->open->state)) {
         edit->open = NULL;
     }
@@ -63,6 +72,7 @@ void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const se
     begin_edit(edit, draft, service->rollout);
     edit->owner = owner_service(qvt_slice_text(service->name));
     edit->service = *service;
+
     service_read_lineup(&edit->lineup, draft->batch->registry, &edit->service, edit->open, draft->moves);
     lineup_set_clocks(&edit->lineup, draft->witness == NULL ? NULL : draft->witness->clocks);
     if (lineup_has_shrunk(&edit->lineup)) {
@@ -98,14 +108,20 @@ static void pass_over_waiting(struct lineup_edit *edit)
     }
 }
 
-void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout, const struct transition *transition)
+void lineup_edit_apply_rollout(struct lineup_edit *edit, const rollout_message *rollout,
+                               const struct transition *transition)
 {
     const bool is_open = rollout_is_open((enum proto_rollout_state)rollout->state);
     const bool is_another = edit->open == NULL || edit->open->number != rollout->number;
     edit->given_up = is_another || rollout->undone || rollout->replaced_by != 0 ? edit->open : NULL;
     edit->given_up_target = edit->lineup.rollout.target;
+
     lineup_follow_rollout(&edit->lineup, rollout, transition, edit->draft->now_us);
-    edit->open = is_open ? rollout : lineup_is_open(&edit->lineup) ? edit->open : NULL;
+    if (is_open) {
+        edit->open = rollout;
+    } else if (!lineup_is_open(&edit->lineup)) {
+        edit->open = NULL;
+    }
     if (is_open && is_another) {
         pass_over_waiting(edit);
     }
@@ -137,11 +153,15 @@ static build_message *list_build(struct listed_builds *listed, const struct line
     build_message *message = listed->list[i] = &listed->builds[i];
     quark__version__v1__build__init(message);
     quark__version__v1__crashes__init(&listed->no_crashes);
-    *message = build->record != NULL ? *build_record_of(build) : *message;
+    if (build->record != NULL) {
+        *message = *build_record_of(build);
+    }
+
     listed->left_at[i] = timestamp_of(build->left_us);
     message->standing = (Quark__Version__V1__Standing)build->standing;
     message->left_at = build->left_us == 0 ? NULL : &listed->left_at[i];
     message->absolute = build->is_absolute;
+
     if (build->standing != STANDING_UNTRIED || lineup_is_target(&edit->lineup, build)) {
         message->crashes = NULL;
     } else if (edit->given_up != NULL && build->key == edit->given_up_target) {
@@ -152,7 +172,7 @@ static build_message *list_build(struct listed_builds *listed, const struct line
 
 /* ---- services ---- */
 
-qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *silo, bool is_complete)
+qvt_status draft_record_schemas(struct draft *draft, const struct registry_silo *silo, bool is_complete)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
@@ -162,11 +182,16 @@ qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *s
         if (writes <= state.state_floor || (!is_complete && writes <= state.trial_schema)) {
             continue;
         }
-        state.state_floor = is_complete ? writes : state.state_floor;
+
+        if (is_complete) {
+            state.state_floor = writes;
+        }
         if (writes >= state.trial_schema) {
             state.trial_schema = is_complete ? 0 : writes;
         }
-        if ((state.actor_type = draft_text(draft, offer.actor_type)) == NULL) {
+
+        state.actor_type = draft_text(draft, offer.actor_type);
+        if (state.actor_type == NULL) {
             return QVT_NO_MEMORY;
         }
         QVT_TRY(draft_replace_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE, offer.actor_type,
@@ -176,15 +201,20 @@ qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *s
 }
 
 /* Writes what the shares depend on. `size` is that of the service. */
-static void note_silos(build_message *message, const struct lineup *lineup, const struct build *build, uint32_t size)
+static void record_silos(build_message *message, const struct lineup *lineup, const struct build *build, uint32_t size)
 {
     const bool is_earlier = lineup_is_earlier(lineup, build);
     message->silos = build->silos.eligible;
-    message->size =
-        build->standing == STANDING_PROVEN && (build != lineup->builds || build->size != size) ? build->size : 0;
-    message->standby_silos = is_earlier ? build->standby_silos : 0;
-    message->_standby_silos_case = is_earlier ? QUARK__VERSION__V1__BUILD___STANDBY_SILOS_STANDBY_SILOS
-                                              : QUARK__VERSION__V1__BUILD___STANDBY_SILOS__NOT_SET;
+    const bool has_own_size = build->standing == STANDING_PROVEN && (build != lineup->builds || build->size != size);
+    message->size = has_own_size ? build->size : 0;
+
+    if (is_earlier) {
+        message->standby_silos = build->standby_silos;
+        message->_standby_silos_case = QUARK__VERSION__V1__BUILD___STANDBY_SILOS_STANDBY_SILOS;
+    } else {
+        message->standby_silos = 0;
+        message->_standby_silos_case = QUARK__VERSION__V1__BUILD___STANDBY_SILOS__NOT_SET;
+    }
     message->lacks_states = build->lacks_states;
 }
 
@@ -211,6 +241,7 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
     shares_give(lineup);
     shares_rank(lineup, ranks);
     const uint32_t size = shares_lasting_size(lineup, edit->service.size);
+
     for (uint32_t i = 0; i < lineup->count; i++) {
         const struct build *build = &lineup->builds[i];
         if (!is_worth_keeping(lineup, build)) {
@@ -227,8 +258,9 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
         }
         message->first_rank = ranks[i].first;
         message->slots = ranks[i].count;
-        note_silos(message, lineup, build, size);
+        record_silos(message, lineup, build, size);
     }
+
     service_message service = edit->service;
     service.builds = listed.list;
     service.n_builds = listed.count;
@@ -240,17 +272,21 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
     if (when != LINEUP_PUT_ALWAYS && !has_changed(&service, &edit->service, when == LINEUP_PUT_CHANGES)) {
         return QVT_OK;
     }
+
     const struct build *target = lineup_target(lineup);
     const bool saves = target != NULL && target->sample != NULL && !lineup->rollout.is_one_way &&
                        (target->basis_points > 0 || (lineup->rollout.is_for_testers && !target->is_barred));
     QVT_TRY(draft_replace_message(edit->draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service.name),
                                   &service.base));
-    return saves ? draft_note_schemas(edit->draft, target->sample, false) : QVT_OK;
+    if (saves) {
+        return draft_record_schemas(edit->draft, target->sample, false);
+    }
+    return QVT_OK;
 }
 
 /* ---- actor types ---- */
 
-/* Writes the list of rolled-back versions anew. Versions that are not in the lineup stay on it. If it gets too long,
+/* Rebuilds the list of rolled-back versions. Versions that are not in the lineup stay on it. If it gets too long,
  * the oldest ones are forgotten. */
 static qvt_status list_rolled_back(struct lineup_edit *edit, type_state_message *state,
                                    char *list[ROLLED_BACK_MAX + LINEUP_BUILDS_MAX])
@@ -264,13 +300,18 @@ static qvt_status list_rolled_back(struct lineup_edit *edit, type_state_message 
             list[count++] = state->rolled_back_versions[i];
         }
     }
+
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        if (build->standing == STANDING_REJECTED && !type_state_has_rolled_back(state, build->name) &&
-            (list[count++] = draft_text(edit->draft, build->name)) == NULL) {
-            return QVT_NO_MEMORY;
+        if (build->standing == STANDING_REJECTED && !type_state_has_rolled_back(state, build->name)) {
+            list[count] = draft_text(edit->draft, build->name);
+            if (list[count] == NULL) {
+                return QVT_NO_MEMORY;
+            }
+            count++;
         }
     }
-    state->n_rolled_back_versions = count < ROLLED_BACK_MAX ? count : ROLLED_BACK_MAX;
+
+    state->n_rolled_back_versions = min_size(count, ROLLED_BACK_MAX);
     state->rolled_back_versions = &list[count - state->n_rolled_back_versions];
     return QVT_OK;
 }
@@ -279,9 +320,12 @@ static qvt_status list_versions(struct lineup_edit *edit, struct listed_builds *
 {
     const struct lineup *lineup = &edit->lineup;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        if (build != lineup_current(lineup) && !build->is_absolute && is_worth_keeping(lineup, build) &&
-            (list_build(listed, edit, build)->build_id = draft_text(edit->draft, build->name)) == NULL) {
-            return QVT_NO_MEMORY;
+        if (build != lineup_current(lineup) && !build->is_absolute && is_worth_keeping(lineup, build)) {
+            build_message *message = list_build(listed, edit, build);
+            message->build_id = draft_text(edit->draft, build->name);
+            if (message->build_id == NULL) {
+                return QVT_NO_MEMORY;
+            }
         }
     }
     return QVT_OK;
@@ -297,11 +341,8 @@ qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, 
     if (when != LINEUP_PUT_ALWAYS && !type_shares_have_changed(&shares, &edit->state)) {
         return QVT_OK;
     }
+
     type_state_message state = edit->state;
-    char *rolled_back[ROLLED_BACK_MAX + LINEUP_BUILDS_MAX];
-    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
-    struct listed_builds listed;
-    listed.count = 0;
     state.size = shares.size;
     state.current_version = draft_text(draft, shares.current_version);
     state.short_version = draft_text(draft, shares.short_version);
@@ -312,25 +353,36 @@ qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, 
     if (state.current_version == NULL || state.short_version == NULL || state.target_version == NULL) {
         return QVT_NO_MEMORY;
     }
+
+    char *rolled_back[ROLLED_BACK_MAX + LINEUP_BUILDS_MAX];
+    struct listed_builds listed;
+    listed.count = 0;
     QVT_TRY(list_rolled_back(edit, &state, rolled_back));
     if (draft->batch->format >= RECORD_FORMAT_SERVICES) {
         QVT_TRY(list_versions(edit, &listed));
     }
     state.versions = listed.list;
     state.n_versions = listed.count;
+
+    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
     bool is_same_current =
         version_order(qvt_slice_text(type_state_current(&state)), type_state_current(&edit->state)) == 0;
-    state.current_since = draft->batch->format < RECORD_FORMAT_SERVICES    ? NULL
-                          : is_same_current && state.current_since != NULL ? state.current_since
-                                                                           : &now;
+    if (draft->batch->format < RECORD_FORMAT_SERVICES) {
+        state.current_since = NULL;
+    } else if (!is_same_current || state.current_since == NULL) {
+        state.current_since = &now;
+    }
+
     return draft_replace_message(draft, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
                                  qvt_slice_text(state.actor_type), &state.base);
 }
 
 qvt_status lineup_edit_put(struct lineup_edit *edit, enum lineup_put when)
 {
+    if (edit->owner.kind == &OWNER_SERVICE) {
+        return put_service(edit, when);
+    }
+
     const bool is_older = edit->draft->batch->format < RECORD_FORMAT_SERVICES;
-    return edit->owner.kind == &OWNER_SERVICE
-               ? put_service(edit, when)
-               : lineup_edit_put_type(edit, when, is_older ? TYPE_REACH_STEPS : TYPE_REACH_ALL);
+    return lineup_edit_put_type(edit, when, is_older ? TYPE_REACH_STEPS : TYPE_REACH_ALL);
 }

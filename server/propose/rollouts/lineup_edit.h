@@ -1,5 +1,5 @@
-/* A lineup while a command changes it, and how it becomes the record of a service or the state of an actor type. Private to this
- * folder. */
+/* Changes a lineup, which is the list of an owner's builds, and writes it into the record of the service or the state
+ * of the actor type. Private to this folder. */
 #ifndef QVT_SERVER_PROPOSE_ROLLOUTS_LINEUP_EDIT_H
 #define QVT_SERVER_PROPOSE_ROLLOUTS_LINEUP_EDIT_H
 
@@ -7,7 +7,7 @@
 #include "server/mirror/rollouts/type_state.h"
 #include "server/propose/draft.h"
 
-/* So many versions of an actor type that were rolled back are remembered. */
+/* The state of an actor type remembers at most so many rolled-back versions. */
 #define ROLLED_BACK_MAX 100u
 
 /* A lineup that is being changed. It borrows from the records that it was read from, so do not use it after it is
@@ -23,30 +23,32 @@ struct lineup_edit {
     type_state_message state;
 };
 
-/* The record of the service, also after the draft's own puts. NULL: it has none. */
+/* Returns the record of the service as the draft leaves it, or NULL. */
 const service_message *draft_service(const struct draft *draft, qvt_slice name);
 
-/* The state of the type, also after the draft's own puts. A type without a state gets one whose fields are empty. */
+/* Returns the state of the type as the draft leaves it. For a type without a state, all fields are empty. */
 const type_state_message *draft_type_state(const struct draft *draft, qvt_slice actor_type);
 
-/* The number of the owner's open rollout, also after the draft's own puts. 0: none is open. */
+/* Returns the number of the owner's open rollout as the draft leaves it, or 0 if none is open. */
 uint64_t draft_open_number(const struct draft *draft, struct owner owner);
 
-/* The lineup of a service counts the silos as the draft leaves them. That of a type counts those of the mirror. */
+/* These begin an edit. The lineup of a service counts the silos as the draft leaves them. The lineup of a type counts
+ * the silos in the mirror. */
 void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const service_message *service);
 void lineup_edit_type(struct lineup_edit *edit, struct draft *draft, const type_state_message *state);
 
 /* Applies to the lineup what has happened to the rollout: it has begun or gone on, or it has ended. */
-void lineup_edit_follow(struct lineup_edit *edit, const rollout_message *rollout, const struct transition *transition);
+void lineup_edit_apply_rollout(struct lineup_edit *edit, const rollout_message *rollout,
+                               const struct transition *transition);
 
-/* Notes the schemas that this silo of a service's target writes. They raise the state floors of its types if the rollout is complete, and
- * else their trial_schema. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status draft_note_schemas(struct draft *draft, const struct registry_silo *silo, bool is_complete);
+/* Records the schemas that this silo of a service's target writes. They raise the state floors of its types if the
+ * rollout is complete, and otherwise their trial_schema. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status draft_record_schemas(struct draft *draft, const struct registry_silo *silo, bool is_complete);
 
-/* When a record is put. Every caller of the service or the type hears of it. */
+/* When to put a record. Each put notifies every caller of the service or the type. */
 enum lineup_put {
     LINEUP_PUT_ALWAYS,
-    LINEUP_PUT_CHANGES, /* if it would say something else */
+    LINEUP_PUT_CHANGES, /* only if the record changes */
     LINEUP_PUT_MOVES    /* the same, but a service's size and its numbers of silos can wait */
 };
 

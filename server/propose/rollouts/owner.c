@@ -13,24 +13,25 @@ qvt_status owner_check_builds(build_message *const *builds, size_t count, const 
         QVT_TRY(validate_build_id(qvt_slice_text(builds[i]->build_id), field, error));
         QVT_TRY(validate_build_id(qvt_slice_text(builds[i]->version), field, error));
         if ((int)builds[i]->standing < STANDING_UNTRIED || (int)builds[i]->standing > STANDING_REJECTED) {
-            return qvt_error_field(error, field, "standing %d: UNTRIED, PROVEN or REJECTED", (int)builds[i]->standing);
+            return qvt_error_field(error, field, "a standing must be UNTRIED, PROVEN or REJECTED, got %d",
+                                   (int)builds[i]->standing);
         }
     }
     return QVT_OK;
 }
 
-qvt_status owners_follow_rollout(struct draft *draft, const rollout_message *rollout, enum lineup_put when)
+qvt_status owners_apply_rollout(struct draft *draft, const rollout_message *rollout, enum lineup_put when)
 {
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
         const struct transition transition = rollout_transition(rollout, i);
         if (rollout->replaced_by == 0 || draft_open_number(draft, transition.owner) == rollout->number) {
-            QVT_TRY(owner_writer(transition.owner)->follow_rollout(draft, rollout, &transition, when));
+            QVT_TRY(owner_writer(transition.owner)->apply_rollout(draft, rollout, &transition, when));
         }
     }
     return QVT_OK;
 }
 
-qvt_status owner_follow_gone_builds(struct lineup_edit *edit, uint32_t *event)
+qvt_status owner_handle_gone_builds(struct lineup_edit *edit, uint32_t *event)
 {
     struct draft *draft = edit->draft;
     if (draft->change.put_count == 0 && lineup_is_undone(&edit->lineup)) {
@@ -38,9 +39,12 @@ qvt_status owner_follow_gone_builds(struct lineup_edit *edit, uint32_t *event)
         *event = CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
         return rollout_undo(draft, edit->open->number, why);
     }
-    if (draft->batch->format >= RECORD_FORMAT_SERVICES &&
-        edit->owner.kind->is_guarded(draft->batch->registry, edit->owner.name, &edit->lineup) &&
-        lineup_follow_current(&edit->lineup, draft->now_us)) {
+
+    if (draft->batch->format < RECORD_FORMAT_SERVICES ||
+        !edit->owner.kind->is_guarded(draft->batch->registry, edit->owner.name, &edit->lineup)) {
+        return QVT_OK;
+    }
+    if (lineup_follow_current(&edit->lineup, draft->now_us)) {
         *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
         return lineup_edit_put(edit, LINEUP_PUT_ALWAYS);
     }
@@ -55,10 +59,12 @@ qvt_status propose_follow_builds(struct draft *draft, const struct command *comm
     (void)command;
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("this was due for silos that had registered before");
+
     QVT_TRY(services_catch_up(draft, &event));
     if (draft->change.put_count == 0) {
         QVT_TRY(types_catch_up(draft, &event));
     }
+
     if (event == CHANGE_EVENT_CURRENT_VERSION_CHANGED) {
         struct image *first = draft->change.puts[0];
         (void)utf8_format(why, sizeof why, "the current %s is gone, and this one was current before",

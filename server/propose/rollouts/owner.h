@@ -7,8 +7,9 @@
 
 typedef Quark__Version__V1__Record record_message;
 
-/* Makes the rollout that the request asks for, but does not put it. `name` is that of the owner that the request names first. If the
- * build is current or the target already, the edit stays without a rollout. *found is then the one that took it there, or NULL. */
+/* Makes the rollout that the request asks for, but does not put it. `name` is the first owner that the request names.
+ * If the build is current or the target already, the edit gets no rollout. *found is then the rollout that brought the
+ * build there, or NULL. */
 typedef qvt_status owner_start(struct rollout_draft *edit, qvt_slice name, const start_request *request,
                                struct image **found);
 
@@ -18,13 +19,14 @@ owner_start service_start_asked, type_start_asked;
 struct owner_writer {
     owner_start *start;
     /* Puts the owner's record as the rollout leaves it. RESOURCE_EXHAUSTED: the lineup of a type is full. */
-    qvt_status (*follow_rollout)(struct draft *draft, const rollout_message *rollout,
-                                 const struct transition *transition, enum lineup_put when);
-    /* Puts the owner's record for a rollout that the store had lost. `rollout` has the number under which it comes back.
-     * is_followed: one of its owners has had a later rollout. */
+    qvt_status (*apply_rollout)(struct draft *draft, const rollout_message *rollout,
+                                const struct transition *transition, enum lineup_put when);
+    /* Puts the owner's record for a rollout that the store had lost. `rollout` has the number under which it comes
+ * back. is_followed: one of its owners has had a later rollout. */
     qvt_status (*put_back)(struct draft *draft, const struct lost_rollout *lost, const rollout_message *rollout,
                            const struct transition *transition, bool is_followed);
-    /* Puts what a snapshot says of the owner. It may put nothing if that is so already. INVALID_ARGUMENT, FAILED_PRECONDITION. */
+    /* Puts what a snapshot says of the owner. It may put nothing if the record says that already. INVALID_ARGUMENT,
+ * FAILED_PRECONDITION. */
     qvt_status (*restore)(struct draft *draft, const record_message *record);
 };
 
@@ -35,15 +37,15 @@ static inline const struct owner_writer *owner_writer(struct owner owner)
     return owner.kind == &OWNER_SERVICE ? &SERVICE_WRITER : &TYPE_WRITER;
 }
 
-/* Calls follow_rollout for each owner, except for those that a replacing rollout has taken over. */
-QVT_MUST_CHECK qvt_status owners_follow_rollout(struct draft *draft, const rollout_message *rollout,
-                                                enum lineup_put when);
+/* Calls apply_rollout for each owner, except for those that a replacing rollout has taken over. */
+QVT_MUST_CHECK qvt_status owners_apply_rollout(struct draft *draft, const rollout_message *rollout,
+                                               enum lineup_put when);
 
-/* Acts if a build of the lineup is gone. If that is the target, its rollout is undone. If it is the current build, the one before
- * becomes current. Only then does it put records, and set *event. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status owner_follow_gone_builds(struct lineup_edit *edit, uint32_t *event);
+/* If the lineup's target is gone, undoes its rollout. If the current build is gone, makes the one before current. Only
+ * in these cases does it put records and set *event. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status owner_handle_gone_builds(struct lineup_edit *edit, uint32_t *event);
 
-/* For COMMAND_FOLLOW_BUILDS: each puts what is due for its kind of owners, and sets the event of that change. NO_MEMORY. */
+/* For COMMAND_FOLLOW_BUILDS. Each puts what is due for its kind of owner, and sets the change's event. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status services_catch_up(struct draft *draft, uint32_t *event);
 QVT_MUST_CHECK qvt_status types_catch_up(struct draft *draft, uint32_t *event);
 

@@ -1,11 +1,12 @@
 /* The commands of open rollouts: an operator controls one, and a tracker moves it on. rollout_start.c starts them.
  *
  * An operator can pause, resume, advance, approve, freeze or roll back. A tracker's command names the record that the
- * tracker saw. It makes the plan again and follows it: the share grows, the next step begins, or the rollout stops. rollout_draft.c
- * writes the records.
+ * tracker saw. It makes the plan again and applies it: the share grows, the next step begins, or the rollout stops.
+ * rollout_draft.c writes the records.
  *
  * A request is refused if it is invalid, if the rollout is closed, or if a rollback would strand actors. A preview is
- * refused as its action would be, and otherwise changes nothing. A tracker's command is skipped without an error if the record has changed, so only one tracker takes each step. */
+ * refused as its action would be, and otherwise changes nothing. A tracker's command is skipped without an error if the
+ * record has changed, so only one tracker takes each step. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -23,10 +24,10 @@ typedef Quark__Version__V1__ControlRolloutRequest control_request;
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
 
 /* After the last step the rollout is complete. */
-static qvt_status take_next_step(struct rollout_draft *edit, struct proposal *out)
+static qvt_status commit_next_step(struct rollout_draft *edit, struct proposal *out)
 {
     uint32_t next = edit->rollout->step + 1;
-    QVT_TRY(rollout_note_unseen(edit));
+    QVT_TRY(rollout_record_unseen(edit));
     rollout_draft_begin_step(edit, next);
     return rollout_draft_commit(
         edit, next == edit->rollout->n_steps ? CHANGE_EVENT_ROLLOUT_COMPLETED : CHANGE_EVENT_ROLLOUT_STEPPED, out);
@@ -68,6 +69,7 @@ static qvt_status check_readable(const struct rollout_draft *edit)
                                  "the type's state floor first",
                                  UTF8_SHORT_TEXT(type->actor_type));
         }
+
         if (!rollout->one_way && rollout_is_unreadable(registry, rollout, type)) {
             return rollout_refuse_unreadable(rollout, i, edit->draft->error);
         }
@@ -75,13 +77,13 @@ static qvt_status check_readable(const struct rollout_draft *edit)
     return QVT_OK;
 }
 
-/* Resumes or advances the rollout. */
 static qvt_status resume_or_advance(struct rollout_draft *edit, int action, struct proposal *out)
 {
     forget_freeze(edit);
     QVT_TRY(rollout_accept_votes(edit));
+
     if (action == ACTION(ADVANCE)) {
-        return take_next_step(edit, out);
+        return commit_next_step(edit, out);
     }
     rollout_draft_set_state(edit, ROLLOUT_STATE_RUNNING);
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_RESUMED, out);
@@ -96,11 +98,14 @@ static qvt_status check_way_back(const struct rollout_draft *edit)
     if (record == NULL) {
         return QVT_OK;
     }
+
     lineup_edit_service(&service, edit->draft, record);
     const struct build *from = lineup_find(&service.lineup, rollout->from_build->key);
     const bool may_return = from != NULL && from->standing != STANDING_REJECTED && !from->lacks_states;
-    return may_return || service.lineup.builds[0].key != rollout->target_build->key ? QVT_OK
-                                                                                    : service_check_fallback(&service);
+    if (may_return || service.lineup.builds[0].key != rollout->target_build->key) {
+        return QVT_OK;
+    }
+    return service_check_fallback(&service);
 }
 
 /* Refuses the rollback of a completed rollout if one of its types has had a later one, or if the version before cannot
@@ -122,6 +127,7 @@ static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *e
         if (rollout_type_is_new(type)) {
             continue;
         }
+
         const struct version_facts facts =
             rollout_side_facts(edit->draft->batch->registry, rollout, type, ROLLOUT_SIDE_CURRENT);
         if (!rollout_has_service(rollout) && state->rollout == PLACEMENT_OVERFLOW && facts.silos.living == 0 &&
@@ -132,6 +138,7 @@ static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *e
                 "stop that version, start a rollout to it and roll that one back",
                 type->from_version, UTF8_SHORT_TEXT(type->actor_type), state->target_version);
         }
+
         if (!version_schema_reads(&facts.schema, state->state_floor)) {
             return qvt_error_set(
                 error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
@@ -160,6 +167,7 @@ static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_re
     const bool is_absolute = !request->gradually && outlook.has_proven_silos;
     const bool is_done = state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone &&
                          (request->gradually ? !rollout->absolute : !is_absolute || !outlook.has_actors);
+
     if (!is_done && !rollout_is_open(state)) {
         QVT_TRY(check_completed(edit, edit->draft->error));
     }
@@ -170,8 +178,11 @@ static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_re
         draft_answer_unchanged(edit->draft, edit->before, out);
         return QVT_OK;
     }
-    QVT_TRY(rollout_note_step(edit, rollout_draft_evidence(edit)));
-    rollout->reason = request->why[0] != '\0' || rollout->undone ? request->why : rollout->reason;
+
+    QVT_TRY(rollout_record_step(edit, rollout_draft_evidence(edit)));
+    if (request->why[0] != '\0' || rollout->undone) {
+        rollout->reason = request->why;
+    }
     rollout->undone = false;
     rollout->absolute = is_absolute;
     return roll_back(edit, out);
@@ -180,8 +191,9 @@ static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_re
 /* Stops the rollout as a finding against the type would. */
 static qvt_status freeze_by_hand(struct rollout_draft *edit, size_t type, char *why, struct proposal *out)
 {
-    QVT_TRY(rollout_note_finding(edit, type, &(const struct comparison){.verdict = COMPARISON_STOPPED}));
+    QVT_TRY(rollout_record_finding(edit, type, &(const struct comparison){.verdict = COMPARISON_STOPPED}));
     edit->rollout->reason = why;
+
     if (edit->rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK) {
         return roll_back(edit, out);
     }
@@ -189,7 +201,7 @@ static qvt_status freeze_by_hand(struct rollout_draft *edit, size_t type, char *
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
 }
 
-/* Only notes the approval. The trackers end the step when it has its evidence too. */
+/* Only records the approval. The trackers end the step when it has its evidence too. */
 static qvt_status approve_step(struct rollout_draft *edit, struct proposal *out)
 {
     const rollout_message *rollout = edit->rollout;
@@ -204,12 +216,13 @@ static qvt_status approve_step(struct rollout_draft *edit, struct proposal *out)
                              "rollout %" PRIu64 " is in step %" PRIu32 " of %zu, which needs no approval",
                              rollout->number, rollout->step + 1, rollout->n_steps);
     }
+
     edit->step_state.approved = true;
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_APPROVED, out);
 }
 
 /* Whether the action would change nothing. A pause does not change a frozen rollout. A second approval counts as a
- * repeat, also if the approved step has ended. */
+ * repeat, even if the approved step has ended. */
 static bool is_done(const rollout_message *rollout, int action)
 {
     enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
@@ -232,17 +245,18 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
     while (type > 0 && strcmp(rollout->actor_types[type]->actor_type, request->actor_type) != 0) {
         type--;
     }
+
     if (request->version[0] != '\0' &&
         !rollout_target_is(rollout, rollout->actor_types[type], qvt_slice_text(request->version))) {
         const struct rollout_words words = rollout_words(rollout, rollout->actor_types[type]);
+        const bool may_reject = action == ACTION(ROLL_BACK) && rollout_has_service(rollout);
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "OTHER_TARGET",
                              "the last rollout of %s \"%s\" is number %" PRIu64 ", and its target is %s, not %s%s",
                              rollout_owner(rollout, type).kind->noun, UTF8_SHORT_TEXT(words.owner), rollout->number,
                              words.target, UTF8_SHORT_TEXT(request->version),
-                             action == ACTION(ROLL_BACK) && rollout_has_service(rollout)
-                                 ? "; `qvtctl rollout reject` rejects any build"
-                                 : "");
+                             may_reject ? "; `qvtctl rollout reject` rejects any build" : "");
     }
+
     if (action == ACTION(ROLL_BACK) && rollout->replaced_by == 0) {
         return roll_back_by_hand(edit, request, out);
     }
@@ -250,17 +264,21 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
         draft_answer_unchanged(edit->draft, edit->before, out);
         return QVT_OK;
     }
-    QVT_TRY(rollout_note_step(edit, rollout_draft_evidence(edit)));
+
+    QVT_TRY(rollout_record_step(edit, rollout_draft_evidence(edit)));
     if (!rollout_is_open((enum proto_rollout_state)rollout->state)) {
         return refuse_closed(rollout, edit->draft->error);
     }
     if (action == ACTION(ADVANCE) || action == ACTION(RESUME)) {
         QVT_TRY(check_readable(edit));
     }
+
+    /* A preview ends here, after all checks of its action. */
     if (action != (int)request->action) {
         draft_answer_unchanged(edit->draft, edit->before, out);
         return QVT_OK;
     }
+
     switch (action) {
     case ACTION(PAUSE):
         rollout_draft_set_state(edit, ROLLOUT_STATE_PAUSED);
@@ -271,8 +289,8 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
     }
 }
 
-/* A service and an actor type with the same name may both have an open rollout. The request's version then tells which one it
- * means. */
+/* A service and an actor type with the same name may both have an open rollout. The request's version then shows which
+ * one it means. */
 static bool names_target_of_type(const struct registry *registry, const control_request *request, struct owner owner)
 {
     const qvt_slice version = qvt_slice_text(request->version);
@@ -292,11 +310,13 @@ static qvt_status check_control(const struct registry *registry, const control_r
     if (action < ACTION(PAUSE) || action > ACTION(PREVIEW_FREEZE)) {
         return qvt_error_field(
             error, "action",
-            "%d: PAUSE, RESUME, ADVANCE, ROLL_BACK, APPROVE, FREEZE, or a preview such as PREVIEW_ROLLBACK", action);
+            "must be PAUSE, RESUME, ADVANCE, ROLL_BACK, APPROVE, FREEZE, or a preview such as PREVIEW_ROLLBACK, got %d",
+            action);
     }
     if (action == ACTION(FREEZE) && request->why[0] == '\0') {
         return qvt_error_field(error, "why", "missing: a freeze needs a reason");
     }
+
     QVT_TRY(registry_resolve_owner(registry, qvt_slice_text(request->actor_type), owner, error));
     if (owner->kind == &OWNER_SERVICE && names_target_of_type(registry, request, *owner)) {
         *owner = owner_type(qvt_slice_text(request->actor_type));
@@ -309,23 +329,31 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     const control_request *request = command->control_rollout;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     const int action = rollout_real_action((int)request->action);
-    struct rollout_draft edit;
+
     struct owner owner = {.kind = &OWNER_TYPE};
     QVT_TRY(check_control(draft->batch->registry, request, &owner, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
     struct image *image = batch_last_rollout(draft->batch, owner);
     if (image == NULL) {
         return owner_refuse_no_rollout(owner, draft->error);
     }
     QVT_TRY(rollout_check_caller(draft, image_message(image)));
+
+    struct rollout_draft edit;
     rollout_draft_init(&edit, draft);
     qvt_status status = rollout_draft_open(&edit, image);
-    status = status == QVT_OK ? draft_check_etag(draft, qvt_slice_text(edit.rollout->etag)) : status;
-    status = status == QVT_OK ? apply_action(&edit, request, out) : status;
+    if (status == QVT_OK) {
+        status = draft_check_etag(draft, qvt_slice_text(edit.rollout->etag));
+    }
+    if (status == QVT_OK) {
+        status = apply_action(&edit, request, out);
+    }
     rollout_draft_deinit(&edit);
+
     if (command->control_notes != NULL) {
         *command->control_notes =
             (struct control_notes){.ends_freeze = (action == ACTION(ADVANCE) || action == ACTION(RESUME)) &&
@@ -340,17 +368,20 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
 static qvt_status stop_by_finding(struct rollout_draft *edit, const struct rollout_view *view, struct proposal *out)
 {
     const struct rollout_plan *plan = &view->plan;
-    const char *why = plan->objection == ROLLOUT_UNREADABLE
-                          ? "the current version cannot read the states that the target saves"
-                          : "the target cannot read the saved states";
-    if (plan->objection == ROLLOUT_UNREADABLE || plan->objection == ROLLOUT_LACKS_STATES) {
-        QVT_TRY(rollout_note_finding(edit, plan->type, NULL));
+    const char *why;
+    if (plan->objection == ROLLOUT_UNREADABLE) {
+        QVT_TRY(rollout_record_finding(edit, plan->type, NULL));
+        why = "the current version cannot read the states that the target saves";
+    } else if (plan->objection == ROLLOUT_LACKS_STATES) {
+        QVT_TRY(rollout_record_finding(edit, plan->type, NULL));
+        why = "the target cannot read the saved states";
     } else {
-        QVT_TRY(rollout_note_objection(edit, view));
+        QVT_TRY(rollout_record_objection(edit, view));
         const comparison_message *decision = edit->rollout->decision;
         why = decision->votes != NULL ? decision->votes->text : finding_kind_of((int)decision->verdict)->why;
     }
     edit->draft->change.why = qvt_slice_text(why);
+
     if (plan->next == ROLLOUT_ROLLS_BACK) {
         return roll_back(edit, out);
     }
@@ -375,33 +406,37 @@ qvt_status rollout_undo(struct draft *draft, uint64_t number, char *why)
     return status;
 }
 
-static qvt_status follow_plan(struct rollout_draft *edit, const struct rollout_view *view, struct proposal *out)
+static qvt_status apply_plan(struct rollout_draft *edit, const struct rollout_view *view, struct proposal *out)
 {
     const struct rollout_plan *plan = &view->plan;
     struct rollout_evidence evidence = *view->evidence;
-    /* Notes are frequent, so they renew the table only if a restarted tracker needs it to go on waiting. */
+    /* Progress is stored often, so it includes the table of endpoints only if a restarted tracker needs that table to
+ * go on waiting. */
     if (plan->next == ROLLOUT_STAYS && !rollout_requires_votes(edit->rollout)) {
         evidence.votes.count = 0;
     }
+
     edit->draft->change.who = qvt_slice_text("qvtd");
-    QVT_TRY(rollout_note_step(edit, &evidence));
-    QVT_TRY(rollout_take_late_baselines(edit));
+    QVT_TRY(rollout_record_step(edit, &evidence));
+    QVT_TRY(rollout_update_missing_baselines(edit));
+
     if (plan->next == ROLLOUT_FREEZES || plan->next == ROLLOUT_ROLLS_BACK) {
         return stop_by_finding(edit, view, out);
     }
     if (plan->next == ROLLOUT_STEPS) {
         edit->draft->change.why = qvt_slice_text("the step is over");
-        return take_next_step(edit, out);
+        return commit_next_step(edit, out);
     }
+
     if (plan->next == ROLLOUT_GROWS) {
         edit->step_state.passed = true;
         edit->step_state.basis_points = plan->basis_points;
     }
-    QVT_TRY(rollout_note_suspicions(edit, view));
+    QVT_TRY(rollout_record_suspicions(edit, view));
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_NOTED, out);
 }
 
-/* Makes the plan again on the newest silos and calls, and follows it if something is still due. */
+/* Makes the plan again on the newest silos and calls, and applies it if something is still due. */
 static qvt_status move_rollout_on(struct rollout_draft *edit, struct proposal *out)
 {
     const struct rollout_evidence *evidence = rollout_draft_evidence(edit);
@@ -409,11 +444,12 @@ static qvt_status move_rollout_on(struct rollout_draft *edit, struct proposal *o
     qvt_status status = rollout_view_init(&view, edit->draft->batch->registry, edit->rollout, evidence);
     rollout_view_deinit(&view);
     QVT_TRY(status);
+
     if (evidence == NULL || (view.plan.next == ROLLOUT_STAYS && !view.needs_update)) {
         draft_answer_unchanged(edit->draft, edit->before, out);
         return QVT_OK;
     }
-    return follow_plan(edit, &view, out);
+    return apply_plan(edit, &view, out);
 }
 
 qvt_status propose_move_rollout(struct draft *draft, const struct command *command, struct proposal *out)
@@ -421,14 +457,17 @@ qvt_status propose_move_rollout(struct draft *draft, const struct command *comma
     const struct rollout_move *move_asked = &command->move_rollout;
     char key[ROLLOUT_KEY_MAX];
     struct image *image = batch_image(draft->batch, RECORD_KIND_ROLLOUT, rollout_key(key, move_asked->number));
-    struct rollout_draft edit;
     if (image == NULL || image_origin(image).revision != move_asked->mod_revision) {
         draft_answer_unchanged(draft, image, out);
         return QVT_OK;
     }
+
+    struct rollout_draft edit;
     rollout_draft_init(&edit, draft);
     qvt_status status = rollout_draft_open(&edit, image);
-    status = status == QVT_OK ? move_rollout_on(&edit, out) : status;
+    if (status == QVT_OK) {
+        status = move_rollout_on(&edit, out);
+    }
     rollout_draft_deinit(&edit);
     return status;
 }

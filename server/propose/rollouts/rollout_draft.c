@@ -1,9 +1,9 @@
 /* Writes the records of rollouts. rollout.c decides what happens to a rollout, and mirror/rollouts/rollout.c reads the
  * records.
  *
- * An edit works on a copy of the rollout. rollout_draft_commit lets the lineup of its service, or those of its actor types, follow the
- * rollout, and puts all of them in one change. It also deletes the oldest closed rollouts if there
- * are too many or too large.
+ * An edit works on a copy of the rollout. rollout_draft_commit applies the rollout to the lineup of its service, or to
+ * those of its actor types, and puts all of them in one change. It also deletes the oldest closed rollouts if they are
+ * too many or too large.
  *
  * The rules here refuse nothing. A function may run out of memory, and a put fails if the store has the older
  * format. */
@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/hex.h"
 #include "base/message.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/propose/audit.h"
@@ -30,7 +31,10 @@ struct image *batch_rollout(const struct batch *batch, uint64_t number)
 struct image *batch_last_rollout(const struct batch *batch, struct owner owner)
 {
     struct image *last = registry_last_rollout(batch->registry, owner);
-    last = last == NULL ? NULL : batch_image(batch, RECORD_KIND_ROLLOUT, image_key(last));
+    if (last != NULL) {
+        last = batch_image(batch, RECORD_KIND_ROLLOUT, image_key(last));
+    }
+
     size_t cursor = 0;
     const struct overlay *overlay;
     while (batch->has_rollouts && (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
@@ -74,22 +78,29 @@ void rollout_draft_deinit(struct rollout_draft *edit)
 void *rollout_draft_alloc(struct rollout_draft *edit, size_t size)
 {
     void *memory = arena_alloc(&edit->arena, size);
-    return memory == NULL ? NULL : memset(memory, 0, size);
+    if (memory != NULL) {
+        memset(memory, 0, size);
+    }
+    return memory;
 }
 
 void *rollout_draft_grow(struct rollout_draft *edit, const void *pointers, size_t count)
 {
     void *grown = rollout_draft_alloc(edit, (count + 1) * sizeof(void *));
-    return grown == NULL || count == 0 ? grown : memcpy(grown, pointers, count * sizeof(void *));
+    if (grown != NULL && count > 0) {
+        memcpy(grown, pointers, count * sizeof(void *));
+    }
+    return grown;
 }
 
-/* Moves the types into an array for so many. */
+/* Moves the rollout's types into an array with a capacity of `room`. */
 static qvt_status make_room(struct rollout_draft *edit, size_t room)
 {
     rollout_type_message **types = rollout_draft_alloc(edit, room * sizeof *types);
     if (types == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         types[i] = edit->rollout->actor_types[i];
     }
@@ -105,6 +116,7 @@ qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image)
     if (edit->rollout == NULL) {
         return QVT_NO_MEMORY;
     }
+
     if (rollout_step_state(edit->rollout) != NULL) {
         edit->step_state = *edit->rollout->step_state;
     }
@@ -115,7 +127,10 @@ qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image)
 const struct rollout_evidence *rollout_draft_evidence(const struct rollout_draft *edit)
 {
     const struct rollout_witness *witness = edit->draft->witness;
-    return witness == NULL ? NULL : witness->evidence(witness->data, edit->rollout, true);
+    if (witness == NULL) {
+        return NULL;
+    }
+    return witness->evidence(witness->data, edit->rollout, true);
 }
 
 /* The highest number is always in some record, because purge_closed keeps that rollout. */
@@ -124,16 +139,16 @@ uint64_t rollout_draft_next_number(const struct rollout_draft *edit)
     const struct batch *batch = edit->draft->batch;
     const struct image *image = registry_first_of_kind(batch->registry, RECORD_KIND_ROLLOUT);
     uint64_t last = 0;
+    for (; image != NULL; image = registry_next_of_kind(batch->registry, image)) {
+        last = max_u64(last, rollout_last_number(image));
+    }
+
     size_t cursor = 0;
     const struct overlay *overlay;
-    for (; image != NULL; image = registry_next_of_kind(batch->registry, image)) {
-        uint64_t number = rollout_last_number(image);
-        last = number > last ? number : last;
-    }
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        bool is_rollout = overlay->name.kind == RECORD_KIND_ROLLOUT && overlay->image != NULL;
-        uint64_t number = is_rollout ? rollout_last_number(overlay->image) : 0;
-        last = number > last ? number : last;
+        if (overlay->name.kind == RECORD_KIND_ROLLOUT && overlay->image != NULL) {
+            last = max_u64(last, rollout_last_number(overlay->image));
+        }
     }
     return last + 1;
 }
@@ -183,9 +198,11 @@ void rollout_draft_begin_step(struct rollout_draft *edit, uint32_t step)
         complete_rollout(edit);
         return;
     }
+
     if (edit->rollout->crashes != NULL && rollout_has_accepted_crashes(edit->rollout)) {
         edit->rollout->crashes->accepted = edit->rollout->crashes->count;
     }
+
     edit->rollout->state = QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING;
     edit->rollout->decision = NULL;
     edit->rollout->step = step;
@@ -209,6 +226,7 @@ qvt_status rollout_draft_add_type(struct rollout_draft *edit, qvt_slice actor_ty
     if (i >= edit->room) {
         QVT_TRY(make_room(edit, 2 * i + 1));
     }
+
     rollout_type_message *type = rollout_draft_alloc(edit, sizeof *type);
     if (type == NULL) {
         return QVT_NO_MEMORY;
@@ -222,6 +240,7 @@ qvt_status rollout_draft_add_type(struct rollout_draft *edit, qvt_slice actor_ty
     if (type->actor_type == NULL || type->from_version == NULL || type->target_version == NULL) {
         return QVT_NO_MEMORY;
     }
+
     rollout->actor_types[rollout->n_actor_types++] = type;
     return QVT_OK;
 }
@@ -241,6 +260,7 @@ qvt_status rollout_draft_will_replace(struct rollout_draft *edit, uint64_t numbe
     if (rollout_draft_replaces(edit, number)) {
         return QVT_OK;
     }
+
     edit->replaced = rollout_draft_grow(edit, edit->replaced, edit->replaced_count);
     if (edit->replaced == NULL) {
         return QVT_NO_MEMORY;
@@ -251,9 +271,9 @@ qvt_status rollout_draft_will_replace(struct rollout_draft *edit, uint64_t numbe
 
 /* ---- the change ---- */
 
-/* Puts the rollout, and the service or the types that follow it. A note keeps the rollout's etag, and puts the others
- * only if their shares change. */
-static qvt_status put_records(struct rollout_draft *edit, bool is_note)
+/* Puts the rollout, and its service or the states of its types. If the change only stores progress, the rollout keeps
+ * its etag, and the other records are put only if their shares change. */
+static qvt_status put_records(struct rollout_draft *edit, bool is_progress)
 {
     struct draft *draft = edit->draft;
     rollout_message *rollout = edit->rollout;
@@ -261,21 +281,24 @@ static qvt_status put_records(struct rollout_draft *edit, bool is_note)
     edit->step_state.step = rollout->step;
     edit->step_state.time = &edit->step_time;
     rollout->step_state = &edit->step_state;
+
     if (rollout_lacks_token(rollout)) {
         uint8_t token[TESTER_TOKEN_BYTES];
         entropy_fill(draft->entropy, token, sizeof token);
         *hex_write(edit->tester_token, token, sizeof token) = '\0';
         rollout->tester_token = edit->tester_token;
     }
-    if (!is_note) {
+
+    if (!is_progress) {
         edit->changed_at = timestamp_of(draft->now_us);
         rollout->changed_at = &edit->changed_at;
         rollout->step_spent = &edit->step_time;
         rollout->etag = draft->etag;
     }
+
     QVT_TRY(draft_put_keeping_etag(draft, RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, rollout_key(key, rollout->number),
                                    &rollout->base));
-    return owners_follow_rollout(draft, rollout, is_note ? LINEUP_PUT_MOVES : LINEUP_PUT_ALWAYS);
+    return owners_apply_rollout(draft, rollout, is_progress ? LINEUP_PUT_MOVES : LINEUP_PUT_ALWAYS);
 }
 
 /* Marks the rollout's types as required if one old silo has all of them, because the rollout is then about one
@@ -286,22 +309,30 @@ static void require_types(const struct registry *registry, rollout_message *roll
     size_t cursor = 0, old = 0, found = 0;
     const rollout_type_message *first = NULL;
     for (size_t i = rollout->n_actor_types; i-- > 0;) {
-        old += rollout_type_is_new(rollout->actor_types[i]) ? 0 : 1;
-        first = rollout_type_is_new(rollout->actor_types[i]) ? first : rollout->actor_types[i];
+        if (!rollout_type_is_new(rollout->actor_types[i])) {
+            old++;
+            first = rollout->actor_types[i];
+        }
     }
+
     while (first != NULL && old > 1 && found < old &&
            (silo = registry_next_build(registry, qvt_slice_text(first->actor_type), &cursor)) != NULL) {
         found = 0;
         for (size_t i = 0; i < rollout->n_actor_types; i++) {
             const rollout_type_message *type = rollout->actor_types[i];
             const qvt_slice actor_type = qvt_slice_text(type->actor_type);
-            const struct semver *version =
-                rollout_type_is_new(type) ? NULL : registry_silo_semver(registry, silo, actor_type);
-            found += version != NULL &&
-                     (type != first || version_key(actor_type, version) !=
-                                           version_text_key(actor_type, qvt_slice_text(rollout_target(rollout, type))));
+            if (rollout_type_is_new(type)) {
+                continue;
+            }
+            const struct semver *version = registry_silo_semver(registry, silo, actor_type);
+            if (version != NULL &&
+                (type != first || version_key(actor_type, version) !=
+                                      version_text_key(actor_type, qvt_slice_text(rollout_target(rollout, type))))) {
+                found++;
+            }
         }
     }
+
     for (size_t i = 0; old > 1 && found == old && i < rollout->n_actor_types; i++) {
         rollout->actor_types[i]->required = !rollout_type_is_new(rollout->actor_types[i]);
     }
@@ -343,6 +374,7 @@ static qvt_status purge_closed(struct rollout_draft *edit)
     const struct registry *registry = edit->draft->batch->registry;
     const uint64_t most_bytes = limits_closed_rollout_bytes(&registry->limits);
     const uint64_t newest = rollout_draft_next_number(edit) - 1;
+
     uint32_t closed = rollout_is_open((enum proto_rollout_state)edit->rollout->state) ? 0 : 1;
     uint64_t bytes = 0;
     qvt_slice start = qvt_slice_make(NULL, 0);
@@ -350,6 +382,7 @@ static qvt_status purge_closed(struct rollout_draft *edit)
         closed++;
         bytes += image_memory_bytes(old);
     }
+
     for (const struct image *old = next_closed(edit, start);
          old != NULL && (closed > registry->limits.closed_rollouts || bytes > most_bytes);
          old = next_closed(edit, image_key(old))) {
@@ -378,6 +411,7 @@ static qvt_status put_replaced(struct rollout_draft *edit, const rollout_message
     rollout_draft_set_state(edit, ROLLOUT_STATE_REPLACED);
     edit->rollout->replaced_by = next->number;
     QVT_TRY(put_records(edit, false));
+
     const struct rollout_words words = rollout_words(next, NULL);
     (void)utf8_format(why, sizeof why, "rollout %" PRIu64 " to %s %s took its place", next->number, words.noun,
                       words.target);
@@ -393,25 +427,33 @@ qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event
     if (edit->before == NULL && !rollout_has_service(edit->rollout)) {
         require_types(edit->draft->batch->registry, edit->rollout);
     }
-    qvt_status status = put_records(edit, event == CHANGE_EVENT_ROLLOUT_NOTED);
-    for (size_t i = 0; status == QVT_OK && i < edit->replaced_count; i++) {
+
+    QVT_TRY(put_records(edit, event == CHANGE_EVENT_ROLLOUT_NOTED));
+    for (size_t i = 0; i < edit->replaced_count; i++) {
         struct rollout_draft old;
         rollout_draft_init(&old, edit->draft);
-        status = put_replaced(&old, edit->replaced[i], edit->rollout);
+        qvt_status status = put_replaced(&old, edit->replaced[i], edit->rollout);
         rollout_draft_deinit(&old);
+        QVT_TRY(status);
     }
-    return status != QVT_OK || event == CHANGE_EVENT_ROLLOUT_NOTED ? status : purge_closed(edit);
+
+    if (event == CHANGE_EVENT_ROLLOUT_NOTED) {
+        return QVT_OK;
+    }
+    return purge_closed(edit);
 }
 
 qvt_status rollout_draft_put_by_tracker(struct rollout_draft *edit, enum proto_change_event event, const char *why)
 {
     bool was_frozen = edit->before != NULL && rollout_state_of(edit->before) == ROLLOUT_STATE_FROZEN;
     QVT_TRY(rollout_draft_put(edit, event));
+
     struct image *image = find_put(edit);
     QVT_TRY(audit_put_by_tracker(edit->draft, event, image, why));
-    return rollout_state_of(image) == ROLLOUT_STATE_FROZEN && !was_frozen && event != CHANGE_EVENT_ROLLOUT_FROZEN
-               ? audit_put_by_tracker(edit->draft, CHANGE_EVENT_ROLLOUT_FROZEN, image, edit->rollout->reason)
-               : QVT_OK;
+    if (rollout_state_of(image) == ROLLOUT_STATE_FROZEN && !was_frozen && event != CHANGE_EVENT_ROLLOUT_FROZEN) {
+        return audit_put_by_tracker(edit->draft, CHANGE_EVENT_ROLLOUT_FROZEN, image, edit->rollout->reason);
+    }
+    return QVT_OK;
 }
 
 qvt_status rollout_draft_commit(struct rollout_draft *edit, enum proto_change_event event, struct proposal *out)
@@ -427,8 +469,14 @@ qvt_status rollout_draft_commit(struct rollout_draft *edit, enum proto_change_ev
 qvt_status rollout_begin_write(struct draft *draft, const struct write_meta *meta, struct proposal *out)
 {
     qvt_slice request_id = qvt_slice_text(meta->request_id);
-    const struct change *before = request_id.len == 0 ? NULL : batch_request(draft->batch, request_id);
-    qvt_slice key = before == NULL || before->put_count == 0 ? qvt_slice_make(NULL, 0) : image_key(before->puts[0]);
+    qvt_slice key = qvt_slice_make(NULL, 0);
+    if (request_id.len > 0) {
+        const struct change *before = batch_request(draft->batch, request_id);
+        if (before != NULL && before->put_count > 0) {
+            key = image_key(before->puts[0]);
+        }
+    }
+
     return draft_begin(draft, meta, RECORD_KIND_ROLLOUT, key, out);
 }
 

@@ -1,5 +1,5 @@
-/* A rollout while a command changes it: one change puts its record, and that of its service or the states of its actor types.
- * Private to this folder. */
+/* A rollout while a command changes it. One change puts the rollout's record, and the record of its service or the
+ * states of its actor types. Private to this folder. */
 #ifndef QVT_SERVER_PROPOSE_ROLLOUTS_ROLLOUT_DRAFT_H
 #define QVT_SERVER_PROPOSE_ROLLOUTS_ROLLOUT_DRAFT_H
 
@@ -10,16 +10,16 @@ typedef Quark__Version__V1__StartRolloutRequest start_request;
 
 struct rollout_draft {
     struct draft *draft;
-    struct arena arena;               /* what the messages consist of, so their texts may be replaced */
+    struct arena arena;               /* holds copies of the messages, so their texts may be replaced */
     struct image *before;             /* the rollout's record; NULL: it starts. Borrowed */
     rollout_message *rollout;         /* from rollout_draft_open or rollout_start_empty */
-    size_t room;                      /* for so many types */
+    size_t room;                      /* the capacity of rollout->actor_types */
     const rollout_message **replaced; /* the open rollouts that this one ends */
     size_t replaced_count;
     bool freezes_if_refused; /* the rollout changes by itself; see rollout_start_type */
     Google__Protobuf__Timestamp changed_at;
-    step_state_message step_state;        /* of the rollout */
-    Google__Protobuf__Duration step_time; /* of step_state */
+    step_state_message step_state;        /* rollout->step_state points here when the rollout is put */
+    Google__Protobuf__Duration step_time; /* step_state.time points here */
     char tester_token[2 * TESTER_TOKEN_BYTES + 1];
     char nothing[1]; /* the empty text */
 };
@@ -66,7 +66,7 @@ bool rollout_draft_replaces(const struct rollout_draft *edit, uint64_t number);
 /* The number of a new rollout or rollback: higher than any before. */
 uint64_t rollout_draft_next_number(const struct rollout_draft *edit);
 
-/* A rollout that does not run or pause has no suspicions. */
+/* Sets the state. Drops the suspicions unless the state is RUNNING or PAUSED. */
 void rollout_draft_set_state(struct rollout_draft *edit, enum proto_rollout_state state);
 
 /* Begins the step with this index. If there is no such step, the rollout is complete and its target version becomes
@@ -76,11 +76,12 @@ void rollout_draft_begin_step(struct rollout_draft *edit, uint32_t step);
 /* Ends the rollout as ROLLED_BACK, under a new number. */
 void rollout_draft_roll_back(struct rollout_draft *edit);
 
-/* Puts the rollout first, then its service or the states of its types, then the rollouts that it replaces. Deletes the oldest closed rollouts if there
- * are too many. */
+/* Puts the rollout first, then its service or the states of its types, then the rollouts that it replaces. Deletes the
+ * oldest closed rollouts if there are too many. */
 QVT_MUST_CHECK qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event event);
 
-/* The same with an audit entry, for a rollout that changes by itself. If it is frozen beside that, the freeze gets an entry of its own. */
+/* The same with an audit entry, for a rollout that changes by itself. If the change also freezes the rollout, the
+ * freeze gets an entry of its own. */
 QVT_MUST_CHECK qvt_status rollout_draft_put_by_tracker(struct rollout_draft *edit, enum proto_change_event event,
                                                        const char *why);
 
@@ -93,7 +94,8 @@ QVT_MUST_CHECK qvt_status rollout_begin_write(struct draft *draft, const struct 
 
 /* ---- rollout.c ---- */
 
-/* Ends the open rollout with this number. Its target stays untried, unless it was frozen. `why` is static. NO_MEMORY. */
+/* Ends the open rollout with this number. Its target stays untried, unless the rollout was frozen. `why` must be
+ * static. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_undo(struct draft *draft, uint64_t number, char *why);
 
 /* ---- rollout_start.c ---- */
@@ -105,32 +107,33 @@ struct rollout_path {
 
 struct rollout_path rollout_path(const char *root, const char *list, size_t index, const char *field);
 
-/* The crashes of the build's last rollout count in the one that starts. NO_MEMORY. */
+/* Copies the crashes of the build's last rollout into the one that starts. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_carry_crashes(struct rollout_draft *edit, const struct build *build);
 
-/* FAILED_PRECONDITION ROLLOUT_OPEN or PERMISSION_DENIED, unless the request may replace the open rollout. owner: the one
- * that both have. is_current: the request's target is current. */
+/* FAILED_PRECONDITION ROLLOUT_OPEN or PERMISSION_DENIED, unless the request may replace the open rollout. owner: the
+ * owner that both have. is_current: the request's target is current. */
 QVT_MUST_CHECK qvt_status rollout_check_replacement(const struct draft *draft, const start_request *request,
                                                     const rollout_message *open, struct owner owner, bool is_current);
 
-/* Makes a rollout in its first step, without types. What `asked` leaves out comes from the owner's policy. NO_MEMORY. */
+/* Makes a rollout in its first step, without types. What `asked` leaves out comes from the owner's policy.
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message *asked,
                                               struct owner owner);
 
-/* Lets a type join, with the offered version as its target. from: as for rollout_draft_add_type. If a start would be refused,
- * this fails with that error. With edit->freezes_if_refused, the rollout is frozen at 0 % instead. */
+/* Lets a type join, with the offered version as its target. from: as for rollout_draft_add_type. If a start would be
+ * refused, this fails with that error. With edit->freezes_if_refused, the rollout is frozen at 0 % instead. */
 QVT_MUST_CHECK qvt_status rollout_start_type(struct rollout_draft *edit, const struct silo_view_version *offer,
                                              qvt_slice from);
 
-/* Call it when all types have joined a new rollout. If it requires a comparison that it can never make, it fails or is frozen, as with
- * rollout_start_type. */
+/* Call it when all types have joined a new rollout. If the rollout requires a comparison that it can never make, this
+ * fails or freezes it, as rollout_start_type does. */
 QVT_MUST_CHECK qvt_status rollout_check_baselines(struct rollout_draft *edit);
 
 /* Refuses or freezes a rollout without a service, if it begins with a step of 0 %. */
 QVT_MUST_CHECK qvt_status rollout_check_first_step(struct rollout_draft *edit);
 
-/* A start may come before any silo has told the target's schemas. If this silo is the first to tell them, and cannot read the
- * states of a target that the rollout replaced, the rollout is frozen at 0 %. NO_MEMORY. */
+/* A rollout may start before any silo has reported the target's schemas. If this silo is the first to report them, and
+ * cannot read the states of a target that the rollout replaced, the rollout is frozen at 0 %. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct registry_silo *silo);
 
 /* FAILED_PRECONDITION STATE_UNREADABLE: a rollback of the type with this index would strand actors. */
@@ -147,38 +150,40 @@ bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo);
 /* ---- rollout_notes.c: what a tracker has measured; each may fail with NO_MEMORY ---- */
 
 /* Gives the type the baseline that the tracker has now, if that is better than its own. */
-QVT_MUST_CHECK qvt_status rollout_take_baseline(struct rollout_draft *edit, rollout_type_message *type);
+QVT_MUST_CHECK qvt_status rollout_update_baseline(struct rollout_draft *edit, rollout_type_message *type);
 
-/* Tries again to get a baseline for each type that has nothing to be compared with. The tracker that started the rollout
- * may not have heard yet what the others had counted. */
-QVT_MUST_CHECK qvt_status rollout_take_late_baselines(struct rollout_draft *edit);
+/* Tries again to get a baseline for each type that has nothing to be compared with. The tracker that started the
+ * rollout may not have received the counts of the other trackers yet. */
+QVT_MUST_CHECK qvt_status rollout_update_missing_baselines(struct rollout_draft *edit);
 
-/* The time and the calls of the step, and the table of endpoints. evidence NULL: they stay as they are. */
-QVT_MUST_CHECK qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence);
+/* Records the time and the calls of the step, and the table of endpoints. Does nothing if `evidence` is NULL. */
+QVT_MUST_CHECK qvt_status rollout_record_step(struct rollout_draft *edit, const struct rollout_evidence *evidence);
 
 /* Raises and clears suspicions as the verdicts of the view say, and sets the share of the control. */
-QVT_MUST_CHECK qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct rollout_view *view);
+QVT_MUST_CHECK qvt_status rollout_record_suspicions(struct rollout_draft *edit, const struct rollout_view *view);
 
 /* Makes the finding about the type with this index the rollout's decision. The decision before stays accepted.
  * finding NULL: the rollout stops for another reason. */
-QVT_MUST_CHECK qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type,
-                                               const struct comparison *finding);
+QVT_MUST_CHECK qvt_status rollout_record_finding(struct rollout_draft *edit, size_t type,
+                                                 const struct comparison *finding);
 
-/* Makes the finding that the plan objects to the decision, with its votes. It is one of votes, of calls or of crashes. */
-QVT_MUST_CHECK qvt_status rollout_note_objection(struct rollout_draft *edit, const struct rollout_view *view);
+/* Makes the plan's objection the rollout's decision, with its votes. It must be about votes, calls or crashes. */
+QVT_MUST_CHECK qvt_status rollout_record_objection(struct rollout_draft *edit, const struct rollout_view *view);
 
 /* If a finding of votes has frozen the rollout, adds it to the accepted ones. */
 QVT_MUST_CHECK qvt_status rollout_accept_votes(struct rollout_draft *edit);
 
-/* Lists the endpoints and the types that the guard could not judge. Call it when a step ends, after rollout_note_step. */
-QVT_MUST_CHECK qvt_status rollout_note_unseen(struct rollout_draft *edit);
+/* Lists the endpoints and the types that the guard could not judge. Call it when a step ends, after
+ * rollout_record_step. */
+QVT_MUST_CHECK qvt_status rollout_record_unseen(struct rollout_draft *edit);
 
 /* ---- permissions ---- */
 
 /* Checks that the caller may start and control the rollouts of the owner. PERMISSION_DENIED. */
 QVT_MUST_CHECK qvt_status draft_check_deployer(const struct draft *draft, struct owner owner);
 
-/* PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED, unless the caller may start and control a rollout of all these types. */
+/* PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED, unless the caller may start and control a rollout of all these
+ * types. */
 QVT_MUST_CHECK qvt_status rollout_check_caller(const struct draft *draft, const rollout_message *rollout);
 
 #endif

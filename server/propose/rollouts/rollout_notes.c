@@ -1,9 +1,11 @@
-/* Writes what a tracker has measured into the draft of a rollout: baselines, the calls of steps, votes, suspicions and findings.
+/* Writes what a tracker has measured into the draft of a rollout: baselines, the calls of steps, votes, suspicions and
+ * findings.
  *
- * A baseline has the recent calls of the current build. If that build has no silos and too few calls, another build of the
- * service gives the baseline. The functions fail only if memory runs out. */
+ * A baseline has the recent calls of the current build. If that build has no silos and too few calls, another build of
+ * the service gives the baseline. The functions fail only if memory runs out. */
 #include "base/check.h"
 #include "base/message.h"
+#include "base/minmax.h"
 #include "rules/guard/finding.h"
 #include "rules/guard/tally.h"
 #include "server/mirror/rollouts/rollout_silos.h"
@@ -32,6 +34,7 @@ static call_sum_message sum_of(struct comparison_calls *calls)
     sum.pinned = calls->pinned;
     sum.pinned_timed = calls->pinned_timed;
     sum.left_out = calls->left_out;
+
     sum.latency_buckets = calls->buckets;
     sum.n_latency_buckets = COMPARISON_BUCKETS;
     while (sum.n_latency_buckets > 0 && calls->buckets[sum.n_latency_buckets - 1] == 0) {
@@ -40,8 +43,8 @@ static call_sum_message sum_of(struct comparison_calls *calls)
     return sum;
 }
 
-static qvt_status note_baseline(struct rollout_draft *edit, rollout_type_message *type,
-                                struct rollout_baseline baseline)
+static qvt_status record_baseline(struct rollout_draft *edit, rollout_type_message *type,
+                                  struct rollout_baseline baseline)
 {
     call_sum_message calls = sum_of(&baseline.calls);
     Google__Protobuf__Duration time = duration_of(baseline.time_us);
@@ -49,6 +52,7 @@ static qvt_status note_baseline(struct rollout_draft *edit, rollout_type_message
     if (comparison_count(&baseline.calls) == 0) {
         return QVT_OK;
     }
+
     quark__version__v1__baseline__init(&message);
     message.calls = &calls;
     message.time = &time;
@@ -57,7 +61,7 @@ static qvt_status note_baseline(struct rollout_draft *edit, rollout_type_message
     return type->baseline == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-/* The build that has the most actors of the rollout's service, the target aside. NULL: there is none. */
+/* Returns the build other than the target that has the most actors of the rollout's service, or NULL. */
 static build_message *find_busiest_build(const struct rollout_draft *edit)
 {
     const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
@@ -92,6 +96,7 @@ static struct rollout_baseline find_best_baseline(const struct rollout_draft *ed
     const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
     struct rollout_baseline best = {.time_us = 0};
     double best_rate = 0.5;
+
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         const struct rollout_baseline other = baseline_of_build(edit, type, service->builds[i]);
         const double calls = (double)comparison_count(&other.calls), failed = (double)other.calls.failed;
@@ -108,7 +113,10 @@ static struct rollout_baseline find_best_baseline(const struct rollout_draft *ed
 static struct rollout_baseline borrow_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
 {
     build_message *busiest = find_busiest_build(edit);
-    return busiest != NULL ? baseline_of_build(edit, type, busiest) : find_best_baseline(edit, type);
+    if (busiest != NULL) {
+        return baseline_of_build(edit, type, busiest);
+    }
+    return find_best_baseline(edit, type);
 }
 
 static bool lacks_current_silos(const struct rollout_draft *edit, const rollout_type_message *type)
@@ -124,19 +132,26 @@ static bool is_better_baseline(const struct comparison_calls *found, const struc
            (comparison_count(known) < COMPARISON_CALLS_MIN && comparison_count(found) >= COMPARISON_CALLS_MIN);
 }
 
-qvt_status rollout_take_baseline(struct rollout_draft *edit, rollout_type_message *type)
+qvt_status rollout_update_baseline(struct rollout_draft *edit, rollout_type_message *type)
 {
     const struct rollout_witness *witness = edit->draft->witness;
     if (witness == NULL || witness->baseline == NULL || rollout_type_is_new(type)) {
         return QVT_OK;
     }
-    const struct comparison_calls noted = rollout_read_past(type, 0).past.baseline;
+
+    const struct comparison_calls recorded = rollout_read_past(type, 0).past.baseline;
     struct rollout_baseline found = witness->baseline(witness->data, edit->rollout, type);
     if (comparison_count(&found.calls) < COMPARISON_CALLS_MIN && lacks_current_silos(edit, type)) {
         const struct rollout_baseline borrowed = borrow_baseline(edit, type);
-        found = is_better_baseline(&borrowed.calls, &found.calls) ? borrowed : found;
+        if (is_better_baseline(&borrowed.calls, &found.calls)) {
+            found = borrowed;
+        }
     }
-    return is_better_baseline(&found.calls, &noted) ? note_baseline(edit, type, found) : QVT_OK;
+
+    if (!is_better_baseline(&found.calls, &recorded)) {
+        return QVT_OK;
+    }
+    return record_baseline(edit, type, found);
 }
 
 static bool lacks_current_calls(const rollout_type_message *type)
@@ -146,12 +161,12 @@ static bool lacks_current_calls(const rollout_type_message *type)
            comparison_count(&past.steps.current) < COMPARISON_CALLS_MIN;
 }
 
-qvt_status rollout_take_late_baselines(struct rollout_draft *edit)
+qvt_status rollout_update_missing_baselines(struct rollout_draft *edit)
 {
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         rollout_type_message *type = edit->rollout->actor_types[i];
         if (lacks_current_calls(type) && lacks_current_silos(edit, type)) {
-            QVT_TRY(rollout_take_baseline(edit, type));
+            QVT_TRY(rollout_update_baseline(edit, type));
         }
     }
     return QVT_OK;
@@ -181,23 +196,26 @@ static qvt_status add_entry(struct rollout_draft *edit, rollout_type_message *ty
         type->steps++;
         type->n_steps--;
     }
-    type->steps = rollout_draft_grow(edit, type->steps, type->n_steps++);
+
+    type->steps = rollout_draft_grow(edit, type->steps, type->n_steps);
+    type->n_steps++;
     return type->steps == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-static qvt_status note_calls(struct rollout_draft *edit, rollout_type_message *type,
-                             const struct comparison_sides *calls)
+static qvt_status record_calls(struct rollout_draft *edit, rollout_type_message *type,
+                               const struct comparison_sides *calls)
 {
     if (comparison_count(&calls->target) + comparison_count(&calls->current) == 0) {
         return QVT_OK;
     }
+
     if (type->n_steps == 0 || type->steps[type->n_steps - 1]->step != edit->rollout->step) {
         QVT_TRY(add_entry(edit, type));
     }
     return set_entry(edit, &type->steps[type->n_steps - 1], edit->rollout->step, *calls);
 }
 
-static qvt_status note_endpoints(struct rollout_draft *edit, const struct rollout_votes *votes)
+static qvt_status record_endpoints(struct rollout_draft *edit, const struct rollout_votes *votes)
 {
     rollout_message table;
     quark__version__v1__rollout__init(&table);
@@ -207,30 +225,37 @@ static qvt_status note_endpoints(struct rollout_draft *edit, const struct rollou
     if (copy == NULL) {
         return QVT_NO_MEMORY;
     }
+
     edit->rollout->endpoints = copy->endpoints;
     edit->rollout->n_endpoints = copy->n_endpoints;
     return QVT_OK;
 }
 
-qvt_status rollout_note_step(struct rollout_draft *edit, const struct rollout_evidence *evidence)
+qvt_status rollout_record_step(struct rollout_draft *edit, const struct rollout_evidence *evidence)
 {
     if (evidence == NULL) {
         return QVT_OK;
     }
+
     int64_t step_us = rollout_step_us(edit->rollout);
     const Google__Protobuf__Duration target_run = duration_of(evidence->target_run_us);
     const Google__Protobuf__Duration current_run = duration_of(evidence->current_run_us);
-    edit->step_time = duration_of(evidence->time_us < step_us ? evidence->time_us : step_us);
+    edit->step_time = duration_of(shorter_of(evidence->time_us, step_us));
     edit->rollout->target_run_time = copy_message(edit, &target_run.base);
     edit->rollout->current_run_time = copy_message(edit, &current_run.base);
     if (edit->rollout->target_run_time == NULL || edit->rollout->current_run_time == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
-        QVT_TRY(note_calls(edit, edit->rollout->actor_types[i], &evidence->types[i].calls));
+        QVT_TRY(record_calls(edit, edit->rollout->actor_types[i], &evidence->types[i].calls));
     }
+
     edit->rollout->proxied |= evidence->is_proxied;
-    return evidence->votes.count == 0 ? QVT_OK : note_endpoints(edit, &evidence->votes);
+    if (evidence->votes.count == 0) {
+        return QVT_OK;
+    }
+    return record_endpoints(edit, &evidence->votes);
 }
 
 /* ---- what was not seen ---- */
@@ -245,7 +270,7 @@ static bool is_unseen(const rollout_type_message *type)
                BUSY_CALLS_MIN;
 }
 
-qvt_status rollout_note_unseen(struct rollout_draft *edit)
+qvt_status rollout_record_unseen(struct rollout_draft *edit)
 {
     rollout_message *rollout = edit->rollout;
     const uint32_t next = rollout_next_basis_points(rollout);
@@ -254,6 +279,7 @@ qvt_status rollout_note_unseen(struct rollout_draft *edit)
     if (names == NULL) {
         return QVT_NO_MEMORY;
     }
+
     if (next == ROLLOUT_BASIS_POINTS_ALL || (next == 0 && is_first_share)) {
         rollout->unseen_endpoints = names;
         rollout->n_unseen_endpoints = 0;
@@ -263,6 +289,7 @@ qvt_status rollout_note_unseen(struct rollout_draft *edit)
             }
         }
     }
+
     rollout->unseen_types = names + rollout->n_endpoints;
     rollout->n_unseen_types = 0;
     for (size_t i = 0; next == 0 && rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
@@ -304,14 +331,19 @@ static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *s
     if (tally == NULL) {
         return QVT_OK;
     }
+
     struct tally_finding *found = (int)sums->verdict == COMPARISON_SLOWER ? &tally->most_slowed : &tally->most_failed;
-    return (int)found->verdict == (int)sums->verdict && found->type == type ? set_votes(edit, sums, found) : QVT_OK;
+    if ((int)found->verdict != (int)sums->verdict || found->type != type) {
+        return QVT_OK;
+    }
+    return set_votes(edit, sums, found);
 }
 
-qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct rollout_view *view)
+qvt_status rollout_record_suspicions(struct rollout_draft *edit, const struct rollout_view *view)
 {
     const struct rollout_evidence *evidence = view->evidence;
     edit->step_state.control_basis_points = view->control_basis_points;
+
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         rollout_type_message *type = edit->rollout->actor_types[i];
         const struct verdict *verdict = &evidence->types[i].verdict;
@@ -326,7 +358,7 @@ qvt_status rollout_note_suspicions(struct rollout_draft *edit, const struct roll
     return QVT_OK;
 }
 
-qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type, const struct comparison *finding)
+qvt_status rollout_record_finding(struct rollout_draft *edit, size_t type, const struct comparison *finding)
 {
     step_state_message *step = &edit->step_state;
     if (edit->rollout->decision != NULL) {
@@ -336,8 +368,12 @@ qvt_status rollout_note_finding(struct rollout_draft *edit, size_t type, const s
         }
         step->accepted[step->n_accepted++] = edit->rollout->decision;
     }
+
     edit->rollout->decision = NULL;
-    return finding == NULL ? QVT_OK : set_comparison(edit, &edit->rollout->decision, type, finding);
+    if (finding == NULL) {
+        return QVT_OK;
+    }
+    return set_comparison(edit, &edit->rollout->decision, type, finding);
 }
 
 static struct comparison votes_as_calls(const struct tally_finding *found)
@@ -346,38 +382,49 @@ static struct comparison votes_as_calls(const struct tally_finding *found)
                                .target_calls = found->sides[true].all,
                                .current_calls = found->sides[false].all,
                                .slow_above_ms = found->slow_above_ms};
-    *(found->kind == VOTE_KIND_SLOW ? &calls.target_slow : &calls.target_failed) = found->sides[true].bad;
-    *(found->kind == VOTE_KIND_SLOW ? &calls.current_slow : &calls.current_failed) = found->sides[false].bad;
+
+    if (found->kind == VOTE_KIND_SLOW) {
+        calls.target_slow = found->sides[true].bad;
+        calls.current_slow = found->sides[false].bad;
+    } else {
+        calls.target_failed = found->sides[true].bad;
+        calls.current_failed = found->sides[false].bad;
+    }
     return calls;
 }
 
-qvt_status rollout_note_objection(struct rollout_draft *edit, const struct rollout_view *view)
+qvt_status rollout_record_objection(struct rollout_draft *edit, const struct rollout_view *view)
 {
     const struct rollout_plan *plan = &view->plan;
     const struct verdict *verdict = &view->evidence->types[plan->type].verdict;
     struct tally *tally = view->evidence->votes.tally;
     if (plan->objection == ROLLOUT_OUTVOTED || plan->objection == ROLLOUT_QUESTIONED) {
         const struct comparison votes = votes_as_calls(&tally->finding);
-        QVT_TRY(rollout_note_finding(edit, plan->type, &votes));
+        QVT_TRY(rollout_record_finding(edit, plan->type, &votes));
         return set_votes(edit, edit->rollout->decision, &tally->finding);
     }
+
     struct comparison finding = plan->objection == ROLLOUT_WORSE ? verdict->reason : verdict->step;
-    finding.verdict = plan->objection == ROLLOUT_CRASHES ? COMPARISON_CRASHES : finding.verdict;
-    QVT_TRY(rollout_note_finding(edit, plan->type, &finding));
+    if (plan->objection == ROLLOUT_CRASHES) {
+        finding.verdict = COMPARISON_CRASHES;
+    }
+    QVT_TRY(rollout_record_finding(edit, plan->type, &finding));
     return explain_sums(edit, edit->rollout->decision, plan->type, tally);
 }
 
-/* If the list is full, its oldest finding goes. */
+/* If the list is full, its oldest finding is dropped. */
 qvt_status rollout_accept_votes(struct rollout_draft *edit)
 {
     rollout_message *rollout = edit->rollout;
     if ((int)rollout->state != ROLLOUT_STATE_FROZEN || !finding_counts_votes(rollout->decision)) {
         return QVT_OK;
     }
+
     if (rollout->n_accepted_findings >= ROLLOUT_ACCEPTED_MAX) {
         rollout->accepted_findings++;
         rollout->n_accepted_findings--;
     }
+
     rollout->accepted_findings = rollout_draft_grow(edit, rollout->accepted_findings, rollout->n_accepted_findings);
     if (rollout->accepted_findings == NULL) {
         return QVT_NO_MEMORY;

@@ -1,7 +1,7 @@
 /* Starts rollouts. docs/reference/type-rollouts.md has the rules.
  *
- * A start makes a rollout without types. Each type then joins it with the version that it comes from. StartRollout checks
- * the request, and lets service.c or type_start.c take these two steps. Rollouts that start by themselves take them too.
+ * A start makes a rollout without types. Each type then joins it with the version that it comes from. StartRollout
+ * checks the request, and lets service.c or type_start.c take these two steps. Automatic rollouts take them too.
  *
  * A request is refused if it is invalid, if a type is in another rollout that is not to be replaced, if a version
  * cannot read saved states, if callers would be cut off, or if the caller may not roll out one of the types. */
@@ -41,6 +41,7 @@ static qvt_status check_types(const struct registry_limits *limits, const rollou
         return qvt_error_field(error, "rollout.actor_types", "missing: name at least one actor type");
     }
     QVT_TRY(validate_type_count(rollout->n_actor_types, limits, "rollout.actor_types", error));
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
         qvt_slice name = qvt_slice_text(type->actor_type);
@@ -52,6 +53,7 @@ static qvt_status check_types(const struct registry_limits *limits, const rollou
                 return qvt_error_field(error, path.text, "\"%s\" is there twice", UTF8_SHORT_TEXT(type->actor_type));
             }
         }
+
         if (type->from_version[0] != '\0') {
             path = rollout_path("rollout", "actor_types", i, "from_version");
             QVT_TRY(validate_version(type->from_version, path.text, error));
@@ -71,8 +73,8 @@ static qvt_status check_time(const Google__Protobuf__Duration *time, const char 
                                time->nanos);
     }
     if (time != NULL && time->seconds > STEP_SECONDS_MAX) {
-        return qvt_error_field(error, field, "%" PRId64 " s: at most %" PRId64 " s, which is 366 days", time->seconds,
-                               STEP_SECONDS_MAX);
+        return qvt_error_field(error, field, "%" PRId64 " s: must be at most %" PRId64 " s, which is 366 days",
+                               time->seconds, STEP_SECONDS_MAX);
     }
     return QVT_OK;
 }
@@ -89,6 +91,7 @@ static qvt_status check_step(const char *root, const rollout_message *rollout, s
     const step_message *step = rollout->steps[i];
     uint32_t before = i == 0 ? 0 : rollout->steps[i - 1]->basis_points;
     struct rollout_path path = rollout_path(root, "steps", i, "basis_points");
+
     if (step->basis_points == 0 && (i > 0 || !step->approval)) {
         return qvt_error_field(error, path.text,
                                "0%%: a step has 0.01%% to 100%%; only the first step of a service may be 0%%:approval");
@@ -104,6 +107,7 @@ static qvt_status check_step(const char *root, const rollout_message *rollout, s
         return qvt_error_field(error, path.text, "%s: the last step must have 100%%",
                                AMOUNT_PERCENT(step->basis_points));
     }
+
     path = rollout_path(root, "steps", i, "time");
     return check_time(step->time, path.text, error);
 }
@@ -117,10 +121,11 @@ static qvt_status check_steps(const char *root, const rollout_message *rollout, 
     for (size_t i = 0; i < count_steps(rollout); i++) {
         QVT_TRY(check_step(root, rollout, i, error));
     }
+
     int action = (int)rollout->on_bad_version;
     if (action < 0 || action > QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK) {
         snprintf(path.text, sizeof path.text, "%s.on_bad_version", root);
-        return qvt_error_field(error, path.text, "%d: FREEZE or ROLL_BACK", action);
+        return qvt_error_field(error, path.text, "must be FREEZE or ROLL_BACK, got %d", action);
     }
     return QVT_OK;
 }
@@ -130,20 +135,23 @@ qvt_status policy_check_steps(const Quark__Version__V1__Policy *whole, qvt_error
     const rollout_policy_message *policy = whole->rollout;
     const rollout_message rollout = {
         .steps = policy->steps, .n_steps = policy->n_steps, .on_bad_version = policy->on_bad_version};
+
     if (policy->max_load != 0 && !(policy->max_load >= 2 && policy->max_load <= 100)) {
-        return qvt_error_field(error, "policy.rollout.max_load", "%g: from 2 to 100", policy->max_load);
+        return qvt_error_field(error, "policy.rollout.max_load", "must be from 2 to 100, got %g", policy->max_load);
     }
     for (size_t i = 0; policy->zero_keys != NULL && i < policy->zero_keys->n_paths; i++) {
         if (!rollout_settings_is_zero_key(policy->zero_keys->paths[i])) {
             return qvt_error_field(error, "policy.rollout.zero_keys",
-                                   "\"%s\": require_comparison, keep_current or max_load",
+                                   "must be require_comparison, keep_current or max_load, got \"%s\"",
                                    UTF8_SHORT_TEXT(policy->zero_keys->paths[i]));
         }
     }
+
     if (whole->service[0] == '\0' && whole->inherited == NULL && rollout_settings_are_empty(policy)) {
         return qvt_error_field(error, "policy.rollout.steps",
                                "missing: give steps or another key, or leave rollout out");
     }
+
     QVT_TRY(rollout_check_tolerance(policy->tolerate, "policy.rollout", error));
     return check_steps("policy.rollout", &rollout, error);
 }
@@ -176,6 +184,7 @@ static qvt_status check_request(const struct registry *registry, const start_req
     if (rollout->n_actor_types > 0) {
         QVT_TRY(registry_resolve_owner(registry, qvt_slice_text(rollout->actor_types[0]->actor_type), owner, error));
     }
+
     if (rollout->target_version[0] == '\0') {
         return qvt_error_field(error, "rollout.target_version", "missing");
     }
@@ -185,6 +194,7 @@ static qvt_status check_request(const struct registry *registry, const start_req
                                "name only the service \"%s\": its rollout takes all types of the build",
                                UTF8_SHORT(owner->name));
     }
+
     QVT_TRY(check_types(&registry->limits, rollout, error));
     QVT_TRY(rollout_check_tolerance(rollout->tolerate, "rollout", error));
     QVT_TRY(check_time(rollout->step_time, "rollout.step_time", error));
@@ -203,8 +213,10 @@ static step_message *make_step(struct rollout_draft *edit, const step_message *a
     if (step == NULL || time == NULL) {
         return NULL;
     }
+
     google__protobuf__duration__init(time);
     time->seconds = asked->approval ? 0 : STEP_SECONDS_DEFAULT;
+
     quark__version__v1__rollout_step__init(step);
     step->basis_points = asked->basis_points;
     step->approval = asked->approval;
@@ -220,6 +232,7 @@ static qvt_status set_steps(struct rollout_draft *edit, const struct rollout_set
     if (steps == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < count; i++) {
         step_message asked = *settings->values.steps[i];
         if (step_time != NULL && (asked.time == NULL || settings->sources[SETTING_STEPS] != SOURCE_REQUEST)) {
@@ -230,6 +243,7 @@ static qvt_status set_steps(struct rollout_draft *edit, const struct rollout_set
             return QVT_NO_MEMORY;
         }
     }
+
     edit->rollout->steps = steps;
     edit->rollout->n_steps = count;
     return QVT_OK;
@@ -244,10 +258,12 @@ static qvt_status take_settings(struct rollout_draft *edit, rollout_message aske
     if (settings == NULL) {
         return QVT_NO_MEMORY;
     }
+
     asked.n_steps = count_steps(&asked);
     rollout_settings_resolve(settings, &asked, policy_of(batch_image(batch, RECORD_KIND_POLICY, owner.name)),
                              policy_of(batch_image(batch, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0))),
                              is_service ? &ROLLOUT_BUILT_IN_SERVICE : &ROLLOUT_BUILT_IN_TYPE);
+
     rollout->require_comparison = settings->values.require_comparison;
     rollout->tolerate = settings->values.tolerate;
     /* The record of a rollout of types leaves the built-in action out. */
@@ -263,6 +279,7 @@ qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message
     if (rollout == NULL) {
         return QVT_NO_MEMORY;
     }
+
     quark__version__v1__rollout__init(rollout);
     edit->rollout = rollout;
     rollout->number = rollout_draft_next_number(edit);
@@ -271,6 +288,7 @@ qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message
     rollout->whole_build = asked->whole_build;
     rollout->automatic = edit->freezes_if_refused;
     rollout->started_at = &edit->changed_at;
+
     QVT_TRY(take_settings(edit, *asked, owner));
     rollout_draft_begin_step(edit, 0);
     return QVT_OK;
@@ -324,6 +342,7 @@ static qvt_status check_replaced(const struct rollout_draft *edit, const rollout
         version_schema_reads(&schema, facts_of(edit, replaced, old, ROLLOUT_SIDE_TARGET).schema.writes)) {
         return QVT_OK;
     }
+
     return qvt_error_set(error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
                          "%s %s of actor type \"%s\" cannot read the states that %s %s saves, which is the "
                          "target of rollout %" PRIu64,
@@ -339,6 +358,7 @@ static qvt_status check_states(const struct rollout_draft *edit, size_t i, const
     if (!edit->rollout->one_way && !version_schema_reads(&before, schema_of(edit, type, offer).writes)) {
         return rollout_refuse_unreadable(edit->rollout, i, error);
     }
+
     for (size_t k = 0; k < edit->replaced_count; k++) {
         QVT_TRY(check_replaced(edit, type, offer, edit->replaced[k], error));
     }
@@ -350,9 +370,10 @@ static qvt_status check_type(const struct rollout_draft *edit, size_t i, const s
 {
     const struct rollout_witness *witness = edit->draft->witness;
     QVT_TRY(check_states(edit, i, offer, error));
-    return witness == NULL || witness->check_callers == NULL
-               ? QVT_OK
-               : witness->check_callers(witness->data, offer->actor_type, offer->text, error);
+    if (witness == NULL || witness->check_callers == NULL) {
+        return QVT_OK;
+    }
+    return witness->check_callers(witness->data, offer->actor_type, offer->text, error);
 }
 
 /* Freezes the rollout without a finding, so that its target gets no actors. */
@@ -361,9 +382,13 @@ static qvt_status freeze_at_zero(struct rollout_draft *edit, const char *reason)
     if (edit->rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_FROZEN) {
         return QVT_OK;
     }
+
     rollout_draft_set_state(edit, ROLLOUT_STATE_FROZEN);
     edit->rollout->reason = draft_text(edit->draft, qvt_slice_text(reason));
-    return edit->rollout->reason == NULL ? QVT_NO_MEMORY : rollout_note_finding(edit, 0, NULL);
+    if (edit->rollout->reason == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return rollout_record_finding(edit, 0, NULL);
 }
 
 static qvt_status add_type(struct rollout_draft *edit, const struct silo_view_version *offer, qvt_slice from,
@@ -372,22 +397,29 @@ static qvt_status add_type(struct rollout_draft *edit, const struct silo_view_ve
     size_t i = edit->rollout->n_actor_types;
     QVT_TRY(validate_type_count(i + 1, &edit->draft->batch->registry->limits, "rollout.actor_types", error));
     QVT_TRY(rollout_draft_add_type(edit, offer->actor_type, offer->text, from));
+
     rollout_type_message *type = edit->rollout->actor_types[i];
     type->silos = facts_of(edit, edit->rollout, type, ROLLOUT_SIDE_CURRENT).silos.eligible;
-    QVT_TRY(rollout_take_baseline(edit, type));
+    QVT_TRY(rollout_update_baseline(edit, type));
     return check_type(edit, i, offer, error);
 }
 
 qvt_status rollout_start_type(struct rollout_draft *edit, const struct silo_view_version *offer, qvt_slice from)
 {
+    if (!edit->freezes_if_refused) {
+        return add_type(edit, offer, from, edit->draft->error);
+    }
+
     qvt_error error;
-    qvt_status status = add_type(edit, offer, from, edit->freezes_if_refused ? &error : edit->draft->error);
-    bool is_refused = status == QVT_FAILED_PRECONDITION || status == QVT_INVALID_ARGUMENT;
-    return is_refused && edit->freezes_if_refused ? freeze_at_zero(edit, error.message) : status;
+    qvt_status status = add_type(edit, offer, from, &error);
+    if (status == QVT_FAILED_PRECONDITION || status == QVT_INVALID_ARGUMENT) {
+        return freeze_at_zero(edit, error.message);
+    }
+    return status;
 }
 
-/* The step may come from the cluster's default. A rollout that starts by itself then leaves it out, and is frozen. So its
- * target still gets no actors until somebody agrees. */
+/* The step may come from the cluster's default. A rollout that starts by itself then leaves it out, and is frozen. So
+ * its target still gets no actors until somebody agrees. */
 qvt_status rollout_check_first_step(struct rollout_draft *edit)
 {
     rollout_message *rollout = edit->rollout;
@@ -398,6 +430,7 @@ qvt_status rollout_check_first_step(struct rollout_draft *edit)
         return qvt_error_field(edit->draft->error, "rollout.steps", ZERO_STEP_NEEDS_SERVICE,
                                UTF8_SHORT_TEXT(rollout->actor_types[0]->actor_type));
     }
+
     rollout->steps++;
     rollout->n_steps--;
     return freeze_at_zero(edit, "its policy begins with 0%, and only a service may have that step");
@@ -408,24 +441,34 @@ qvt_status rollout_check_first_step(struct rollout_draft *edit)
 qvt_status rollout_check_baselines(struct rollout_draft *edit)
 {
     const rollout_message *rollout = edit->rollout;
+    if (!rollout->require_comparison || rollout->n_steps != 1) {
+        return QVT_OK;
+    }
+
     const rollout_type_message *first = NULL;
     uint64_t calls = 0;
-    qvt_error error;
-    for (size_t i = rollout->n_actor_types; rollout->require_comparison && rollout->n_steps == 1 && i-- > 0;) {
+    for (size_t i = rollout->n_actor_types; i-- > 0;) {
         const struct comparison_calls baseline = rollout_read_past(rollout->actor_types[i], 0).past.baseline;
         calls += comparison_count(&baseline);
-        first = rollout_type_is_new(rollout->actor_types[i]) ? first : rollout->actor_types[i];
+        if (!rollout_type_is_new(rollout->actor_types[i])) {
+            first = rollout->actor_types[i];
+        }
     }
     if (first == NULL || calls >= COMPARISON_CALLS_MIN) {
         return QVT_OK;
     }
+
+    qvt_error error;
     const struct rollout_words words = rollout_words(rollout, first);
     qvt_status status =
         qvt_error_field(edit->freezes_if_refused ? &error : edit->draft->error, "rollout.require_comparison",
                         "a single step of 100%% can only be compared with earlier calls, and %s %s of "
                         "\"%s\" has reported fewer than %u in the last 10 minutes: add a smaller step",
                         words.noun, words.from, UTF8_SHORT_TEXT(words.owner), COMPARISON_CALLS_MIN);
-    return edit->freezes_if_refused ? freeze_at_zero(edit, error.message) : status;
+    if (edit->freezes_if_refused) {
+        return freeze_at_zero(edit, error.message);
+    }
+    return status;
 }
 
 qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct registry_silo *silo)
@@ -437,8 +480,11 @@ qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct reg
         struct silo_view_version offer;
         qvt_error error;
         while (silo_view_next_version(&versions, &offer)) {
-            const rollout_type_message *type =
-                offer.has_schema ? rollout_find_type(edit->rollout, offer.actor_type) : NULL;
+            if (!offer.has_schema) {
+                continue;
+            }
+
+            const rollout_type_message *type = rollout_find_type(edit->rollout, offer.actor_type);
             if (type != NULL && !facts_of(edit, edit->rollout, type, ROLLOUT_SIDE_TARGET).schema.is_known &&
                 check_replaced(edit, type, &offer, replaced, &error) != QVT_OK) {
                 return freeze_at_zero(edit, error.message);
@@ -454,17 +500,22 @@ qvt_status rollout_check_replacement(const struct draft *draft, const start_requ
                                      const rollout_message *open, struct owner owner, bool is_current)
 {
     const struct rollout_words words = rollout_words(open, rollout_find_type(open, owner.name));
-    char keep[96];
     if (!is_current && !open->one_way && request->replace) {
         return rollout_check_caller(draft, open);
     }
-    snprintf(keep, sizeof keep, "to keep the current %s, roll back rollout %" PRIu64, words.noun, open->number);
+
+    char keep[96];
+    const char *advice = "let it end, roll it back, or replace it (--replace)";
+    if (is_current) {
+        snprintf(keep, sizeof keep, "to keep the current %s, roll back rollout %" PRIu64, words.noun, open->number);
+        advice = keep;
+    } else if (open->one_way) {
+        advice = "it is one-way, so it cannot be replaced; let it end, or roll it back";
+    }
+
     (void)qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "ROLLOUT_OPEN",
                         "%s \"%s\" is in rollout %" PRIu64 " to %s %s: %s", owner.kind->noun,
-                        UTF8_SHORT_TEXT(words.owner), open->number, words.noun, words.target,
-                        is_current      ? keep
-                        : open->one_way ? "it is one-way, so it cannot be replaced; let it end, or roll it back"
-                                        : "let it end, roll it back, or replace it (--replace)");
+                        UTF8_SHORT_TEXT(words.owner), open->number, words.noun, words.target, advice);
     qvt_error_fact(draft->error, "rollout", "%" PRIu64, open->number);
     return QVT_FAILED_PRECONDITION;
 }
@@ -475,12 +526,14 @@ static qvt_status make_one_way(struct rollout_draft *edit, struct image *image, 
     QVT_TRY(rollout_check_caller(edit->draft, image_message(image)));
     QVT_TRY(rollout_draft_open(edit, image));
     rollout_message *rollout = edit->rollout;
+
     bool goes_on = false;
-    for (size_t i = 0;
-         rollout_state_of(image) == ROLLOUT_STATE_FROZEN && rollout->decision == NULL && i < rollout->n_actor_types;
-         i++) {
-        goes_on = goes_on || rollout_is_unreadable(edit->draft->batch->registry, rollout, rollout->actor_types[i]);
+    if (rollout_state_of(image) == ROLLOUT_STATE_FROZEN && rollout->decision == NULL) {
+        for (size_t i = 0; i < rollout->n_actor_types; i++) {
+            goes_on = goes_on || rollout_is_unreadable(edit->draft->batch->registry, rollout, rollout->actor_types[i]);
+        }
     }
+
     rollout->one_way = true;
     if (goes_on) {
         rollout->reason = edit->nothing;
@@ -496,11 +549,13 @@ static qvt_status start_or_repeat(struct rollout_draft *edit, const start_reques
     if (draft_service(edit->draft, owner.name) == NULL) {
         owner.kind = &OWNER_TYPE; /* An earlier change of the batch may have deleted the service. */
     }
+
     QVT_TRY(owner_writer(owner)->start(edit, owner.name, request, &found));
     if (edit->rollout != NULL) {
         QVT_TRY(rollout_check_caller(edit->draft, edit->rollout));
         return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_STARTED, out);
     }
+
     if (found != NULL && rollout_is_open(rollout_state_of(found)) &&
         request->rollout->one_way > ((const rollout_message *)image_message(found))->one_way) {
         return make_one_way(edit, found, out);
@@ -513,13 +568,15 @@ qvt_status propose_start_rollout(struct draft *draft, const struct command *comm
 {
     const start_request *request = command->start_rollout;
     const struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
-    struct rollout_draft edit;
+
     struct owner owner = {.kind = &OWNER_TYPE};
     QVT_TRY(check_request(draft->batch->registry, request, &owner, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
+    struct rollout_draft edit;
     rollout_draft_init(&edit, draft);
     qvt_status status = start_or_repeat(&edit, request, owner, out);
     rollout_draft_deinit(&edit);

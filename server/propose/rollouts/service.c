@@ -1,11 +1,12 @@
-/* Lets services follow their silos. docs/how/builds.md has the rules.
+/* Updates services when their silos change. docs/how/builds.md has the rules.
  *
- * The change that puts a silo of a service also does what follows from it: the service gets its record, a new build gets its rollout,
- * and the slots are given out anew. So no actor gets a build before its rollout has begun, and no silo is overloaded for a moment.
- * COMMAND_FOLLOW_BUILDS does the same for all services, and what depends on time: it undoes rollouts, and follows reverts.
+ * The change that puts a silo of a service also does what follows from it: the service gets its record, a new build
+ * gets its rollout, and the slots are given out again. So no actor gets a build before its rollout has begun, and no
+ * silo is overloaded for a moment. COMMAND_FOLLOW_BUILDS does the same for all services. It also does what depends on
+ * time: it undoes rollouts, and makes an earlier build current after a revert.
  *
- * Nothing here refuses a silo. While the store may have lost decisions or silos, nothing happens at all. A build that the record does
- * not list gets no actors meanwhile. */
+ * Nothing here refuses a silo. While the store may have lost decisions or silos, nothing happens at all. A build that
+ * the record does not list gets no actors meanwhile. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -17,20 +18,24 @@
 
 enum { WHY_MAX = 1024 };
 
-static bool may_follow(const struct batch *batch)
+static bool may_update_services(const struct batch *batch)
 {
     return batch->format >= RECORD_FORMAT_SERVICES && !batch->is_recovering && !batch->awaits_silos;
 }
 
 /* ---- rollouts start ---- */
 
+/* Returns the silo's version of the offered type, or an empty slice if it lacks the type. Without a silo, returns the
+ * offered version. `rest` and `last` are a cursor in the silo's versions, so the offers must come in sorted order. */
 static qvt_slice find_version(const struct registry_silo *silo, qvt_slice *rest, struct silo_view_version *last,
                               const struct silo_view_version *offer)
 {
+    if (silo == NULL) {
+        return offer->text;
+    }
+
     while (qvt_slice_compare(last->actor_type, offer->actor_type) < 0 && silo_view_next_version(rest, last)) {}
-    return silo == NULL                                           ? offer->text
-           : qvt_slice_equal(last->actor_type, offer->actor_type) ? last->text
-                                                                  : qvt_slice_make(NULL, 0);
+    return qvt_slice_equal(last->actor_type, offer->actor_type) ? last->text : qvt_slice_make(NULL, 0);
 }
 
 /* Adds the target's types to the rollout. A type is new if the current build lacks it. If no silo of that build is on
@@ -46,7 +51,7 @@ static qvt_status add_types(struct rollout_draft *edit, const struct registry_si
     return QVT_OK;
 }
 
-/* Takes the target's types from the service's last rollout, because no silo of the target is on record. */
+/* Copies the target's types from the service's last rollout, because no silo of the target is on record. */
 static qvt_status add_types_again(struct rollout_draft *edit, const rollout_message *last)
 {
     for (size_t i = 0; i < last->n_actor_types; i++) {
@@ -65,6 +70,7 @@ build_message *rollout_name_build(struct rollout_draft *edit, const struct build
     if (message == NULL) {
         return NULL;
     }
+
     quark__version__v1__build__init(message);
     message->key = build->key;
     message->unnamed = record != NULL && record->unnamed;
@@ -74,13 +80,14 @@ build_message *rollout_name_build(struct rollout_draft *edit, const struct build
     return message->build_id == NULL || message->version == NULL ? NULL : message;
 }
 
-/* Makes the rollout of the build, but does not put it. asked: the steps and options that do not come from the policy. */
+/* Makes the build's rollout, but does not put it. asked: the steps and options that do not come from the policy. */
 static qvt_status begin_rollout(struct rollout_draft *edit, const struct lineup_edit *service,
                                 const struct build *target, rollout_message asked)
 {
     const qvt_slice name = qvt_slice_text(service->service.name);
     asked.whole_build = true;
     QVT_TRY(rollout_start_empty(edit, &asked, owner_service(name)));
+
     rollout_message *rollout = edit->rollout;
     rollout->service = draft_text(edit->draft, name);
     rollout->target_build = rollout_name_build(edit, target);
@@ -88,22 +95,28 @@ static qvt_status begin_rollout(struct rollout_draft *edit, const struct lineup_
     if (rollout->service == NULL || rollout->target_build == NULL || rollout->from_build == NULL) {
         return QVT_NO_MEMORY;
     }
-    rollout->target_version = rollout->target_build->version[0] != '\0' ? rollout->target_build->version
-                                                                        : draft_text(edit->draft, qvt_slice_text("0"));
+
+    rollout->target_version = rollout->target_build->version;
+    if (rollout->target_version[0] == '\0') {
+        rollout->target_version = draft_text(edit->draft, qvt_slice_text("0"));
+    }
     if (rollout->target_version == NULL) {
         return QVT_NO_MEMORY;
     }
+
     QVT_TRY(rollout_carry_crashes(edit, target));
     if (service->open != NULL) {
         QVT_TRY(rollout_draft_will_replace(edit, service->open->number));
     }
-    return target->sample != NULL
-               ? add_types(edit, target->sample, service->lineup.builds[0].sample)
-               : add_types_again(edit, image_message(batch_last_rollout(edit->draft->batch, owner_service(name))));
+
+    if (target->sample != NULL) {
+        return add_types(edit, target->sample, service->lineup.builds[0].sample);
+    }
+    return add_types_again(edit, image_message(batch_last_rollout(edit->draft->batch, owner_service(name))));
 }
 
-/* The build that the service's skip is for, if its rollout can start now. A skip ends the damping. If it names the build, it also replaces a
- * paused rollout. */
+/* Returns the build that the service's skip is for, if its rollout can start now. A skip ends the damping. A skip that
+ * names the build also replaces a paused rollout. */
 static const struct build *find_skipping(const struct lineup_edit *service)
 {
     const struct lineup *lineup = &service->lineup;
@@ -111,8 +124,14 @@ static const struct build *find_skipping(const struct lineup_edit *service)
     if (skip == NULL || lineup->is_settling || lineup->rollout.is_one_way) {
         return NULL;
     }
-    const struct build *build =
-        skip->build[0] == '\0' ? lineup_next_start(lineup) : service_find_called(lineup, qvt_slice_text(skip->build));
+
+    const struct build *build;
+    if (skip->build[0] == '\0') {
+        build = lineup_next_start(lineup);
+    } else {
+        build = service_find_called(lineup, qvt_slice_text(skip->build));
+    }
+
     const bool starts = build != NULL && build != lineup->builds && !lineup_is_target(lineup, build) &&
                         build->standing != STANDING_REJECTED && build->silos.living > 0 && !build->lacks_states;
     return starts ? build : NULL;
@@ -120,11 +139,12 @@ static const struct build *find_skipping(const struct lineup_edit *service)
 
 static qvt_status start_by_itself(struct lineup_edit *service, const struct build *target, bool is_skipped)
 {
-    struct rollout_draft edit;
     char why[WHY_MAX];
     (void)utf8_format(why, sizeof why, "silos of service \"%s\" have the build %s, which %s", service->service.name,
                       UTF8_SHORT(service_build_name(target)),
                       is_skipped ? "an operator lets skip its steps" : "is not proven");
+
+    struct rollout_draft edit;
     rollout_draft_init(&edit, service->draft);
     edit.freezes_if_refused = true;
     qvt_status status = begin_rollout(&edit, service, target, (rollout_message){.n_steps = 0});
@@ -138,10 +158,17 @@ static qvt_status start_by_itself(struct lineup_edit *service, const struct buil
 
 qvt_status service_start_skipping(struct draft *draft, qvt_slice name)
 {
+    if (!may_update_services(draft->batch)) {
+        return QVT_OK;
+    }
+
     struct lineup_edit edit;
     lineup_edit_service(&edit, draft, draft_service(draft, name));
-    const struct build *build = may_follow(draft->batch) ? find_skipping(&edit) : NULL;
-    return build == NULL ? QVT_OK : start_by_itself(&edit, build, true);
+    const struct build *build = find_skipping(&edit);
+    if (build == NULL) {
+        return QVT_OK;
+    }
+    return start_by_itself(&edit, build, true);
 }
 
 /* ---- StartRollout ---- */
@@ -159,12 +186,14 @@ qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const
     const char *asked = request->rollout->target_version;
     struct lineup_edit service;
     lineup_edit_service(&service, draft, draft_service(draft, name));
+
     const struct build *build = service_find_called(&service.lineup, qvt_slice_text(asked));
     const bool is_current = build == service.lineup.builds;
     *found = build != NULL && has_target(last, build) ? last : NULL;
     if (build != NULL && (service.open == NULL ? is_current : lineup_is_target(&service.lineup, build))) {
         return QVT_OK;
     }
+
     if (build == NULL || (build->sample == NULL && *found == NULL)) {
         return qvt_error_field(
             draft->error, "rollout.target_version",
@@ -172,18 +201,22 @@ qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const
             "gets its rollout when its first silo registers",
             UTF8_SHORT(name), UTF8_SHORT_TEXT(asked));
     }
-    if (build->lacks_states || service.lineup.is_settling) {
+    if (build->lacks_states) {
         return qvt_error_set(
-            draft->error, QVT_FAILED_PRECONDITION, build->lacks_states ? "STATE_UNREADABLE" : "ROLLOUT_OPEN",
-            build->lacks_states
-                ? "build %s cannot read the saved states; to go back all the same, lower the state floor of its types "
-                  "first"
-                : "build %s must wait: after a loss of data, the tracker does not know yet which build is current",
+            draft->error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
+            "build %s cannot read the saved states; to go back all the same, lower the state floor of its types first",
+            UTF8_SHORT_TEXT(asked));
+    }
+    if (service.lineup.is_settling) {
+        return qvt_error_set(
+            draft->error, QVT_FAILED_PRECONDITION, "ROLLOUT_OPEN",
+            "build %s must wait: after a loss of data, the tracker does not know yet which build is current",
             UTF8_SHORT_TEXT(asked));
     }
     if (service.open != NULL) {
         QVT_TRY(rollout_check_replacement(draft, request, service.open, owner_service(name), is_current));
     }
+
     return begin_rollout(edit, &service, build, *request->rollout);
 }
 
@@ -191,7 +224,7 @@ qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const
 
 /* Does what is due for one service. `silo` is the one that the draft puts, or NULL. A change has at most one rollout,
  * so that each gets its own number. */
-static qvt_status follow_service(struct draft *draft, qvt_slice name, const struct registry_silo *silo, uint32_t *event)
+static qvt_status update_service(struct draft *draft, qvt_slice name, const struct registry_silo *silo, uint32_t *event)
 {
     struct lineup_edit edit;
     bool is_done;
@@ -200,41 +233,52 @@ static qvt_status follow_service(struct draft *draft, qvt_slice name, const stru
     if (is_done) {
         return QVT_OK;
     }
+
     const bool may_decide = silo != NULL ? !draft_has_rollout(draft) : draft->change.put_count == 0;
     if (may_decide && silo == NULL) {
-        QVT_TRY(owner_follow_gone_builds(&edit, event));
+        QVT_TRY(owner_handle_gone_builds(&edit, event));
         if (draft->change.put_count > 0) {
             return QVT_OK;
         }
     }
-    const struct build *skipping = may_decide ? find_skipping(&edit) : NULL;
-    const struct build *next = may_decide ? lineup_next_start(&edit.lineup) : NULL;
-    if (skipping != NULL ||
-        (next != NULL && draft->now_us >= service_damped_until_us(draft->batch->registry, &edit.service))) {
-        *event = CHANGE_EVENT_ROLLOUT_STARTED;
-        return start_by_itself(&edit, skipping != NULL ? skipping : next, skipping != NULL);
+
+    if (may_decide) {
+        const struct build *skipping = find_skipping(&edit);
+        const struct build *next = lineup_next_start(&edit.lineup);
+        if (skipping != NULL ||
+            (next != NULL && draft->now_us >= service_damped_until_us(draft->batch->registry, &edit.service))) {
+            *event = CHANGE_EVENT_ROLLOUT_STARTED;
+            return start_by_itself(&edit, skipping != NULL ? skipping : next, skipping != NULL);
+        }
     }
+
     return lineup_edit_put(&edit, silo != NULL ? LINEUP_PUT_MOVES : LINEUP_PUT_CHANGES);
 }
 
-/* Notes the record of a silo in draft->moves, if the silo counts for a service. silo: NULL is fine. */
-static qvt_status note_move(struct draft *draft, const struct registry_silo *silo, bool arrives)
+/* Adds the silo's record to draft->moves, if the silo counts for a service. `silo` may be NULL. */
+static qvt_status record_move(struct draft *draft, const struct registry_silo *silo, bool arrives)
 {
     const struct registry *registry = draft->batch->registry;
     if (!silo_lives(silo) || silo->type_count == 0 || (!silo->has_service && registry->adopters.count == 0)) {
         return QVT_OK;
     }
+
     const struct silo_build build = silo_view_build(silo);
     const uint64_t key = silo_view_key(silo, build);
-    const struct registry_service *adopter = silo->has_service ? NULL : registry_adopter(registry, key);
-    if (!silo->has_service && adopter == NULL) {
-        return QVT_OK;
+    qvt_slice service = build.service;
+    if (!silo->has_service) {
+        const struct registry_service *adopter = registry_adopter(registry, key);
+        if (adopter == NULL) {
+            return QVT_OK;
+        }
+        service = adopter->name;
     }
+
     struct silo_move *move = arena_alloc(&draft->batch->memory, sizeof *move);
     if (move == NULL) {
         return QVT_NO_MEMORY;
     }
-    *move = (struct silo_move){draft->moves, silo, adopter != NULL ? adopter->name : build.service, key, arrives};
+    *move = (struct silo_move){draft->moves, silo, service, key, arrives};
     draft->moves = move;
     return QVT_OK;
 }
@@ -249,16 +293,21 @@ static bool is_first_of_service(const struct silo_move *newest, const struct sil
 
 qvt_status services_on_commit(struct draft *draft)
 {
-    uint32_t event;
     for (size_t i = 0; i < draft->change.put_count; i++) {
         const struct registry_silo *silo = image_silo(draft->change.puts[i]);
         if (silo != NULL) {
-            QVT_TRY(note_move(draft, batch_silo(draft->batch, silo->id), false));
+            QVT_TRY(record_move(draft, batch_silo(draft->batch, silo->id), false));
         }
-        QVT_TRY(note_move(draft, silo, true));
+        QVT_TRY(record_move(draft, silo, true));
     }
-    const struct silo_move *move = may_follow(draft->batch) ? draft->moves : draft->batch->moves;
-    for (; move != draft->batch->moves; move = move->next) {
+
+    if (!may_update_services(draft->batch)) {
+        return QVT_OK;
+    }
+
+    /* The draft's own moves are in front of those of the batch. */
+    uint32_t event;
+    for (const struct silo_move *move = draft->moves; move != draft->batch->moves; move = move->next) {
         if (!is_first_of_service(draft->moves, move)) {
             continue;
         }
@@ -266,7 +315,7 @@ qvt_status services_on_commit(struct draft *draft)
             QVT_TRY(service_create(draft, move->silo));
         }
         if (draft_service(draft, move->service) != NULL) {
-            QVT_TRY(follow_service(draft, move->service, move->silo, &event));
+            QVT_TRY(update_service(draft, move->service, move->silo, &event));
         }
     }
     return QVT_OK;
@@ -278,20 +327,22 @@ qvt_status services_catch_up(struct draft *draft, uint32_t *event)
     const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
     const struct registry_silo *silo;
     size_t cursor = 0;
-    if (!may_follow(draft->batch)) {
+    if (!may_update_services(draft->batch)) {
         return QVT_OK;
     }
+
     *event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
     while ((silo = registry_next_unrecorded(registry, &cursor)) != NULL) {
         QVT_TRY(service_create(draft, silo));
         if (draft->change.put_count > 0) {
-            return follow_service(draft, silo_view_build(silo).service, NULL, event);
+            return update_service(draft, silo_view_build(silo).service, NULL, event);
         }
     }
+
     *event = CHANGE_EVENT_SHARES_CHANGED;
     for (; service != NULL && *event == CHANGE_EVENT_SHARES_CHANGED && draft->bytes < registry->limits.bulk_bytes;
          service = registry_service_after(registry, service->name)) {
-        QVT_TRY(follow_service(draft, service->name, NULL, event));
+        QVT_TRY(update_service(draft, service->name, NULL, event));
     }
     return QVT_OK;
 }

@@ -1,10 +1,10 @@
 /* The operators' commands for a service: reject a build, let a build skip its steps, and delete the service.
  *
- * A rejection and a skip that waits are in the service's record. If they concern a rollout, the same change puts that too.
- * service.c starts the rollout of a build that a skip waits for.
+ * The service's record holds its rejections and a skip that waits. If they concern a rollout, the same change puts the
+ * rollout too. service.c starts the rollout of a build that a skip waits for.
  *
- * A request is refused if it is invalid, or if the service is unknown. A rejection is refused if no build could be current after it.
- * A skip is refused for a build that is rejected or frozen, or that cannot read the saved states. */
+ * A request is refused if it is invalid, or if the service is unknown. A rejection is refused if no build could be
+ * current after it. A skip is refused for a build that is rejected or frozen, or that cannot read the saved states. */
 #include <inttypes.h>
 
 #include "base/check.h"
@@ -28,11 +28,12 @@ static qvt_status open_service(struct lineup_edit *edit, struct draft *draft, qv
                             "there is no service \"%s\"; `qvtctl services` lists them", UTF8_SHORT(name));
         return QVT_NOT_FOUND;
     }
+
     lineup_edit_service(edit, draft, service);
     return draft_check_etag(draft, qvt_slice_text(service->etag));
 }
 
-/* Puts the audit entry about the draft's first record now, so that it comes before the entries about what follows from it. */
+/* Puts the audit entry for the draft's first record now, so that it precedes the entries for its consequences. */
 static qvt_status put_operators_entry(struct draft *draft, enum proto_change_event event)
 {
     draft->audit = AUDIT_FIRST;
@@ -49,7 +50,7 @@ struct control {
     struct rollout_draft rollout;
     const struct build *build; /* the one that the request means; NULL: the service does not have it */
     skip_message skip;
-    Google__Protobuf__Timestamp ends_at; /* of the skip */
+    Google__Protobuf__Timestamp ends_at; /* skip.ends_at points here */
 };
 
 /* ---- reject ---- */
@@ -60,6 +61,7 @@ qvt_status service_check_fallback(const struct lineup_edit *edit)
     if (lineup_fallback(lineup) != NULL) {
         return QVT_OK;
     }
+
     if (lineup->count > 1 && lineup->builds[1].standing == STANDING_PROVEN) {
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
                              "no earlier proven build of \"%s\" can read the saved states; deploy a fix with `qvtctl "
@@ -72,8 +74,9 @@ qvt_status service_check_fallback(const struct lineup_edit *edit)
         UTF8_SHORT(service_build_name(lineup->builds)), UTF8_SHORT(edit->owner.name));
 }
 
-/* The open rollout pauses, because its target may have the same fault. If that target has just become current, the rollout is complete. */
-static qvt_status pause_later(struct control *control)
+/* Pauses the open rollout, because its target may have the same fault as the rejected build. If that target has just
+ * become current, completes the rollout instead. */
+static qvt_status pause_open_rollout(struct control *control)
 {
     struct rollout_draft *edit = &control->rollout;
     struct lineup_edit *service = &control->service;
@@ -84,19 +87,22 @@ static qvt_status pause_later(struct control *control)
         return rollout_draft_put_by_tracker(edit, CHANGE_EVENT_ROLLOUT_COMPLETED,
                                             "the current build was rejected, and the target is the last proven one");
     }
-    if ((edit->rollout->from_build = rollout_name_build(edit, service->lineup.builds)) == NULL) {
+
+    edit->rollout->from_build = rollout_name_build(edit, service->lineup.builds);
+    if (edit->rollout->from_build == NULL) {
         return QVT_NO_MEMORY;
     }
     if (rollout_state_of(edit->before) != ROLLOUT_STATE_RUNNING) {
         return rollout_draft_put(edit, CHANGE_EVENT_ROLLOUT_NOTED);
     }
+
     rollout_draft_set_state(edit, ROLLOUT_STATE_PAUSED);
     return rollout_draft_put_by_tracker(edit, CHANGE_EVENT_ROLLOUT_PAUSED,
                                         "an earlier build was rejected, and the target may have the same fault");
 }
 
-/* Lets the service's last rollout follow the rejection of a build. `before` is that build as it was. */
-static qvt_status follow_rejection(struct control *control, const struct build *before, bool is_absolute)
+/* Applies the rejection of a build to the service's last rollout. `before` is that build as it was. */
+static qvt_status apply_rejection(struct control *control, const struct build *before, bool is_absolute)
 {
     struct rollout_draft *edit = &control->rollout;
     if (edit->rollout != NULL && edit->rollout->target_build->key == before->key) {
@@ -106,11 +112,13 @@ static qvt_status follow_rejection(struct control *control, const struct build *
         rollout_draft_roll_back(edit);
         return rollout_draft_put_by_tracker(edit, CHANGE_EVENT_ROLLOUT_ROLLED_BACK, control->request->why);
     }
+
     const bool came_earlier =
         before->standing == STANDING_PROVEN || (before->standing == STANDING_UNTRIED && before->left_us != 0);
-    return came_earlier && edit->rollout != NULL && rollout_is_open(rollout_state_of(edit->before))
-               ? pause_later(control)
-               : QVT_OK;
+    if (came_earlier && edit->rollout != NULL && rollout_is_open(rollout_state_of(edit->before))) {
+        return pause_open_rollout(control);
+    }
+    return QVT_OK;
 }
 
 static qvt_status reject_build(struct control *control)
@@ -125,16 +133,21 @@ static qvt_status reject_build(struct control *control)
     if (control->build == lineup_current(lineup)) {
         QVT_TRY(service_check_fallback(service));
     }
+
     const struct build before = *control->build;
     const bool is_absolute = !control->request->gradually && lineup_has_proven_silos(lineup, before.key);
     if (before.standing == STANDING_REJECTED && (before.is_absolute ? !control->request->gradually : !is_absolute)) {
         return QVT_OK;
     }
+
     lineup_reject(lineup, before.key, is_absolute, control->draft->now_us);
-    service->open = lineup_is_open(lineup) ? service->open : NULL;
+    if (!lineup_is_open(lineup)) {
+        service->open = NULL;
+    }
     QVT_TRY(lineup_edit_put(service, LINEUP_PUT_ALWAYS));
+
     QVT_TRY(put_operators_entry(control->draft, CHANGE_EVENT_BUILD_REJECTED));
-    return follow_rejection(control, &before, is_absolute);
+    return apply_rejection(control, &before, is_absolute);
 }
 
 /* ---- skip ---- */
@@ -150,6 +163,7 @@ static qvt_status mark_rollout(struct control *control, bool is_skipped)
     if (rollout == NULL || rollout->skipped == is_skipped) {
         return QVT_OK;
     }
+
     rollout->skipped = is_skipped;
     control->rollout.step_state.passed &= is_skipped; /* after a withdrawal, the running step needs its time too */
     return rollout_draft_put(&control->rollout, CHANGE_EVENT_SKIP_ORDERED);
@@ -160,10 +174,12 @@ static const char *find_obstacle(const struct control *control)
 {
     const struct lineup_rollout *open = &control->service.lineup.rollout;
     if (means_target(control)) {
-        return open->state == ROLLOUT_STATE_FROZEN
-                   ? "its rollout is frozen; resume that first, or name the build of a fix"
-                   : NULL;
+        if (open->state == ROLLOUT_STATE_FROZEN) {
+            return "its rollout is frozen; resume that first, or name the build of a fix";
+        }
+        return NULL;
     }
+
     if (control->build != NULL && control->build->standing == STANDING_REJECTED) {
         return "it is rejected; only `qvtctl rollout start` tries it again";
     }
@@ -187,9 +203,11 @@ static qvt_status order_skip(struct control *control)
         return qvt_error_set(control->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_SKIP",
                              "build %s cannot skip its steps, because %s", UTF8_SHORT(name), obstacle);
     }
+
     if (means_target(control)) {
         return mark_rollout(control, true);
     }
+
     control->ends_at = timestamp_of(control->draft->now_us + SKIP_WAITS_US);
     quark__version__v1__skip__init(skip);
     skip->build = request->build;
@@ -197,6 +215,7 @@ static qvt_status order_skip(struct control *control)
     skip->who = request->who;
     skip->why = request->why;
     control->service.service.skip = skip;
+
     QVT_TRY(lineup_edit_put(&control->service, LINEUP_PUT_ALWAYS));
     QVT_TRY(put_operators_entry(control->draft, CHANGE_EVENT_SKIP_ORDERED));
     return service_start_skipping(control->draft, qvt_slice_text(request->service));
@@ -209,7 +228,11 @@ static qvt_status withdraw_skip(struct control *control)
         control->service.service.skip = NULL;
         return lineup_edit_put(&control->service, LINEUP_PUT_ALWAYS);
     }
-    return means_target(control) ? mark_rollout(control, false) : QVT_OK;
+
+    if (means_target(control)) {
+        return mark_rollout(control, false);
+    }
+    return QVT_OK;
 }
 
 /* ---- ControlBuild ---- */
@@ -229,14 +252,16 @@ static qvt_status check_request(const build_request *request, qvt_error *error)
     QVT_TRY(validate_service(qvt_slice_text(request->service), "service", error));
     QVT_TRY(validate_build_id(qvt_slice_text(request->build), "build", error));
     if (action < BUILD_ACTION_REJECT || action > BUILD_ACTION_WITHDRAW_SKIP) {
-        return qvt_error_field(error, "action", "%d: REJECT, SKIP or WITHDRAW_SKIP", action);
+        return qvt_error_field(error, "action", "must be REJECT, SKIP or WITHDRAW_SKIP, got %d", action);
     }
+
     if (action == BUILD_ACTION_REJECT && request->build[0] == '\0') {
         return qvt_error_field(error, "build", "missing");
     }
-    return action == BUILD_ACTION_WITHDRAW_SKIP || request->why[0] != '\0'
-               ? QVT_OK
-               : qvt_error_field(error, "why", "missing: the audit log needs a reason");
+    if (action != BUILD_ACTION_WITHDRAW_SKIP && request->why[0] == '\0') {
+        return qvt_error_field(error, "why", "missing: the audit log needs a reason");
+    }
+    return QVT_OK;
 }
 
 static qvt_status apply_action(struct control *control, struct proposal *out)
@@ -245,13 +270,19 @@ static qvt_status apply_action(struct control *control, struct proposal *out)
     const build_request *request = control->request;
     const struct lineup *lineup = &control->service.lineup;
     QVT_TRY(open_service(&control->service, draft, qvt_slice_text(request->service)));
+
+    if (request->build[0] == '\0') {
+        control->build = lineup_target(lineup);
+    } else {
+        control->build = service_find_called(lineup, qvt_slice_text(request->build));
+    }
+
     struct image *last = batch_last_rollout(draft->batch, control->service.owner);
-    control->build =
-        request->build[0] == '\0' ? lineup_target(lineup) : service_find_called(lineup, qvt_slice_text(request->build));
     if (last != NULL) {
         QVT_TRY(rollout_draft_open(&control->rollout, last));
-        QVT_TRY(rollout_note_step(&control->rollout, rollout_draft_evidence(&control->rollout)));
+        QVT_TRY(rollout_record_step(&control->rollout, rollout_draft_evidence(&control->rollout)));
     }
+
     draft->audit = AUDIT_FIRST;
     QVT_TRY(ACTIONS[request->action].apply(control));
     return draft_commit(draft, ACTIONS[request->action].event, out);
@@ -267,6 +298,7 @@ qvt_status propose_control_build(struct draft *draft, const struct command *comm
     if (draft->repeats) {
         return QVT_OK;
     }
+
     rollout_draft_init(&control.rollout, draft);
     const qvt_status status = apply_action(&control, out);
     rollout_draft_deinit(&control.rollout);
@@ -275,8 +307,8 @@ qvt_status propose_control_build(struct draft *draft, const struct command *comm
 
 /* ---- DeleteService ---- */
 
-/* Deletes a rollout of a deleted service. An open one ends instead, so that a command that waits for it sees the end. The newest one of the
- * cluster stays too, so that its number is not used again. */
+/* Deletes a rollout of a deleted service. An open one ends instead, so that a command that waits for it sees the end.
+ * The newest rollout of the cluster stays too, so that its number is not used again. */
 static qvt_status drop_rollout(struct rollout_draft *edit, struct image *image)
 {
     static char why[] = "the service was deleted";
@@ -284,6 +316,7 @@ static qvt_status drop_rollout(struct rollout_draft *edit, struct image *image)
     if (!is_open && rollout_last_number(image) + 1 != rollout_draft_next_number(edit)) {
         return draft_delete(edit->draft, RECORD_KIND_ROLLOUT, image_key(image));
     }
+
     QVT_TRY(rollout_draft_open(edit, image));
     edit->rollout->service_deleted = true;
     if (is_open) {
@@ -302,7 +335,9 @@ static qvt_status drop_rollouts(struct draft *draft, struct owner owner)
     qvt_status status = QVT_OK;
     rollout_draft_init(&edit, draft);
     for (; status == QVT_OK && image != NULL; image = registry_next_of_kind(draft->batch->registry, image)) {
-        status = rollout_has_owner(image_message(image), owner) ? drop_rollout(&edit, image) : QVT_OK;
+        if (rollout_has_owner(image_message(image), owner)) {
+            status = drop_rollout(&edit, image);
+        }
     }
     rollout_draft_deinit(&edit);
     return status;
@@ -313,14 +348,16 @@ qvt_status propose_delete_service(struct draft *draft, const struct command *com
     const Quark__Version__V1__DeleteServiceRequest *request = command->delete_service;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     const qvt_slice name = qvt_slice_text(request->service);
-    struct lineup_edit edit;
-    uint32_t silos = 0;
+
     QVT_TRY(validate_service(name, "service", draft->error));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SERVICE, name, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
+    struct lineup_edit edit;
     QVT_TRY(open_service(&edit, draft, name));
+    uint32_t silos = 0;
     for (uint32_t i = 0; i < edit.lineup.count; i++) {
         silos += edit.lineup.builds[i].silos.running;
     }
@@ -329,6 +366,7 @@ qvt_status propose_delete_service(struct draft *draft, const struct command *com
                              "service \"%s\" still has %" PRIu32 " %s", UTF8_SHORT(name), silos,
                              silos == 1 ? "silo; stop it first" : "silos; stop them first");
     }
+
     QVT_TRY(draft_delete(draft, RECORD_KIND_SERVICE, name));
     QVT_TRY(put_operators_entry(draft, CHANGE_EVENT_SERVICE_DELETED));
     QVT_TRY(drop_rollouts(draft, edit.owner));

@@ -1,16 +1,17 @@
-/* Writes the record of a service when a rollout changes, when a lost rollout is put back, and when a snapshot is restored.
- * service.c writes it when silos change.
+/* Writes the record of a service when a rollout changes, when a lost rollout is put back, and when a snapshot is
+ * restored. service.c writes it when silos change.
  *
- * An older record never removes a rejection that it knows nothing about. A snapshot is refused if its record is invalid, or if it
- * would change the standings while a rollout is open. */
+ * An older record never removes a rejection that it knows nothing about. A snapshot is refused if its record is
+ * invalid, or if it would change the standings while a rollout is open. */
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "server/propose/request_check.h"
 #include "server/propose/rollouts/owner.h"
 
-/* ---- the record follows a rollout ---- */
+/* ---- a rollout changes ---- */
 
 /* Whether the slots may get a new order. They may not while an unproven build has slots, because a new order would give
  * it other actors. */
@@ -24,8 +25,8 @@ static bool may_reorder(const service_message *service)
     return true;
 }
 
-static qvt_status service_follow_rollout(struct draft *draft, const rollout_message *rollout,
-                                         const struct transition *transition, enum lineup_put when)
+static qvt_status service_apply_rollout(struct draft *draft, const rollout_message *rollout,
+                                        const struct transition *transition, enum lineup_put when)
 {
     const service_message *record = draft_service(draft, transition->owner.name);
     Google__Protobuf__Timestamp now = timestamp_of(draft->now_us), *times[SERVICE_REPLACEMENTS_KEPT];
@@ -33,11 +34,11 @@ static qvt_status service_follow_rollout(struct draft *draft, const rollout_mess
     if (record == NULL || rollout->service_deleted) {
         return QVT_OK;
     }
+
     lineup_edit_service(&edit, draft, record);
     const bool begins = rollout_is_open((enum proto_rollout_state)rollout->state) && record->rollout != rollout->number;
     if (begins && edit.open != NULL && rollout->automatic) {
-        size_t kept =
-            record->n_replaced_at < SERVICE_REPLACEMENTS_KEPT ? record->n_replaced_at : SERVICE_REPLACEMENTS_KEPT - 1;
+        size_t kept = min_size(record->n_replaced_at, SERVICE_REPLACEMENTS_KEPT - 1);
         for (size_t i = 0; i < kept; i++) {
             times[i] = record->replaced_at[record->n_replaced_at - kept + i];
         }
@@ -45,22 +46,32 @@ static qvt_status service_follow_rollout(struct draft *draft, const rollout_mess
         edit.service.replaced_at = times;
         edit.service.n_replaced_at = kept + 1;
     }
-    edit.service.skip = begins && rollout->skipped ? NULL : record->skip;
-    edit.service.slot_order = begins && may_reorder(record) ? rollout->number : record->slot_order;
+    if (begins && rollout->skipped) {
+        edit.service.skip = NULL;
+    }
+    if (begins && may_reorder(record)) {
+        edit.service.slot_order = rollout->number;
+    }
+
     struct build *target = lineup_find(&edit.lineup, transition->target);
-    if (target == NULL && (target = lineup_add(&edit.lineup, transition->target,
-                                               qvt_slice_text(rollout->target_build->build_id))) != NULL) {
+    if (target == NULL) {
+        target = lineup_add(&edit.lineup, transition->target, qvt_slice_text(rollout->target_build->build_id));
+        if (target == NULL) {
+            return QVT_OK;
+        }
         target->record = rollout->target_build;
     }
-    if (target == NULL) {
+
+    if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED && target->sample != NULL) {
+        QVT_TRY(draft_record_schemas(draft, target->sample, true));
+    }
+    lineup_edit_apply_rollout(&edit, rollout, transition);
+
+    /* After a loss of data, a rejection may come back to a record that has no other proven build. */
+    if (lineup_current(&edit.lineup) == NULL) {
         return QVT_OK;
     }
-    if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED && target->sample != NULL) {
-        QVT_TRY(draft_note_schemas(draft, target->sample, true));
-    }
-    lineup_edit_follow(&edit, rollout, transition);
-    /* After a loss of data, a rejection may come back to a record that has no other proven build. */
-    return lineup_current(&edit.lineup) == NULL ? QVT_OK : lineup_edit_put(&edit, when);
+    return lineup_edit_put(&edit, when);
 }
 
 /* ---- a lost rollout comes back ---- */
@@ -70,13 +81,14 @@ struct build_list {
     build_message added[LINEUP_BUILDS_MAX];
 };
 
-/* Adds the builds that the stored record rejects and that the older one lacks, without slots. `older` then borrows from the list.
- * `stored` may be NULL. */
+/* Adds the builds that the stored record rejects and that the older one lacks, without slots. `older` then borrows from
+ * the list. `stored` may be NULL. */
 static void keep_rejected_builds(service_message *older, const service_message *stored, struct build_list *list)
 {
     for (size_t i = 0; i < older->n_builds && i < LINEUP_BUILDS_MAX; i++) {
         list->builds[i] = older->builds[i];
     }
+
     for (size_t i = 0; stored != NULL && i < stored->n_builds && older->n_builds < LINEUP_BUILDS_MAX; i++) {
         if ((int)stored->builds[i]->standing == STANDING_REJECTED &&
             service_find_build(older, stored->builds[i]->key) == NULL) {
@@ -101,12 +113,18 @@ static qvt_status service_put_back(struct draft *draft, const struct lost_rollou
         service_message service = *(const service_message *)image_message(known);
         struct build_list list;
         keep_rejected_builds(&service, stored, &list);
-        service.rollout = service.rollout == 0 ? 0 : rollout->number;
+        if (service.rollout != 0) {
+            service.rollout = rollout->number;
+        }
         return draft_replace_message(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
     }
+
     const bool has_ended =
         stored != NULL && stored->rollout == rollout->number && !rollout_is_open(rollout_state_of(lost->image));
-    return has_ended ? service_follow_rollout(draft, rollout, transition, LINEUP_PUT_ALWAYS) : QVT_OK;
+    if (!has_ended) {
+        return QVT_OK;
+    }
+    return service_apply_rollout(draft, rollout, transition, LINEUP_PUT_ALWAYS);
 }
 
 /* ---- snapshots ---- */
@@ -118,6 +136,7 @@ static qvt_status check_service(const record_message *record, qvt_error *error)
     QVT_TRY(validate_service(qvt_slice_text(record->key), "snapshot.records.record.key", error));
     QVT_TRY(validate_text(service->team, CREDENTIAL_NAME_MAX, "snapshot.records.record.service.team", error));
     QVT_TRY(owner_check_builds(service->builds, service->n_builds, BUILDS, error));
+
     if (service->n_builds == 0 || (int)service->builds[0]->standing != STANDING_PROVEN) {
         return qvt_error_field(error, BUILDS, "the first build is the current one, so it must be PROVEN");
     }
@@ -130,7 +149,8 @@ static qvt_status check_service(const record_message *record, qvt_error *error)
     return QVT_OK;
 }
 
-/* Whether the service has the snapshot's team and current build, and each build that the snapshot has proven or rejected is so. */
+/* Whether the service has the snapshot's team and current build, and agrees with the snapshot about each build that the
+ * snapshot has proven or rejected. */
 static bool is_as_asked(const struct registry *registry, const service_message *known, const service_message *asked)
 {
     bool is_same = !known->settling && strcmp(known->team, asked->team) == 0 && known->n_builds > 0 &&
@@ -151,6 +171,7 @@ static qvt_status put_restored(struct draft *draft, const record_message *record
     struct build_list list;
     service_message service;
     struct lineup_edit edit;
+
     quark__version__v1__service__init(&service);
     service.name = record->key;
     service.team = asked->team;
@@ -159,6 +180,7 @@ static qvt_status put_restored(struct draft *draft, const record_message *record
     service.builds = asked->builds;
     service.n_builds = asked->n_builds;
     keep_rejected_builds(&service, known, &list);
+
     lineup_edit_service(&edit, draft, &service);
     return lineup_edit_put(&edit, LINEUP_PUT_ALWAYS);
 }
@@ -166,6 +188,7 @@ static qvt_status put_restored(struct draft *draft, const record_message *record
 static qvt_status service_restore(struct draft *draft, const record_message *record)
 {
     QVT_TRY(check_service(record, draft->error));
+
     const service_message *known = draft_service(draft, qvt_slice_text(record->key));
     if (known != NULL && is_as_asked(draft->batch->registry, known, record->service)) {
         return QVT_OK;
@@ -178,12 +201,13 @@ static qvt_status service_restore(struct draft *draft, const record_message *rec
         qvt_error_fact(draft->error, "rollout", "%" PRIu64, known->rollout);
         return QVT_FAILED_PRECONDITION;
     }
+
     return put_restored(draft, record, known);
 }
 
 const struct owner_writer SERVICE_WRITER = {
     .start = service_start_asked,
-    .follow_rollout = service_follow_rollout,
+    .apply_rollout = service_apply_rollout,
     .put_back = service_put_back,
     .restore = service_restore,
 };

@@ -1,13 +1,15 @@
 /* Makes the first record of a service, and rebuilds a record that the store has lost. docs/how/builds.md has the rules.
  *
- * The first build of a new service is current at once. If silos come back from a lost record, the service settles for one lease time
- * instead. A registration keeps the silo's claim in the silo's record, so every tracker can read it, also after a restart. Claims
- * take effect as they come. Builds without a claim count as proven until the time is over.
+ * The first build of a new service is current at once. If silos come back from a lost record, the service settles for
+ * one lease time instead. Each silo then brings a build claim: the standings of builds as it remembers them. The silo's
+ * record keeps the claim, so every tracker can read it, even after a restart. Claims take effect as they come. Builds
+ * without a claim count as proven until the time is over.
  *
  * Nothing here refuses a silo. The only failure is NO_MEMORY. */
 #include "server/propose/rollouts/settling.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/mirror/rollouts/claim.h"
 #include "server/mirror/rollouts/version_facts.h"
 #include "server/mirror/state.h"
@@ -33,6 +35,7 @@ static qvt_status make_room(struct draft *draft, bool *has_room)
     const struct registry *registry = draft->batch->registry;
     const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
     *has_room = registry->services < SERVICES_MAX;
+
     for (; !*has_room && service != NULL; service = registry_service_after(registry, service->name)) {
         if (service->message->rollout == 0 && draft->change.delete_count == 0 &&
             !batch_has_overlay(draft->batch, RECORD_KIND_SERVICE, service->name) &&
@@ -44,7 +47,8 @@ static qvt_status make_room(struct draft *draft, bool *has_room)
     return QVT_OK;
 }
 
-/* Whether no other service or team has silos without a service that have the silo's types. */
+/* Whether the silo's service may adopt the silos that have the same types and name no service. It may not if another
+ * service has adopted them, or if they belong to another team. */
 static bool may_adopt(const struct registry *registry, const struct registry_silo *silo)
 {
     const uint64_t key = silo_view_unnamed_key(silo);
@@ -65,7 +69,7 @@ static bool adopts_unnamed(const struct registry *registry, const struct registr
            may_adopt(registry, silo);
 }
 
-/* Whether the silo's process has just registered again. If its service has no record, the store has lost that record. */
+/* Whether the silo's process has just registered again. If its service has no record, the store has lost it. */
 static bool has_just_returned(const struct draft *draft, const struct registry_silo *silo)
 {
     return silo->started_at_us < silo->registered_at_us &&
@@ -75,7 +79,11 @@ static bool has_just_returned(const struct draft *draft, const struct registry_s
 /* Whether the silo has brought back a claim that names its build. */
 static bool read_claim(struct silo_claim *out, const struct registry_silo *silo)
 {
-    const uint64_t key = silo_claim_read(out, silo) == 0 ? 0 : silo_view_key(silo, silo_view_build(silo));
+    uint64_t key = 0;
+    if (silo_claim_read(out, silo) > 0) {
+        key = silo_view_key(silo, silo_view_build(silo));
+    }
+
     for (uint32_t i = 0; i < out->count; i++) {
         if (out->builds[i].key == key) {
             return true;
@@ -87,11 +95,6 @@ static bool read_claim(struct silo_claim *out, const struct registry_silo *silo)
 qvt_status service_create(struct draft *draft, const struct registry_silo *silo)
 {
     const struct registry *registry = draft->batch->registry;
-    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
-    build_message unnamed, *builds[] = {&unnamed};
-    service_message service;
-    struct lineup_edit edit;
-    struct silo_claim claim;
     bool has_room = false;
     if (!registry_holds_service_back(registry, silo)) {
         QVT_TRY(make_room(draft, &has_room));
@@ -99,6 +102,11 @@ qvt_status service_create(struct draft *draft, const struct registry_silo *silo)
     if (!has_room) {
         return QVT_OK;
     }
+
+    Google__Protobuf__Timestamp now = timestamp_of(draft->now_us);
+    build_message unnamed, *builds[] = {&unnamed};
+    struct silo_claim claim;
+    service_message service;
     quark__version__v1__service__init(&service);
     service.name = draft_text(draft, silo_view_build(silo).service);
     service.team = draft_text(draft, silo_view_team_name(silo));
@@ -109,6 +117,8 @@ qvt_status service_create(struct draft *draft, const struct registry_silo *silo)
     if (service.name == NULL || service.team == NULL) {
         return QVT_NO_MEMORY;
     }
+
+    struct lineup_edit edit;
     lineup_edit_service(&edit, draft, &service);
     const char *why = "silos without a service have the same types, so they are its current build";
     if (service.settling) {
@@ -129,8 +139,9 @@ static int64_t find_lease_us(const struct lineup *lineup)
     int64_t lease_us = 0;
     for (uint32_t i = 0; i < lineup->count; i++) {
         const struct registry_silo *silo = lineup->builds[i].sample;
-        int64_t own_us = silo == NULL ? 0 : (int64_t)silo->lease_ttl_ms * 1000;
-        lease_us = own_us > lease_us ? own_us : lease_us;
+        if (silo != NULL) {
+            lease_us = longer_of(lease_us, (int64_t)silo->lease_ttl_ms * 1000);
+        }
     }
     return lease_us;
 }
@@ -151,69 +162,77 @@ bool service_accepts_claim(const struct draft *draft, const struct new_silo *sil
 }
 
 /* The claims of silos while they are applied to a service. */
-struct hearing {
+struct claim_merge {
     struct lineup_edit *edit;
     bool has_claims;
     qvt_status status;
 };
 
 /* Adds a build that has no silo yet. NULL: the service cannot have it, or there is no memory. */
-static struct build *add_claimed(struct hearing *hearing, const struct claimed_build *claimed,
+static struct build *add_claimed(struct claim_merge *merge, const struct claimed_build *claimed,
                                  const struct registry_silo *silo)
 {
-    struct draft *draft = hearing->edit->draft;
+    struct draft *draft = merge->edit->draft;
     if (claimed->is_unnamed &&
         (claimed->key != silo_view_unnamed_key(silo) || !may_adopt(draft->batch->registry, silo))) {
         return NULL;
     }
+
     build_message *record = arena_alloc(&draft->batch->memory, sizeof *record);
     char *build_id = draft_text(draft, claimed->build_id), *version = draft_text(draft, claimed->version);
     if (record == NULL || build_id == NULL || version == NULL) {
-        hearing->status = QVT_NO_MEMORY;
+        merge->status = QVT_NO_MEMORY;
         return NULL;
     }
+
     quark__version__v1__build__init(record);
     record->key = claimed->key;
     record->build_id = build_id;
     record->version = version;
     record->unnamed = claimed->is_unnamed;
-    struct build *build = lineup_add(&hearing->edit->lineup, claimed->key, qvt_slice_text(build_id));
+
+    struct build *build = lineup_add(&merge->edit->lineup, claimed->key, qvt_slice_text(build_id));
     if (build != NULL) {
         build->record = record;
     }
     return build;
 }
 
-/* Notes whether the silo has a claim from another record, and applies it if the service settles. */
-static void hear_silo(void *data, const struct registry_silo *silo)
+/* Sets has_claims if the silo has a claim from another record. Applies that claim if the service settles. */
+static void merge_claim_of_silo(void *data, const struct registry_silo *silo)
 {
-    struct hearing *hearing = data;
-    struct lineup *lineup = &hearing->edit->lineup;
+    struct claim_merge *merge = data;
+    struct lineup *lineup = &merge->edit->lineup;
     struct silo_claim claim;
-    if (!read_claim(&claim, silo) || claim.service_created_us == timestamp_us(hearing->edit->service.created_at)) {
+    if (!read_claim(&claim, silo) || claim.service_created_us == timestamp_us(merge->edit->service.created_at)) {
         return;
     }
-    hearing->has_claims = true;
+
+    merge->has_claims = true;
     for (uint32_t i = 0; lineup->is_settling && i < claim.count; i++) {
         struct build *build = lineup_find(lineup, claim.builds[i].key);
-        if (build != NULL || (build = add_claimed(hearing, &claim.builds[i], silo)) != NULL) {
+        if (build == NULL) {
+            build = add_claimed(merge, &claim.builds[i], silo);
+        }
+        if (build != NULL) {
             lineup_claim(lineup, build, claim.builds[i].standing, claim.builds[i].decided_us);
         }
     }
 }
 
-/* Hears all living silos of the service, also those that the mirror does not have yet. */
-static void hear_all(struct hearing *hearing)
+/* Does that for all living silos of the service, even those that the mirror does not have yet. */
+static void merge_all_claims(struct claim_merge *merge)
 {
-    const struct draft *draft = hearing->edit->draft;
-    const qvt_slice name = hearing->edit->owner.name;
+    const struct draft *draft = merge->edit->draft;
+    const qvt_slice name = merge->edit->owner.name;
     const struct version_set *first = version_family_first(&draft->batch->registry->index, name, 0);
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
-        version_set_visit_silos(set, hear_silo, hearing);
+        version_set_visit_silos(set, merge_claim_of_silo, merge);
     }
+
     for (const struct silo_move *move = draft->moves; move != NULL; move = move->next) {
         if (move->arrives && qvt_slice_equal(move->service, name)) {
-            hear_silo(hearing, move->silo);
+            merge_claim_of_silo(merge, move->silo);
         }
     }
 }
@@ -223,18 +242,19 @@ static bool shows_lost_record(struct lineup_edit *edit, const struct registry_si
 {
     const struct batch *batch = edit->draft->batch;
     const int64_t created_us = timestamp_us(edit->service.created_at);
-    struct hearing hearing = {.edit = edit};
+    struct claim_merge merge = {.edit = edit};
     if (silo == NULL) {
-        hear_all(&hearing);
-        return hearing.has_claims;
+        merge_all_claims(&merge);
+        return merge.has_claims;
     }
-    hear_silo(&hearing, silo);
-    return hearing.has_claims ||
-           (silo->started_at_us < created_us && silo->registered_at_us >= created_us &&
-            batch_silo(batch, silo->id) == NULL && batch_last_rollout(batch, edit->owner) == NULL);
+
+    merge_claim_of_silo(&merge, silo);
+    return merge.has_claims || (silo->started_at_us < created_us && silo->registered_at_us >= created_us &&
+                                batch_silo(batch, silo->id) == NULL && batch_last_rollout(batch, edit->owner) == NULL);
 }
 
-/* New processes registered first, so the tracker took the service for a new one. Only the rejections since then stay. */
+/* Begins to settle after new processes registered first, and the tracker mistook the service for a new one. Only the
+ * rejections since then stay. */
 static qvt_status begin_late(struct lineup_edit *edit)
 {
     struct lineup *lineup = &edit->lineup;
@@ -244,6 +264,7 @@ static qvt_status begin_late(struct lineup_edit *edit)
         QVT_TRY(rollout_undo(edit->draft, edit->open->number, why));
         lineup_edit_service(edit, edit->draft, draft_service(edit->draft, name));
     }
+
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         if (build->standing != STANDING_REJECTED) {
             build->standing = STANDING_PROVEN;
@@ -265,7 +286,7 @@ static bool has_newer_claims(const struct lineup *lineup)
     return false;
 }
 
-/* Most registrations hear only their own silo, because thousands of silos may come back at once. */
+/* Most registrations merge only their own silo's claim, because thousands of silos may come back at once. */
 qvt_status service_settle(struct lineup_edit *edit, const struct registry_silo *silo, bool *is_done)
 {
     struct lineup *lineup = &edit->lineup;
@@ -274,32 +295,41 @@ qvt_status service_settle(struct lineup_edit *edit, const struct registry_silo *
     const bool ends = draft->now_us - timestamp_us(edit->service.created_at) >= lease_us;
     const bool begins = !lineup->is_settling && is_provisional(draft, &edit->service, lease_us) &&
                         !draft_has_rollout(draft) && shows_lost_record(edit, silo);
-    struct hearing hearing = {.edit = edit};
     *is_done = begins || lineup->is_settling;
     if (!*is_done) {
         return QVT_OK;
     }
-    QVT_TRY(begins ? begin_late(edit) : QVT_OK);
+
+    if (begins) {
+        QVT_TRY(begin_late(edit));
+    }
     /* A tracker of 0.3.0 keeps the time of the first build when it begins late. That time is no claim. */
     if (lineup_current(lineup) != NULL && lineup->builds[0].left_us == timestamp_us(edit->service.created_at)) {
         lineup->builds[0].left_us = 0;
     }
+
+    struct claim_merge merge = {.edit = edit};
     if (silo == NULL || begins || ends || batch_image(draft->batch, RECORD_KIND_SERVICE, edit->owner.name) == NULL) {
-        hear_all(&hearing);
+        merge_all_claims(&merge);
     } else {
-        hear_silo(&hearing, silo);
+        merge_claim_of_silo(&merge, silo);
     }
-    QVT_TRY(hearing.status);
+    QVT_TRY(merge.status);
+
     const bool is_claimed = lineup_current(lineup) != NULL && lineup->builds[0].left_us != 0;
     if (ends) {
         lineup_settle(lineup, draft->now_us);
     }
     if (!lineup->is_settling) {
-        return put_with_entry(edit, CHANGE_EVENT_CURRENT_VERSION_CHANGED,
-                              is_claimed ? "silos say that this build was current before a loss of data"
-                                         : "this build has the most silos after a loss of data");
+        const char *why = "this build has the most silos after a loss of data";
+        if (is_claimed) {
+            why = "silos say that this build was current before a loss of data";
+        }
+        return put_with_entry(edit, CHANGE_EVENT_CURRENT_VERSION_CHANGED, why);
     }
-    return lineup_edit_put(edit, begins || has_newer_claims(lineup) ? LINEUP_PUT_ALWAYS
-                                 : silo != NULL                     ? LINEUP_PUT_MOVES
-                                                                    : LINEUP_PUT_CHANGES);
+
+    if (begins || has_newer_claims(lineup)) {
+        return lineup_edit_put(edit, LINEUP_PUT_ALWAYS);
+    }
+    return lineup_edit_put(edit, silo != NULL ? LINEUP_PUT_MOVES : LINEUP_PUT_CHANGES);
 }

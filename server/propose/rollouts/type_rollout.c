@@ -1,17 +1,19 @@
-/* Lets the rollouts of actor types follow the builds of silos without a service. docs/reference/type-rollouts.md has the rules.
+/* Starts and extends the rollouts of actor types when silos without a service bring new builds.
+ * docs/reference/type-rollouts.md has the rules.
  *
  * The change that gives a silo its versions also does what follows from them, so no actor gets a new version before
  * its rollout has begun. There are three outcomes, and the first one that applies is taken:
- *   1. A type with steps in its policy has a version that starts (rules/rollouts/builds.h), and is in an open rollout. A new rollout replaces it.
- *      The same holds for any other type of the deployment that an automatic rollout is for.
+ *   1. A type with steps in its policy has a version that starts (rules/rollouts/builds.h), and is in an open rollout.
+ *      A new rollout replaces it. The same holds for any other type of the deployment that an automatic rollout is for.
  *   2. The silo has the build of an open rollout of a whole build. Its other new versions join that rollout.
  *   3. A type with steps has a version that starts. It gets a rollout.
  * Then the types that need a current version and have none get one. Each outcome is decided on the newest records, so
  * it happens once, however often silos register and however many trackers there are.
  *
  * Nothing here refuses a silo. If a start would be refused, the rollout is frozen at 0 %. While the store may have lost
- * a decision, no rollout starts or changes. COMMAND_FOLLOW_BUILDS catches up on that later. It also runs after policies have
- * changed, and after a rollout that could not be replaced has gone on. And it does what depends on time: it undoes rollouts, and follows reverts. */
+ * a decision, no rollout starts or changes. COMMAND_FOLLOW_BUILDS catches up on that later. It also runs after policies
+ * have changed, and after a rollout that could not be replaced has gone on. And it does what depends on time: it undoes
+ * rollouts, and makes an earlier version current after a revert. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -39,9 +41,10 @@ static bool has_steps(const struct batch *batch, qvt_slice actor_type)
 /* The type's current version, or else the one that it would get. Empty: no silo of the mirror has the type. */
 static qvt_slice current_of(const struct draft *draft, qvt_slice actor_type, const type_state_message *state)
 {
-    return state->current_version[0] != '\0' || type_state_is_open(state)
-               ? qvt_slice_text(type_state_current(state))
-               : registry_version_before(draft->batch->registry, actor_type, qvt_slice_make(NULL, 0));
+    if (state->current_version[0] != '\0' || type_state_is_open(state)) {
+        return qvt_slice_text(type_state_current(state));
+    }
+    return registry_version_before(draft->batch->registry, actor_type, qvt_slice_make(NULL, 0));
 }
 
 /* ---- types join ---- */
@@ -56,6 +59,7 @@ static bool may_join(const struct rollout_draft *edit, const struct silo_view_ve
         (edit->rollout->automatic && !has_steps(batch, offer->actor_type) && !is_open)) {
         return false;
     }
+
     bool goes_on = is_open && version_order(offer->text, state->target_version) == 0;
     return (goes_on || rollout_brings_version(batch->registry, edit->rollout, state, offer)) &&
            rollout_find_type(edit->rollout, offer->actor_type) == NULL;
@@ -92,12 +96,17 @@ static struct image *find_rollout_of(const struct draft *draft, const struct reg
     struct silo_view_version offer;
     while (found == NULL && silo_view_next_version(&versions, &offer)) {
         const type_state_message *state = draft_type_state(draft, offer.actor_type);
-        struct image *image = type_state_is_open(state) ? batch_rollout(draft->batch, state->rollout) : NULL;
+        if (!type_state_is_open(state)) {
+            continue;
+        }
+        struct image *image = batch_rollout(draft->batch, state->rollout);
         const rollout_message *rollout = image == NULL ? NULL : image_message(image);
         if (rollout != NULL && version_order(offer.text, rollout->target_version) == 0) {
             found = image;
         }
     }
+
+    /* The silo must have the target of each of its types that is in that rollout. */
     for (versions = silo->versions; found != NULL && silo_view_next_version(&versions, &offer);) {
         const type_state_message *state = draft_type_state(draft, offer.actor_type);
         if (state->rollout == ((const rollout_message *)image_message(found))->number &&
@@ -105,11 +114,12 @@ static struct image *find_rollout_of(const struct draft *draft, const struct reg
             found = NULL;
         }
     }
+
     return found != NULL && rollout_fits_silo(draft->batch->registry, image_message(found), silo) ? found : NULL;
 }
 
 /* Whether the rollout takes all new versions of a build. `image` may be NULL. */
-static bool takes_whole_build(const struct image *image)
+static bool is_for_whole_build(const struct image *image)
 {
     return image != NULL && ((const rollout_message *)image_message(image))->whole_build;
 }
@@ -117,18 +127,22 @@ static bool takes_whole_build(const struct image *image)
 /* Adds the silo's new versions to the open rollout, and puts the rollout if that changed it. */
 static qvt_status extend_rollout(struct rollout_draft *edit, struct image *image, const struct registry_silo *silo)
 {
-    char why[WHY_MAX];
     QVT_TRY(rollout_draft_open(edit, image));
     size_t before = edit->rollout->n_actor_types;
-    if (takes_whole_build(image)) {
+    if (is_for_whole_build(image)) {
         QVT_TRY(type_rollout_join(edit, silo));
     }
     QVT_TRY(rollout_check_first_silo(edit, silo));
+
     if (edit->rollout->n_actor_types == before) {
         bool is_same = (enum proto_rollout_state)edit->rollout->state == rollout_state_of(image);
-        return is_same ? QVT_OK
-                       : rollout_draft_put_by_tracker(edit, CHANGE_EVENT_ROLLOUT_FROZEN, edit->rollout->reason);
+        if (is_same) {
+            return QVT_OK;
+        }
+        return rollout_draft_put_by_tracker(edit, CHANGE_EVENT_ROLLOUT_FROZEN, edit->rollout->reason);
     }
+
+    char why[WHY_MAX];
     const rollout_type_message *first = edit->rollout->actor_types[before];
     snprintf(why, sizeof why, "the build of silo \"%s\" has version %s of \"%s\"; actor types that join: %zu",
              UTF8_SHORT(silo->id), rollout_target(edit->rollout, first), UTF8_SHORT_TEXT(first->actor_type),
@@ -147,7 +161,7 @@ struct release {
     qvt_slice policy;              /* the type whose policy applies; empty: the silo starts nothing */
     struct buf starters;           /* a qvt_slice for each type whose version starts a rollout */
     bool replaces;
-    uint64_t succeeded; /* the number of a rollout that it replaces, although it has all its targets; 0: none */
+    uint64_t succeeded; /* a rollout that the silo replaces although it has all of that rollout's targets; 0: none */
     uint64_t asked;     /* the number of the open rollout that is_foreign has checked last */
     bool is_foreign;    /* the silo belongs to another deployment than that rollout */
 };
@@ -171,6 +185,7 @@ static bool starts_rollout(struct release *release, const struct silo_view_versi
     if (!has_steps(draft->batch, offer->actor_type)) {
         return false;
     }
+
     type_state_message state = *draft_type_state(draft, offer->actor_type);
     const bool is_open = type_state_is_open(&state);
     const qvt_slice current = current_of(draft, offer->actor_type, &state);
@@ -181,9 +196,11 @@ static bool starts_rollout(struct release *release, const struct silo_view_versi
         !silo_may_succeed(draft->batch->registry, release->silo, offer, current)) {
         return false;
     }
+
     if (state.current_version[0] == '\0' && !is_open) {
         return version_compare_texts(offer->text, current) > 0;
     }
+
     struct lineup_edit edit;
     lineup_edit_type(&edit, draft, &state);
     struct build *build = type_add_version(&edit.lineup, &state, edit.open, offer->text, release->silo->started_at_us);
@@ -204,10 +221,16 @@ static bool may_replace(const struct release *release, uint64_t number)
     if (open->one_way || open->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_PAUSED) {
         return false;
     }
+
     for (size_t i = 0; i < open->n_actor_types; i++) {
         qvt_slice actor_type = qvt_slice_text(open->actor_types[i]->actor_type);
-        if (release->is_late ? registry_silo_semver(release->draft->batch->registry, release->silo, actor_type) == NULL
-                             : !caller_fits_type(release->draft->caller, ROLE_SILO, actor_type)) {
+        bool may_offer;
+        if (release->is_late) {
+            may_offer = registry_silo_semver(release->draft->batch->registry, release->silo, actor_type) != NULL;
+        } else {
+            may_offer = caller_fits_type(release->draft->caller, ROLE_SILO, actor_type);
+        }
+        if (!may_offer) {
             return false;
         }
     }
@@ -225,10 +248,12 @@ static qvt_status read_release(struct release *release)
     struct silo_view_version offer;
     uint64_t checked = 0;
     size_t votes = 0;
+
     while (silo_view_next_version(&versions, &offer)) {
         if (!starts_rollout(release, &offer)) {
             continue;
         }
+
         const type_state_message *state = draft_type_state(release->draft, offer.actor_type);
         if (type_state_is_open(state) && state->rollout != checked) {
             checked = state->rollout;
@@ -239,11 +264,21 @@ static qvt_status read_release(struct release *release)
             }
         }
         QVT_TRY(buf_append(&release->starters, &offer.actor_type, sizeof offer.actor_type));
-        release->lead = votes == 0 ? offer : release->lead;
-        votes = version_compare_texts(offer.text, release->lead.text) == 0 ? votes + 1 : votes - 1;
-        release->policy = has_own ? release->policy : offer.actor_type;
-        has_own = has_own ||
-                  rollout_policy_in_force(batch_image(batch, RECORD_KIND_POLICY, offer.actor_type), NULL).n_steps > 0;
+
+        if (votes == 0) {
+            release->lead = offer;
+        }
+        if (version_compare_texts(offer.text, release->lead.text) == 0) {
+            votes++;
+        } else {
+            votes--;
+        }
+
+        if (!has_own) {
+            release->policy = offer.actor_type;
+            has_own =
+                rollout_policy_in_force(batch_image(batch, RECORD_KIND_POLICY, offer.actor_type), NULL).n_steps > 0;
+        }
     }
     return QVT_OK;
 }
@@ -267,6 +302,7 @@ static bool undoes_rollback(const struct release *release)
     const struct image *fixed = NULL; /* most types share their last rollout */
     qvt_slice versions = release->silo->versions;
     struct silo_view_version offer;
+
     while (silo_view_next_version(&versions, &offer)) {
         const type_state_message *state = draft_type_state(release->draft, offer.actor_type);
         if (type_state_has_rolled_back(state, offer.text) &&
@@ -299,16 +335,17 @@ static qvt_status carry_crashes(struct rollout_draft *edit, const struct silo_vi
 
 static qvt_status start_release(struct rollout_draft *edit, struct release *release)
 {
-    char why[WHY_MAX];
     rollout_message asked = {.target_version = draft_text(edit->draft, release->lead.text), .whole_build = true};
     if (asked.target_version == NULL) {
         return QVT_NO_MEMORY;
     }
+
     QVT_TRY(rollout_start_empty(edit, &asked, owner_type(release->policy)));
     QVT_TRY(carry_crashes(edit, &release->lead));
     if (release->succeeded != 0) {
         QVT_TRY(rollout_draft_will_replace(edit, release->succeeded));
     }
+
     QVT_TRY(add_starter(edit, &release->lead));
     qvt_slice versions = release->silo->versions;
     struct silo_view_version offer;
@@ -318,6 +355,8 @@ static qvt_status start_release(struct rollout_draft *edit, struct release *rele
         }
     }
     QVT_TRY(type_rollout_join(edit, release->silo));
+
+    char why[WHY_MAX];
     snprintf(why, sizeof why, "silo \"%s\" offers version %s of \"%s\", and the policy has steps",
              UTF8_SHORT(release->silo->id), asked.target_version, UTF8_SHORT(release->lead.actor_type));
     return rollout_draft_put_by_tracker(edit, CHANGE_EVENT_ROLLOUT_STARTED, why);
@@ -333,14 +372,13 @@ static bool succeeds_target(const struct release *release, const struct image *o
 }
 
 /* Starts or extends the rollout that the silo's build asks for. *event stays as it is if nothing follows. */
-static qvt_status follow_release(struct release *release, uint32_t *event)
+static qvt_status start_or_extend(struct release *release, uint32_t *event)
 {
     struct draft *draft = release->draft;
     const struct registry_silo *silo = release->silo;
     struct image *open = find_rollout_of(draft, silo);
     size_t puts = draft->change.put_count;
-    struct rollout_draft edit;
-    qvt_status status = QVT_OK;
+
     if (silo_is_schedulable(silo)) {
         QVT_TRY(read_release(release));
     }
@@ -351,8 +389,11 @@ static qvt_status follow_release(struct release *release, uint32_t *event)
             return QVT_OK;
         }
     }
+
     bool is_start =
-        release->policy.len > 0 && (release->replaces || !takes_whole_build(open)) && !undoes_rollback(release);
+        release->policy.len > 0 && (release->replaces || !is_for_whole_build(open)) && !undoes_rollback(release);
+    struct rollout_draft edit;
+    qvt_status status = QVT_OK;
     rollout_draft_init(&edit, draft);
     edit.freezes_if_refused = true;
     if (is_start) {
@@ -361,16 +402,18 @@ static qvt_status follow_release(struct release *release, uint32_t *event)
         status = extend_rollout(&edit, open, silo);
     }
     rollout_draft_deinit(&edit);
+
     if (draft->change.put_count > puts) {
         *event = is_start ? CHANGE_EVENT_ROLLOUT_STARTED : CHANGE_EVENT_ROLLOUT_EXTENDED;
     }
     return status;
 }
 
-static qvt_status follow_silo(struct draft *draft, const struct registry_silo *silo, bool is_late, uint32_t *event)
+static qvt_status roll_out_build_of(struct draft *draft, const struct registry_silo *silo, bool is_late,
+                                    uint32_t *event)
 {
     struct release release = {.draft = draft, .silo = silo, .is_late = is_late, .starters = BUF_INIT};
-    qvt_status status = follow_release(&release, event);
+    qvt_status status = start_or_extend(&release, event);
     buf_deinit(&release.starters);
     return status;
 }
@@ -389,42 +432,50 @@ static qvt_status give_current(struct draft *draft, const struct silo_view_versi
     if (!is_guarded && !is_in_rollout) {
         return QVT_OK;
     }
+
     type_state_message state = *draft_type_state(draft, offer->actor_type);
     if (state.current_version[0] != '\0' || type_state_is_open(&state) || !has_room_for(draft, &state)) {
         return QVT_OK;
     }
+
     qvt_slice current = current_of(draft, offer->actor_type, &state);
-    current = current.len > 0 ? current : offer->text;
+    if (current.len == 0) {
+        current = offer->text;
+    }
     const int order = version_compare_texts(offer->text, current);
     if (type_state_has_rolled_back(&state, current) || (!is_guarded && order != 0) ||
         (draft->batch->is_recovering && order <= 0)) {
         return QVT_OK;
     }
+
     state.actor_type = draft_text(draft, offer->actor_type);
     state.current_version = draft_text(draft, current);
     if (state.actor_type == NULL || state.current_version == NULL) {
         return QVT_NO_MEMORY;
     }
+
     struct lineup_edit edit;
     lineup_edit_type(&edit, draft, &state);
     return lineup_edit_put(&edit, LINEUP_PUT_ALWAYS);
 }
 
-/* Does that for all types of the silo, with one audit entry. */
+/* Calls give_current for all types of the silo, and puts one audit entry. */
 static qvt_status give_currents(struct draft *draft, const struct registry_silo *silo)
 {
     const struct image *open = find_rollout_of(draft, silo);
-    bool is_in_rollout = takes_whole_build(open) && !((const rollout_message *)image_message(open))->automatic;
+    bool is_in_rollout = is_for_whole_build(open) && !((const rollout_message *)image_message(open))->automatic;
+
     size_t first = draft->change.put_count;
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
-    char why[WHY_MAX];
     while (silo_is_schedulable(silo) && silo_view_next_version(&versions, &offer)) {
         QVT_TRY(give_current(draft, &offer, is_in_rollout));
     }
     if (draft->change.put_count == first) {
         return QVT_OK;
     }
+
+    char why[WHY_MAX];
     snprintf(why, sizeof why, "%s; actor types of silo \"%s\" that get their first current version: %zu",
              is_in_rollout ? "a whole build is rolled out" : "the policy has steps", UTF8_SHORT(silo->id),
              draft->change.put_count - first);
@@ -433,7 +484,7 @@ static qvt_status give_currents(struct draft *draft, const struct registry_silo 
 
 /* ---- changes ---- */
 
-static bool may_follow(const struct draft *draft)
+static bool may_change_rollouts(const struct draft *draft)
 {
     return !draft->batch->is_recovering && draft->batch->format >= RECORD_FORMAT_AUTO_ROLLOUTS;
 }
@@ -449,7 +500,7 @@ static bool brings_build(const struct draft *draft, uint32_t event, const struct
 
 /* Whether the states of its actor types decide about the silo. They do if it has no service, or while its service
  * cannot get a record. */
-static bool follows_types(const struct draft *draft, const struct registry_silo *silo)
+static bool is_ruled_by_types(const struct draft *draft, const struct registry_silo *silo)
 {
     return !silo->has_service || draft->batch->format < RECORD_FORMAT_SERVICES ||
            (draft_service(draft, silo_view_build(silo).service) == NULL &&
@@ -468,11 +519,12 @@ qvt_status type_rollouts_on_commit(struct draft *draft, uint32_t event)
 {
     const struct registry_silo *silo = draft->change.put_count == 0 ? NULL : image_silo(draft->change.puts[0]);
     if (silo == NULL || !brings_build(draft, event, silo) || draft->batch->format < RECORD_FORMAT_AUTO_ROLLOUTS ||
-        draft_has_rollout(draft) || !may_matter(draft->batch) || !follows_types(draft, silo)) {
+        draft_has_rollout(draft) || !may_matter(draft->batch) || !is_ruled_by_types(draft, silo)) {
         return QVT_OK;
     }
-    if (may_follow(draft)) {
-        QVT_TRY(follow_silo(draft, silo, false, &event));
+
+    if (may_change_rollouts(draft)) {
+        QVT_TRY(roll_out_build_of(draft, silo, false, &event));
     }
     return give_currents(draft, silo);
 }
@@ -480,18 +532,22 @@ qvt_status type_rollouts_on_commit(struct draft *draft, uint32_t event)
 bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo)
 {
     struct release release = {.draft = draft, .silo = silo};
-    if (!follows_types(draft, silo)) {
+    if (!is_ruled_by_types(draft, silo)) {
         return (draft->batch->is_recovering || draft->batch->awaits_silos) &&
                draft_service(draft, silo_view_build(silo).service) == NULL;
     }
+    if (!draft->batch->is_recovering) {
+        return false;
+    }
+
     /* Without memory the answer is unknown, so the silo waits. */
-    const bool awaits = draft->batch->is_recovering && (read_release(&release) != QVT_OK || release.policy.len > 0);
+    const bool awaits = read_release(&release) != QVT_OK || release.policy.len > 0;
     buf_deinit(&release.starters);
     return awaits;
 }
 
-/* Undoes one rollout, or else lets all types follow a revert. */
-static qvt_status follow_gone_versions(struct draft *draft, uint32_t *event)
+/* Undoes one rollout. If none is to be undone, makes the version before current for each type that was reverted. */
+static qvt_status handle_gone_versions(struct draft *draft, uint32_t *event)
 {
     const struct registry *registry = draft->batch->registry;
     const struct record *record = records_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
@@ -499,11 +555,12 @@ static qvt_status follow_gone_versions(struct draft *draft, uint32_t *event)
     if (draft->witness == NULL || draft->witness->clocks == NULL || draft->witness->clocks->count == 0) {
         return QVT_OK;
     }
+
     for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes &&
            *event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
          record = record->next[0]) {
         lineup_edit_type(&edit, draft, image_message(record->image));
-        QVT_TRY(owner_follow_gone_builds(&edit, event));
+        QVT_TRY(owner_handle_gone_builds(&edit, event));
     }
     return QVT_OK;
 }
@@ -513,16 +570,17 @@ qvt_status types_catch_up(struct draft *draft, uint32_t *event)
     const struct registry *registry = draft->batch->registry;
     const struct registry_silo *silo;
     size_t cursor = 0;
-    if (!may_follow(draft)) {
+    if (!may_change_rollouts(draft)) {
         return QVT_OK;
     }
-    QVT_TRY(follow_gone_versions(draft, event));
+
+    QVT_TRY(handle_gone_versions(draft, event));
     const bool follows = registry_follows_builds(registry);
     while (follows && draft->change.put_count == 0 &&
            (silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
         *event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
-        if (follows_types(draft, silo)) {
-            QVT_TRY(follow_silo(draft, silo, true, event));
+        if (is_ruled_by_types(draft, silo)) {
+            QVT_TRY(roll_out_build_of(draft, silo, true, event));
             QVT_TRY(give_currents(draft, silo));
         }
     }

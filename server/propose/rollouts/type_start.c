@@ -1,13 +1,14 @@
 /* StartRollout for actor types without a service. rollout_start.c has validated the request.
  *
- * Each named type joins the new rollout. With whole_build, the other new versions of the target's silos join too. Nothing
- * changes if the types have the target already, or are on their way to it, or if they are all new.
+ * Each named type joins the new rollout. With whole_build, the other new versions of the target's silos join too.
+ * Nothing changes if the types have the target already, or are on their way to it, or if they are all new.
  *
  * A request is refused if a name looks mistyped, or if its from_version is not the current version. */
 #include <string.h>
 #include <strings.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/propose/rollouts/owner.h"
@@ -45,6 +46,7 @@ static qvt_status find_from(const struct rollout_draft *edit, const rollout_mess
     const struct silo_view_version offer = offer_of(asked, type);
     const char *current = type_state_current(state_of(edit, type));
     qvt_error *error = edit->draft->error;
+
     *from = qvt_slice_text(type->from_version);
     if (from->len > 0 && current[0] != '\0' && version_order(*from, current) != 0) {
         struct rollout_path path = rollout_path("rollout", "actor_types", i, "from_version");
@@ -56,6 +58,7 @@ static qvt_status find_from(const struct rollout_draft *edit, const rollout_mess
                                "\"%s\" is the version that actor type \"%s\" has already", rollout_target(asked, type),
                                UTF8_SHORT_TEXT(type->actor_type));
     }
+
     if (current[0] != '\0') {
         *from = qvt_slice_text(current);
     } else if (from->len == 0) {
@@ -77,19 +80,21 @@ static qvt_status check_name(const struct rollout_draft *edit, const rollout_mes
 {
     const char *actor_type = asked->actor_types[i]->actor_type;
     struct rollout_path path = rollout_path("rollout", "actor_types", i, "actor_type");
+
     size_t cursor = 0, len = strlen(actor_type);
     bool has_others = false;
     qvt_slice known;
     while (registry_next_type(edit->draft->batch->registry, &cursor, &known)) {
         has_others = true;
         if ((len == known.len || !knows_some) &&
-            strncasecmp(actor_type, (const char *)known.data, len < known.len ? len : known.len) == 0) {
+            strncasecmp(actor_type, (const char *)known.data, min_size(len, known.len)) == 0) {
             return qvt_error_field(edit->draft->error, path.text,
                                    "no silo has the actor type \"%s\"; did you mean \"%s\"? If the type is new, its "
                                    "first deployment needs no rollout",
                                    UTF8_SHORT_TEXT(actor_type), UTF8_SHORT(known));
         }
     }
+
     if (knows_some || !has_others || asked->whole_build) {
         return QVT_OK;
     }
@@ -105,12 +110,26 @@ static qvt_status check_names(const struct rollout_draft *edit, const rollout_me
     for (size_t i = 0; i < asked->n_actor_types; i++) {
         knows_some = knows_some || !is_unknown(edit, asked->actor_types[i]);
     }
+
     for (size_t i = 0; i < asked->n_actor_types; i++) {
         if (is_unknown(edit, asked->actor_types[i])) {
             QVT_TRY(check_name(edit, asked, i, knows_some));
         }
     }
     return QVT_OK;
+}
+
+/* Returns the type's last rollout if its target is the offered version. Otherwise NULL. */
+static struct image *find_rollout_to(const struct batch *batch, const struct silo_view_version *offer)
+{
+    struct image *last = batch_last_rollout(batch, owner_type(offer->actor_type));
+    if (last == NULL) {
+        return NULL;
+    }
+
+    const rollout_message *rollout = image_message(last);
+    const char *target = rollout_target(rollout, rollout_find_type(rollout, offer->actor_type));
+    return version_order(offer->text, target) == 0 ? last : NULL;
 }
 
 /* Whether some type has the target or is on its way to it, and all others are new. *found: the rollout that took such
@@ -120,17 +139,15 @@ static bool is_repeated(const struct rollout_draft *edit, const rollout_message 
     const struct batch *batch = edit->draft->batch;
     bool has_some = false;
     *found = NULL;
+
     for (size_t i = 0; i < asked->n_actor_types; i++) {
         const rollout_type_message *type = asked->actor_types[i];
         const struct silo_view_version offer = offer_of(asked, type);
         const type_state_message *state = state_of(edit, type);
         if (has_target(state, offer.text)) {
-            struct image *last = *found != NULL ? NULL : batch_last_rollout(batch, owner_type(offer.actor_type));
-            const rollout_message *rollout = last == NULL ? NULL : image_message(last);
-            bool is_it =
-                rollout != NULL &&
-                version_order(offer.text, rollout_target(rollout, rollout_find_type(rollout, offer.actor_type))) == 0;
-            *found = is_it ? last : *found;
+            if (*found == NULL) {
+                *found = find_rollout_to(batch, &offer);
+            }
             has_some = true;
         } else if (state->current_version[0] != '\0' || type_state_is_open(state) || type->from_version[0] != '\0' ||
                    registry_version_before(batch->registry, offer.actor_type, offer.text).len > 0) {
@@ -146,16 +163,20 @@ static qvt_status add_named(struct rollout_draft *edit, const start_request *req
     const rollout_message *asked = request->rollout;
     const struct silo_view_version offer = offer_of(asked, asked->actor_types[i]);
     const type_state_message *state = state_of(edit, asked->actor_types[i]);
-    qvt_slice from;
     if (type_state_is_open(state)) {
         QVT_TRY(replace_open(edit, request, state, offer.text));
     } else if (has_target(state, offer.text)) {
         return QVT_OK;
     }
+
+    qvt_slice from;
     QVT_TRY(find_from(edit, asked, i, &from));
     bool is_unchanged = from.len == 0 && !type_state_is_open(state) &&
                         !rollout_brings_version(edit->draft->batch->registry, asked, state, &offer);
-    return is_unchanged ? QVT_OK : rollout_start_type(edit, &offer, from);
+    if (is_unchanged) {
+        return QVT_OK;
+    }
+    return rollout_start_type(edit, &offer, from);
 }
 
 /* Refuses unless the caller may deploy all types that silos offer together with this one. These may join the rollout
@@ -187,6 +208,7 @@ static qvt_status add_builds(struct rollout_draft *edit, const rollout_message *
             QVT_TRY(type_rollout_join(edit, silo));
         }
     }
+
     for (size_t i = 0; !is_known && caller_is_limited(edit->draft->caller) && i < asked->n_actor_types; i++) {
         QVT_TRY(check_companions(edit, asked->actor_types[i]));
     }
@@ -212,12 +234,13 @@ qvt_status type_start_asked(struct rollout_draft *edit, qvt_slice name, const st
                             struct image **found)
 {
     const rollout_message *asked = request->rollout;
-    qvt_slice policy = name;
     if (is_repeated(edit, asked, found)) {
         return QVT_OK;
     }
     *found = NULL;
     QVT_TRY(check_names(edit, asked));
+
+    qvt_slice policy = name;
     for (size_t i = 0; i < asked->n_actor_types; i++) {
         policy = qvt_slice_text(asked->actor_types[i]->actor_type);
         if (batch_rollout_policy(edit->draft->batch, policy).n_steps > 0) {
@@ -225,12 +248,16 @@ qvt_status type_start_asked(struct rollout_draft *edit, qvt_slice name, const st
         }
     }
     QVT_TRY(rollout_start_empty(edit, asked, owner_type(policy)));
+
     for (size_t i = 0; i < asked->n_actor_types; i++) {
         QVT_TRY(add_named(edit, request, i));
     }
     if (asked->whole_build) {
         QVT_TRY(add_builds(edit, asked));
     }
-    edit->rollout = is_needed(edit) ? edit->rollout : NULL;
+
+    if (!is_needed(edit)) {
+        edit->rollout = NULL;
+    }
     return QVT_OK;
 }

@@ -1,13 +1,14 @@
 /* Changes the state of an actor type.
  *
- * The tracker lets the size and the shares of a type follow its silos. It also picks another current version if no
- * silo offers the current one any more, and deletes the state of a retired type. An operator sets the state floor, and a
- * snapshot restores a whole state. The state also follows its rollout, and comes back with a lost one.
+ * The tracker adjusts the size and the shares of a type to its silos. It also picks another current version if no silo
+ * offers the current one any more, and deletes the state of a retired type. An operator sets the state floor, and a
+ * snapshot restores a whole state. The state also changes with its rollout, and is put back with a lost one.
  *
  * The tracker's commands are skipped without an error if the state has changed since. The others are refused if a
  * value is invalid or the etag does not match. */
 #include "base/check.h"
 #include "base/message.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/propose/audit.h"
@@ -17,7 +18,16 @@
 
 typedef Quark__Version__V1__SetStateFloorRequest floor_request;
 
-/* ---- the state follows the silos ---- */
+/* ---- the silos change ---- */
+
+/* Returns the kinds of shares that all trackers of the store understand. */
+static enum type_reach choose_reach(const struct batch *batch, bool may_overflow)
+{
+    if (!may_overflow) {
+        return TYPE_REACH_STEPS;
+    }
+    return batch->format < RECORD_FORMAT_SERVICES ? TYPE_REACH_OVERFLOW : TYPE_REACH_ALL;
+}
 
 /* Puts the shares of all types that are out of date. Types that do not fit into the change, or that the batch has
  * changed, are left for the next command. */
@@ -25,11 +35,10 @@ qvt_status propose_shares(struct draft *draft, const struct command *command, st
 {
     const struct registry *registry = draft->batch->registry;
     const struct record *record = records_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
-    const enum type_reach reach = !command->may_overflow                          ? TYPE_REACH_STEPS
-                                  : draft->batch->format < RECORD_FORMAT_SERVICES ? TYPE_REACH_OVERFLOW
-                                                                                  : TYPE_REACH_ALL;
+    const enum type_reach reach = choose_reach(draft->batch, command->may_overflow);
     /* An earlier change of the batch may bring a silo of a retired type, and so may silos that return after a loss. */
     const bool may_delete = draft->batch->change_count == 0 && !draft->batch->awaits_silos;
+
     struct lineup_edit edit;
     for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes &&
            draft->change.delete_count < registry->limits.bulk_silos;
@@ -38,6 +47,7 @@ qvt_status propose_shares(struct draft *draft, const struct command *command, st
         if (batch_has_overlay(draft->batch, RECORD_KIND_ACTOR_TYPE, state->actor_type)) {
             continue;
         }
+
         const struct type_shares shares = registry_type_shares(registry, state, reach);
         if (may_delete && type_state_expires_us(registry, state) <= draft->now_us) {
             QVT_TRY(draft_delete(draft, RECORD_KIND_ACTOR_TYPE, state->actor_type));
@@ -46,6 +56,7 @@ qvt_status propose_shares(struct draft *draft, const struct command *command, st
             QVT_TRY(lineup_edit_put_type(&edit, LINEUP_PUT_CHANGES, reach));
         }
     }
+
     draft->change.who = qvt_slice_text("qvtd");
     return draft_commit(draft, CHANGE_EVENT_SHARES_CHANGED, out);
 }
@@ -71,22 +82,24 @@ qvt_status propose_change_current(struct draft *draft, const struct command *com
         draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
+
     qvt_slice next = registry_next_current(registry, state);
     if (next.len > 0) {
         draft->change.who = qvt_slice_text("qvtd");
         draft->change.why = qvt_slice_text("no silo has offered the current version for 10 minutes");
         QVT_TRY(put_version(draft, state, next));
     }
+
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_EVENT_CURRENT_VERSION_CHANGED, out);
 }
 
 /* ---- the state floor ---- */
 
-/* Sets the lowest state schema that silos of an actor type must be able to read. A rollout raises it when it
- * completes; this is the operators' way to lower it. */
+/* The state floor is the lowest state schema that silos of an actor type must be able to read. A rollout raises it when
+ * it completes. Operators lower it with SetStateFloor. */
 
-/* Whether nothing is left to remember of the type without a floor. */
+/* Whether the state has nothing to remember except its floor. */
 static bool is_empty(const type_state_message *state)
 {
     return state->current_version[0] == '\0' && state->rollout == 0 && state->n_rolled_back_versions == 0;
@@ -98,6 +111,7 @@ static qvt_status put_floor(struct draft *draft, const floor_request *request, c
     if (request->state_floor == 0 && is_empty(before)) {
         return draft_delete(draft, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(request->actor_type));
     }
+
     state.actor_type = request->actor_type;
     state.state_floor = request->state_floor;
     state.trial_schema = 0;
@@ -113,6 +127,7 @@ static qvt_status change_floor(struct draft *draft, const floor_request *request
         draft_answer_unchanged(draft, image, out);
         return QVT_OK;
     }
+
     QVT_TRY(put_floor(draft, request, before));
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_EVENT_STATE_FLOOR_SET, out);
@@ -124,18 +139,20 @@ qvt_status propose_state_floor(struct draft *draft, const struct command *comman
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     type_state_message none;
+
     QVT_TRY(validate_actor_type(actor_type, "actor_type", draft->error));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_ACTOR_TYPE, actor_type, out));
     if (draft->repeats) {
         return QVT_OK;
     }
+
     QVT_TRY(draft_need_upgrades(draft));
     struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, actor_type);
     quark__version__v1__actor_type_state__init(&none);
     return change_floor(draft, request, image, image == NULL ? &none : image_message(image), out);
 }
 
-/* ---- the state follows a rollout ---- */
+/* ---- a rollout changes ---- */
 
 /* Raises the type's state floor to what this version writes. Silos that cannot read that are then not offered any
  * more. */
@@ -145,34 +162,42 @@ static void raise_floor(const struct draft *draft, type_state_message *state, qv
     if (semver_read(&current, version)) {
         uint32_t writes =
             registry_version_facts(draft->batch->registry, qvt_slice_text(state->actor_type), &current).schema.writes;
-        state->state_floor = writes > state->state_floor ? writes : state->state_floor;
+        state->state_floor = max_u32(state->state_floor, writes);
     }
 }
 
-static qvt_status type_follow_rollout(struct draft *draft, const rollout_message *rollout,
-                                      const struct transition *transition, enum lineup_put when)
+static qvt_status type_apply_rollout(struct draft *draft, const rollout_message *rollout,
+                                     const struct transition *transition, enum lineup_put when)
 {
     const rollout_type_message *type = transition->type;
     const qvt_slice actor_type = qvt_slice_text(type->actor_type), from = qvt_slice_text(type->from_version);
     const qvt_slice target = qvt_slice_text(rollout_target(rollout, type));
+
     type_state_message state = *draft_type_state(draft, actor_type);
-    struct lineup_edit edit;
     state.actor_type = type->actor_type;
-    state.size = state.size > 0 ? state.size : type->silos;
+    if (state.size == 0) {
+        state.size = type->silos;
+    }
     if (state.current_version[0] == '\0' && rollout_is_open((enum proto_rollout_state)rollout->state)) {
         state.current_version = type->from_version;
     }
     if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED) {
         raise_floor(draft, &state, target);
     }
+
+    struct lineup_edit edit;
     lineup_edit_type(&edit, draft, &state);
-    if (type_add_version(&edit.lineup, &state, edit.open, target, 0) == NULL ||
-        (from.len > 0 && type_add_version(&edit.lineup, &state, edit.open, from, 0) == NULL)) {
+    bool has_room = type_add_version(&edit.lineup, &state, edit.open, target, 0) != NULL;
+    if (has_room && from.len > 0) {
+        has_room = type_add_version(&edit.lineup, &state, edit.open, from, 0) != NULL;
+    }
+    if (!has_room) {
         return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "TOO_MANY_SILOS",
                              "silos offer more than %u versions of actor type \"%s\"", LINEUP_BUILDS_MAX,
                              UTF8_SHORT(actor_type));
     }
-    lineup_edit_follow(&edit, rollout, transition);
+
+    lineup_edit_apply_rollout(&edit, rollout, transition);
     return lineup_edit_put(&edit, when);
 }
 
@@ -196,11 +221,13 @@ static void keep_rejected_versions(type_state_message *known, const type_state_m
     for (; count < known->n_rolled_back_versions && count < ROLLED_BACK_MAX; count++) {
         list[count] = known->rolled_back_versions[count];
     }
+
     for (size_t i = 0; i < stored->n_rolled_back_versions && count < ROLLED_BACK_MAX; i++) {
         if (!names_version(known, qvt_slice_text(stored->rolled_back_versions[i]))) {
             list[count++] = stored->rolled_back_versions[i];
         }
     }
+
     known->rolled_back_versions = list;
     known->n_rolled_back_versions = count;
 }
@@ -220,12 +247,14 @@ static qvt_status type_put_back(struct draft *draft, const struct lost_rollout *
         (known == NULL && (stored->rollout != rollout->number || rollout_is_open(phase)))) {
         return QVT_OK;
     }
+
     type_state_message *state =
         message_clone(&draft->batch->memory, known != NULL ? image_message(known) : &stored->base);
     char *nothing = draft_text(draft, qvt_slice_make(NULL, 0));
     if (state == NULL || nothing == NULL) {
         return QVT_NO_MEMORY;
     }
+
     if (rollout_is_open(phase)) {
         state->rollout = rollout->number;
     } else if (known == NULL) {
@@ -233,6 +262,7 @@ static qvt_status type_put_back(struct draft *draft, const struct lost_rollout *
         state->target_version = state->short_version = nothing;
         state->rollout = state->basis_points = 0;
     }
+
     char *rolled_back[ROLLED_BACK_MAX];
     keep_rejected_versions(state, stored, rolled_back);
     if (lost->keeps_floor) {
@@ -254,6 +284,7 @@ static qvt_status check_state(const type_state_message *state, qvt_error *error)
     if (state->current_version[0] != '\0') {
         QVT_TRY(validate_version(state->current_version, FIELD "current_version", error));
     }
+
     QVT_TRY(validate_count(state->n_rolled_back_versions, ROLLED_BACK_MAX, "versions", FIELD "rolled_back_versions",
                            error));
     for (size_t i = 0; i < state->n_rolled_back_versions; i++) {
@@ -273,17 +304,19 @@ static qvt_status put_restored(struct draft *draft, const type_state_message *as
     if (is_open || (known != NULL && strcmp(known->current_version, asked->current_version) == 0)) {
         state = *known;
     }
+
     if (!is_open) {
         state.current_version = asked->current_version;
         state.rolled_back_versions = asked->rolled_back_versions;
         state.n_rolled_back_versions = asked->n_rolled_back_versions;
     }
-    /* Snapshots of older trackers have neither of the two. */
+    /* Snapshots of older trackers have neither current_since nor versions. */
     if (!is_open && asked->current_since != NULL && draft->batch->format >= RECORD_FORMAT_SERVICES) {
         state.current_since = asked->current_since;
         state.versions = asked->versions;
         state.n_versions = asked->n_versions;
     }
+
     state.actor_type = actor_type;
     state.state_floor = asked->state_floor;
     state.trial_schema = asked->trial_schema;
@@ -301,7 +334,7 @@ static qvt_status type_restore(struct draft *draft, const record_message *record
 
 const struct owner_writer TYPE_WRITER = {
     .start = type_start_asked,
-    .follow_rollout = type_follow_rollout,
+    .apply_rollout = type_apply_rollout,
     .put_back = type_put_back,
     .restore = type_restore,
 };
