@@ -183,10 +183,13 @@ static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
         QVT_TRY(put_drain(&edit));
     }
 
-    if (edit.stored == NULL) {
-        return lost->has_scheduling ? put_dead_silo(draft, edit.known) : QVT_OK;
+    if (edit.stored != NULL) {
+        return patch_silo(&edit);
     }
-    return patch_silo(&edit);
+    if (lost->has_scheduling) {
+        return put_dead_silo(draft, edit.known);
+    }
+    return QVT_OK;
 }
 
 /* ---- rollouts ---- */

@@ -138,8 +138,8 @@ qvt_mutant(stop_stays_lost server/propose/put_back.c
     "return stored == ROLLOUT_STATE_ROLLED_BACK ||"
     "return !went_on ||" --releases)
 qvt_mutant(cordon_stays_lost server/propose/put_back.c
-    "lost->has_scheduling ? put_dead_silo(draft, edit.known)"
-    "lost->has_drain ? put_dead_silo(draft, edit.known)" --releases)
+    "if (lost->has_scheduling) {\n        return put_dead_silo"
+    "if (lost->has_drain) {\n        return put_dead_silo" --releases)
 qvt_mutant(replaced_starts_again server/propose/rollouts/type_rollout.c
     "build != NULL && build_starts(build, &edit.lineup)"
     "build != NULL" --releases)
