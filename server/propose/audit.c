@@ -1,3 +1,7 @@
+/* Writes the audit log. Each entry is a record with the next number as its key. It says who changed which record, why,
+ * and what the record said before and after. The change that adds entries also deletes old ones.
+ *
+ * Nothing here refuses a command. */
 #include "server/propose/audit.h"
 
 #include <inttypes.h>
@@ -6,12 +10,13 @@
 
 #include "base/check.h"
 #include "base/encode.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "server/mirror/audit.h"
-#include "server/mirror/rollouts/rollout.h"
+#include "server/propose/rollouts/rollouts.h"
 
 #define KEY_DIGITS 20
-#define FORGET_MAX 4u /* old entries that go with each new one */
+#define FORGET_MAX 4u /* each new entry deletes at most so many old ones */
 #define FORGET_FOR_ROOM_MAX 1000u
 
 uint64_t audit_number(const struct image *entry)
@@ -29,111 +34,46 @@ static uint64_t next_number(const struct draft *draft)
             break;
         }
     }
+
     const struct record *record =
         records_before(draft->batch->registry, RECORD_KIND_AUDIT + 1, qvt_slice_make(NULL, 0));
-    uint64_t stored =
-        record != NULL && image_kind(record->image) == RECORD_KIND_AUDIT ? audit_number(record->image) : 0;
-    return (stored > last ? stored : last) + 1;
+    if (record != NULL && image_kind(record->image) == RECORD_KIND_AUDIT) {
+        last = max_u64(last, audit_number(record->image));
+    }
+    return last + 1;
 }
 
 /* Writes the status and the scheduling of a silo. An entry keeps no more, because the rest is large and changes
  * often. */
-static void put_silo(struct encoder *encoder, struct image *image, enum audit_scope scope)
+static void encode_silo(struct encoder *encoder, struct image *image, enum audit_scope scope)
 {
     const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
         encode_note(encoder, QVT_DATA_LOSS);
         return;
     }
+
     encode_uint(encoder, SILO_INFO_FIELD_STATUS, (uint64_t)silo->status);
-    /* After a loss of data, trackers take the scheduling in an entry for the last word of the operators. */
+    /* After a loss of data, trackers treat the scheduling in an entry as the operators' last decision. */
     if (scope != AUDIT_DETAIL) {
         encode_uint(encoder, SILO_INFO_FIELD_SCHEDULING, (uint64_t)silo->scheduling);
     }
 }
 
-/* ---- rollouts ---- */
-
-/* An entry keeps so many types of a rollout whole, and more of them while they take less than so many bytes. */
-#define WHOLE_TYPES 3u
-#define WHOLE_TYPES_BYTES 1024u
-
-/* Whether the entry must name all types of the rollout. The filter by type needs them in one entry. After a loss of data,
- * trackers also need them in each decision about a rollout without a service (mirror/decisions.c). before: NULL is fine. */
-static bool names_all_types(uint32_t event, const struct image *before, const struct image *after)
-{
-    const rollout_message *now = image_message(after), *old = before == NULL ? NULL : image_message(before);
-    if (old == NULL || old->n_actor_types != now->n_actor_types) {
-        return true;
-    }
-    const struct audit_view entry = {
-        .event = event, .kind = RECORD_KIND_ROLLOUT, .before = image_value(before), .after = image_value(after)};
-    return !rollout_has_service(now) && event != CHANGE_EVENT_ROLLOUT_APPROVED &&
-           audit_effect_on_rollout(&entry) != AUDIT_LEAVES;
-}
-
-/* The type whose calls have stopped the rollout, or else the first one under suspicion; NULL: there is none. */
-static const rollout_type_message *find_blamed_type(const rollout_message *rollout)
-{
-    const rollout_type_message *type =
-        rollout->decision == NULL ? NULL : rollout_find_type(rollout, qvt_slice_text(rollout->decision->actor_type));
-    for (size_t i = 0; type == NULL && i < rollout->n_actor_types; i++) {
-        type = rollout->actor_types[i]->suspicion != NULL ? rollout->actor_types[i] : NULL;
-    }
-    return type;
-}
-
-static void put_type_without_calls(struct encoder *encoder, const rollout_type_message *type)
-{
-    size_t offset = encode_begin(encoder);
-    encode_text(encoder, ROLLOUT_TYPE_FIELD_ACTOR_TYPE, type->actor_type);
-    encode_text(encoder, ROLLOUT_TYPE_FIELD_FROM_VERSION, type->from_version);
-    encode_text(encoder, ROLLOUT_TYPE_FIELD_TARGET_VERSION, type->target_version);
-    encode_end(encoder, ROLLOUT_FIELD_ACTOR_TYPES, offset);
-}
-
-/* Puts the rollout with its first types and the blamed one. The other types are only named, or only counted. */
-static void put_rollout(struct encoder *encoder, const struct image *image, bool names_all)
-{
-    const rollout_message *rollout = image_message(image);
-    const rollout_type_message *blamed = find_blamed_type(rollout);
-    qvt_slice rest = image_value(image);
-    struct wire_field field;
-    size_t types = 0, bytes = 0, left_out = 0;
-    while (wire_next(&rest, &field)) {
-        if (field.number == ROLLOUT_FIELD_TESTER_TOKEN || field.number == ROLLOUT_FIELD_ENDPOINTS ||
-            field.number == ROLLOUT_FIELD_UNSEEN_TYPES) {
-            continue;
-        }
-        const rollout_type_message *type =
-            field.number == ROLLOUT_FIELD_ACTOR_TYPES ? rollout->actor_types[types++] : NULL;
-        bytes += type == NULL ? 0 : field.raw.len;
-        if (type == NULL || type == blamed || types <= WHOLE_TYPES || bytes < WHOLE_TYPES_BYTES) {
-            encode_raw(encoder, field.raw);
-        } else if (names_all) {
-            put_type_without_calls(encoder, type);
-        } else {
-            left_out++;
-        }
-    }
-    encode_uint(encoder, ROLLOUT_FIELD_ACTOR_TYPES_LEFT_OUT, left_out);
-}
-
-/* ---- entries ---- */
-
 /* Writes a record as an AuditedRecord, whose fields have the same numbers as those of Record. names_all: as for
- * put_rollout. */
-static void put_record(struct encoder *encoder, uint32_t field, struct image *image, enum audit_scope scope,
-                       bool names_all)
+ * rollout_audit_encode. */
+static void encode_record(struct encoder *encoder, uint32_t field, struct image *image, enum audit_scope scope,
+                          bool names_all)
 {
     if (image == NULL) {
         return;
     }
+
     size_t record = encode_begin(encoder);
     size_t value = encode_begin(encoder);
     switch (image_kind(image)) {
-    case RECORD_KIND_SILO: put_silo(encoder, image, scope); break;
-    case RECORD_KIND_ROLLOUT: put_rollout(encoder, image, names_all); break;
+    case RECORD_KIND_SILO: encode_silo(encoder, image, scope); break;
+    case RECORD_KIND_ROLLOUT: rollout_audit_encode(encoder, image, names_all); break;
     default: encode_raw(encoder, image_value(image));
     }
     encode_end(encoder, image_field(image), value);
@@ -153,8 +93,10 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
 {
     const struct change *change = &draft->change;
     struct image *before = batch_image(draft->batch, name.kind, name.key);
-    const bool names_all = name.kind == RECORD_KIND_ROLLOUT && after != NULL && names_all_types(event, before, after);
+    const bool names_all =
+        name.kind == RECORD_KIND_ROLLOUT && after != NULL && rollout_audit_names_all_types(event, before, after);
     uint64_t number = next_number(draft);
+
     struct encoder encoder = {.out = draft_value(draft)};
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_NUMBER, number);
     encode_time_us(&encoder, AUDIT_ENTRY_FIELD_TIME, change->time_us);
@@ -163,11 +105,12 @@ static qvt_status put_entry(struct draft *draft, uint32_t event, struct change_k
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_EVENT, event);
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_KIND, name.kind);
     encode_bytes(&encoder, AUDIT_ENTRY_FIELD_KEY, name.key);
-    put_record(&encoder, AUDIT_ENTRY_FIELD_BEFORE, before, draft->audit, false);
-    put_record(&encoder, AUDIT_ENTRY_FIELD_AFTER, after, draft->audit, names_all);
+    encode_record(&encoder, AUDIT_ENTRY_FIELD_BEFORE, before, draft->audit, false);
+    encode_record(&encoder, AUDIT_ENTRY_FIELD_AFTER, after, draft->audit, names_all);
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_FORCED, draft->forced ? 1 : 0);
     encode_uint(&encoder, AUDIT_ENTRY_FIELD_REVISION, change->position.revision);
     QVT_TRY(encoder.status);
+
     return put_value(draft, number);
 }
 
@@ -181,8 +124,8 @@ qvt_status audit_put_again(struct draft *draft, const struct image *entry)
     return put_value(draft, number);
 }
 
-/* Whether the draft deletes the entry already. It deletes entries in the order of their keys, so its last deletion
- * tells. */
+/* Whether the draft deletes the entry already. A draft deletes entries in the order of their keys, so it is enough to
+ * compare with its last deletion. */
 static bool is_deleted(const struct draft *draft, qvt_slice key)
 {
     for (size_t i = draft->change.delete_count; i-- > 0;) {
@@ -199,19 +142,22 @@ static uint64_t count_bytes(const struct draft *draft)
     uint64_t bytes = draft->batch->registry->bytes_by_kind[RECORD_KIND_AUDIT];
     for (size_t i = 0; i < draft->change.put_count; i++) {
         const struct image *image = draft->change.puts[i];
-        bytes += image_kind(image) == RECORD_KIND_AUDIT ? image_memory_bytes(image) : 0;
+        if (image_kind(image) == RECORD_KIND_AUDIT) {
+            bytes += image_memory_bytes(image);
+        }
     }
     return bytes;
 }
 
-/* Deletes up to `most` entries that are too old, or too many with those of the draft. If the log is too large, more of
- * them go, because one large entry takes the room of many small ones. */
-static qvt_status forget_old(struct draft *draft, size_t most)
+/* Deletes up to `most` entries that are too old, or too many with those of the draft. If the log is too large, it
+ * deletes more, because one large entry takes the room of many small ones. */
+static qvt_status delete_old_entries(struct draft *draft, size_t most)
 {
     const struct registry_limits *limits = &draft->batch->registry->limits;
     const struct record *record = records_after(draft->batch->registry, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
     uint64_t newest = next_number(draft) - 1, bytes = count_bytes(draft);
     size_t deleted = 0;
+
     for (; record != NULL && image_kind(record->image) == RECORD_KIND_AUDIT; record = record->next[0]) {
         bool is_one_too_many = audit_number(record->image) + limits->audit_entries <= newest;
         bool is_too_old = image_origin(record->image).time_us <= draft->now_us - limits->audit_us;
@@ -219,6 +165,7 @@ static qvt_status forget_old(struct draft *draft, size_t most)
         if (!needs_room && (deleted >= most || !(is_one_too_many || is_too_old))) {
             break;
         }
+
         bytes -= image_memory_bytes(record->image);
         if (!batch_has_overlay(draft->batch, RECORD_KIND_AUDIT, image_key(record->image)) &&
             !is_deleted(draft, image_key(record->image))) {
@@ -237,7 +184,9 @@ qvt_status audit_put_by_tracker(struct draft *draft, uint32_t event, struct imag
     qvt_status status = put_entry(draft, event, (struct change_key){image_kind(after), image_key(after)}, after);
     draft->change.who = callers_who;
     draft->change.why = callers_why;
-    return status == QVT_OK ? forget_old(draft, FORGET_MAX) : status;
+
+    QVT_TRY(status);
+    return delete_old_entries(draft, FORGET_MAX);
 }
 
 qvt_status audit_put(struct draft *draft, uint32_t event)
@@ -246,10 +195,12 @@ qvt_status audit_put(struct draft *draft, uint32_t event)
     if (draft->audit == AUDIT_NOTHING || !draft_may_put_upgrades(draft)) {
         return QVT_OK;
     }
+
     if (draft->audit != AUDIT_ALL) {
-        puts = puts > 0 ? 1 : 0;
+        puts = min_size(puts, 1);
         deletes = puts == 0 ? 1 : 0;
     }
+
     for (size_t i = 0; i < puts; i++) {
         struct image *image = draft->change.puts[i];
         QVT_TRY(put_entry(draft, event, (struct change_key){image_kind(image), image_key(image)}, image));
@@ -257,7 +208,8 @@ qvt_status audit_put(struct draft *draft, uint32_t event)
     for (size_t i = 0; i < deletes; i++) {
         QVT_TRY(put_entry(draft, event, draft->change.deletes[i], NULL));
     }
-    return forget_old(draft, FORGET_MAX * (puts + deletes));
+
+    return delete_old_entries(draft, FORGET_MAX * (puts + deletes));
 }
 
 static bool is_by_silo(const struct caller *caller, const struct write_meta *meta, qvt_slice silo_id,
@@ -276,5 +228,8 @@ enum audit_scope audit_scope_for_silo(const struct draft *draft, const struct wr
     if (is_by_silo(draft->caller, meta, silo_id, incarnation)) {
         return AUDIT_NOTHING;
     }
-    return is_decision ? AUDIT_FIRST : draft->caller != NULL ? AUDIT_DETAIL : AUDIT_NOTHING;
+    if (is_decision) {
+        return AUDIT_FIRST;
+    }
+    return draft->caller != NULL ? AUDIT_DETAIL : AUDIT_NOTHING;
 }
