@@ -36,7 +36,11 @@ static inline const uint8_t *read_short_varint(const uint8_t *at, const uint8_t 
         *value = *at;
         return at + 1;
     }
-    return read_varint(at, end - at > SHORT_VARINT_MAX ? at + SHORT_VARINT_MAX : end, value);
+
+    if (end - at > SHORT_VARINT_MAX) {
+        end = at + SHORT_VARINT_MAX;
+    }
+    return read_varint(at, end, value);
 }
 
 static const uint8_t *read_fixed(const uint8_t *at, const uint8_t *end, size_t len, uint64_t *value)
@@ -44,6 +48,7 @@ static const uint8_t *read_fixed(const uint8_t *at, const uint8_t *end, size_t l
     if ((size_t)(end - at) < len) {
         return NULL;
     }
+
     *value = 0;
     for (size_t i = 0; i < len; i++) {
         *value |= (uint64_t)at[i] << (8 * i);
@@ -58,6 +63,7 @@ static inline const uint8_t *read_bytes(const uint8_t *at, const uint8_t *end, q
     if (at == NULL || len > (size_t)(end - at)) {
         return NULL;
     }
+
     *bytes = qvt_slice_make(at, (size_t)len);
     return at + len;
 }
@@ -82,6 +88,7 @@ static inline const uint8_t *read_tag(const uint8_t *at, const uint8_t *end, str
     if (at == NULL || tag >> 3 == 0 || tag >> 3 > WIRE_NUMBER_MAX) {
         return NULL;
     }
+
     field->number = (uint32_t)(tag >> 3);
     field->type = (enum wire_type)(tag & 7u);
     field->value = 0;
@@ -102,12 +109,18 @@ bool wire_next_any(qvt_slice *rest, struct wire_field *field)
     if (rest->len == 0) {
         return false;
     }
+
     const uint8_t *end = rest->data + rest->len;
     const uint8_t *at = read_tag(rest->data, end, field);
-    at = at == NULL ? NULL : read_content(at, end, field);
     if (at == NULL) {
         return false;
     }
+
+    at = read_content(at, end, field);
+    if (at == NULL) {
+        return false;
+    }
+
     field->raw = cut_at(rest, at);
     return true;
 }
@@ -117,40 +130,56 @@ enum wire_result wire_next_group(qvt_slice *rest, struct wire_field *field)
     if (rest->len == 0) {
         return WIRE_BROKEN;
     }
+
     const uint8_t *end = rest->data + rest->len;
     const uint8_t *at = read_tag(rest->data, end, field);
     if (at == NULL || field->type != WIRE_GROUP) {
         return WIRE_BROKEN;
     }
+
+    /* Groups nest. Each must end with the number that it began with. */
     uint32_t open[WIRE_DEPTH_MAX] = {field->number};
     for (unsigned depth = 1; depth > 0;) {
         struct wire_field inner;
         at = read_tag(at, end, &inner);
-        if (at != NULL && inner.type == WIRE_GROUP) {
+        if (at == NULL) {
+            return WIRE_BROKEN;
+        }
+
+        if (inner.type == WIRE_GROUP) {
             if (depth == WIRE_DEPTH_MAX) {
                 return WIRE_TOO_DEEP;
             }
             open[depth++] = inner.number;
-        } else if (at != NULL && inner.type == WIRE_GROUP_END) {
-            at = open[--depth] == inner.number ? at : NULL;
-        } else if (at != NULL) {
+        } else if (inner.type == WIRE_GROUP_END) {
+            depth--;
+            if (open[depth] != inner.number) {
+                return WIRE_BROKEN;
+            }
+        } else {
             at = read_content(at, end, &inner);
-        }
-        if (at == NULL) {
-            return WIRE_BROKEN;
+            if (at == NULL) {
+                return WIRE_BROKEN;
+            }
         }
     }
+
     field->raw = cut_at(rest, at);
     return WIRE_OK;
 }
 
 bool wire_next_number(qvt_slice *rest, enum wire_type type, uint64_t *value)
 {
+    if (rest->len == 0) {
+        return false;
+    }
+
     struct wire_field field = {.type = type};
-    const uint8_t *at = rest->len == 0 ? NULL : read_content(rest->data, rest->data + rest->len, &field);
+    const uint8_t *at = read_content(rest->data, rest->data + rest->len, &field);
     if (at == NULL) {
         return false;
     }
+
     *value = field.value;
     (void)cut_at(rest, at);
     return true;
@@ -160,6 +189,7 @@ bool wire_read_fields(qvt_slice message, struct wire_field *fields, size_t count
 {
     struct wire_field field;
     memset(fields, 0, count * sizeof *fields);
+
     while (wire_next(&message, &field)) {
         if (field.number < count) {
             fields[field.number] = field;
@@ -177,6 +207,7 @@ int64_t wire_read_time_us(qvt_slice message)
     struct wire_field field;
     int64_t seconds = 0;
     int64_t nanos = 0;
+
     while (wire_next(&message, &field)) {
         if (field.number == TIMESTAMP_FIELD_SECONDS && field.type == WIRE_VARINT) {
             seconds = (int64_t)field.value;
@@ -184,24 +215,28 @@ int64_t wire_read_time_us(qvt_slice message)
             nanos = (int32_t)field.value;
         }
     }
+
     if (seconds > INT64_MAX / 1000000 - 1 || seconds < INT64_MIN / 1000000 + 1) {
         return 0;
     }
     return seconds * 1000000 + nanos / 1000;
 }
 
-/* Writes the tag; returns where the value goes, of at most `most` bytes. NULL: out of memory. */
-static inline uint8_t *begin(struct buf *out, uint32_t number, enum wire_type type, size_t most)
+/* Reserves room for the head of a field and `most` more bytes, and writes the tag. Returns where the value goes, or
+ * NULL if memory is short. */
+static inline uint8_t *begin_field(struct buf *out, uint32_t number, enum wire_type type, size_t most)
 {
     QVT_ASSERT(number >= 1 && number <= WIRE_NUMBER_MAX);
-    bool has_room = out->cap - out->len >= WIRE_HEAD_MAX + most; /* nearly always; saves the call */
+
+    /* The room is nearly always there, so this check saves a call. */
+    bool has_room = out->cap - out->len >= WIRE_HEAD_MAX + most;
     if (!has_room && buf_reserve(out, WIRE_HEAD_MAX + most) != QVT_OK) {
         return NULL;
     }
     return wire_write_tag(out->data + out->len, number, type);
 }
 
-static inline qvt_status end(struct buf *out, const uint8_t *at)
+static inline qvt_status end_field(struct buf *out, const uint8_t *at)
 {
     out->len = (size_t)(at - out->data);
     return QVT_OK;
@@ -209,23 +244,33 @@ static inline qvt_status end(struct buf *out, const uint8_t *at)
 
 qvt_status wire_put_varint(struct buf *out, uint32_t number, uint64_t value)
 {
-    uint8_t *at = begin(out, number, WIRE_VARINT, 0);
-    return at == NULL ? QVT_NO_MEMORY : end(out, wire_write_varint(at, value));
+    uint8_t *at = begin_field(out, number, WIRE_VARINT, 0);
+    if (at == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return end_field(out, wire_write_varint(at, value));
 }
 
 qvt_status wire_put_fixed64(struct buf *out, uint32_t number, uint64_t value)
 {
-    uint8_t *at = begin(out, number, WIRE_FIXED64, 0);
-    for (unsigned i = 0; at != NULL && i < 8; i++) {
+    uint8_t *at = begin_field(out, number, WIRE_FIXED64, 0);
+    if (at == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
+    for (unsigned i = 0; i < 8; i++) {
         *at++ = (uint8_t)(value >> (8 * i));
     }
-    return at == NULL ? QVT_NO_MEMORY : end(out, at);
+    return end_field(out, at);
 }
 
 qvt_status wire_put_head(struct buf *out, uint32_t number, size_t len)
 {
-    uint8_t *at = begin(out, number, WIRE_BYTES, 0);
-    return at == NULL ? QVT_NO_MEMORY : end(out, wire_write_varint(at, len));
+    uint8_t *at = begin_field(out, number, WIRE_BYTES, 0);
+    if (at == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return end_field(out, wire_write_varint(at, len));
 }
 
 qvt_status wire_put_double(struct buf *out, uint32_t number, double value)
@@ -237,15 +282,16 @@ qvt_status wire_put_double(struct buf *out, uint32_t number, double value)
 
 qvt_status wire_put_bytes(struct buf *out, uint32_t number, qvt_slice bytes)
 {
-    uint8_t *at = begin(out, number, WIRE_BYTES, bytes.len);
+    uint8_t *at = begin_field(out, number, WIRE_BYTES, bytes.len);
     if (at == NULL) {
         return QVT_NO_MEMORY;
     }
+
     at = wire_write_varint(at, bytes.len);
     if (bytes.len > 0) {
         memcpy(at, bytes.data, bytes.len);
     }
-    return end(out, at + bytes.len);
+    return end_field(out, at + bytes.len);
 }
 
 qvt_status wire_open(struct buf *out, uint32_t number, size_t *offset)
@@ -260,13 +306,13 @@ qvt_status wire_close(struct buf *out, size_t offset)
     if (out->len - offset >= 0x80u) { /* the length does not fit into the one byte that wire_open has written */
         QVT_TRY(buf_reserve(out, WIRE_VARINT_MAX));
     }
-    return end(out, wire_end_message(out->data + offset, out->data + out->len));
+    return end_field(out, wire_end_message(out->data + offset, out->data + out->len));
 }
 
 /* A Timestamp or Duration has two numbers with tags of one byte. */
 enum { TIME_MAX = 2 * (1 + WIRE_VARINT_MAX) };
 
-static inline uint8_t *write_part(uint8_t *out, unsigned number, uint64_t value)
+static inline uint8_t *write_time_part(uint8_t *out, unsigned number, uint64_t value)
 {
     if (value == 0) {
         return out;
@@ -277,29 +323,38 @@ static inline uint8_t *write_part(uint8_t *out, unsigned number, uint64_t value)
 
 qvt_status wire_put_time_us(struct buf *out, uint32_t number, int64_t time_us)
 {
+    /* The nanos of a Timestamp are never negative. */
     int64_t seconds = time_us / 1000000;
     int64_t micros = time_us % 1000000;
     if (micros < 0) {
         seconds--;
         micros += 1000000;
     }
-    uint8_t *at = begin(out, number, WIRE_BYTES, TIME_MAX);
+
+    uint8_t *at = begin_field(out, number, WIRE_BYTES, TIME_MAX);
     if (at == NULL) {
         return QVT_NO_MEMORY;
     }
+
     uint8_t *length = at++;
-    at = write_part(at, TIMESTAMP_FIELD_SECONDS, (uint64_t)seconds);
-    at = write_part(at, TIMESTAMP_FIELD_NANOS, (uint64_t)micros * 1000u);
+    at = write_time_part(at, TIMESTAMP_FIELD_SECONDS, (uint64_t)seconds);
+    at = write_time_part(at, TIMESTAMP_FIELD_NANOS, (uint64_t)micros * 1000u);
     *length = (uint8_t)(at - length - 1);
-    return end(out, at);
+    return end_field(out, at);
 }
 
 qvt_status wire_put_uint(struct buf *out, uint32_t number, uint64_t value)
 {
-    return value == 0 ? QVT_OK : wire_put_varint(out, number, value);
+    if (value == 0) {
+        return QVT_OK;
+    }
+    return wire_put_varint(out, number, value);
 }
 
 qvt_status wire_put_text(struct buf *out, uint32_t number, qvt_slice text)
 {
-    return text.len == 0 ? QVT_OK : wire_put_bytes(out, number, text);
+    if (text.len == 0) {
+        return QVT_OK;
+    }
+    return wire_put_bytes(out, number, text);
 }

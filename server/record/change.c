@@ -35,18 +35,19 @@ static size_t images_bytes(const struct change *draft)
     return total;
 }
 
-static qvt_slice move_text(uint8_t **cursor, qvt_slice text)
+static qvt_slice copy_text(uint8_t **cursor, qvt_slice text)
 {
     if (text.len == 0) {
         return qvt_slice_make(NULL, 0);
     }
+
     memcpy(*cursor, text.data, text.len);
-    qvt_slice moved = qvt_slice_make(*cursor, text.len);
+    qvt_slice copy = qvt_slice_make(*cursor, text.len);
     *cursor += text.len;
-    return moved;
+    return copy;
 }
 
-/* The arrays follow the struct, those with the strictest alignment first, the texts come last. */
+/* The arrays follow the struct, those with the strictest alignment first. The texts come last. */
 static void copy_draft(struct change *change, const struct change *draft)
 {
     uint8_t *cursor = (uint8_t *)(change + 1);
@@ -59,18 +60,19 @@ static void copy_draft(struct change *change, const struct change *draft)
 
     for (size_t i = 0; i < draft->delete_count; i++) {
         change->deletes[i].kind = draft->deletes[i].kind;
-        change->deletes[i].key = move_text(&cursor, draft->deletes[i].key);
+        change->deletes[i].key = copy_text(&cursor, draft->deletes[i].key);
     }
     for (size_t i = 0; i < draft->previous_type_count; i++) {
-        change->previous_types[i] = move_text(&cursor, draft->previous_types[i]);
+        change->previous_types[i] = copy_text(&cursor, draft->previous_types[i]);
     }
     for (size_t i = 0; i < draft->put_count; i++) {
         change->puts[i] = image_ref(draft->puts[i]);
     }
-    change->who = move_text(&cursor, draft->who);
-    change->why = move_text(&cursor, draft->why);
-    change->request_id = move_text(&cursor, draft->request_id);
-    change->traceparent = move_text(&cursor, draft->traceparent);
+
+    change->who = copy_text(&cursor, draft->who);
+    change->why = copy_text(&cursor, draft->why);
+    change->request_id = copy_text(&cursor, draft->request_id);
+    change->traceparent = copy_text(&cursor, draft->traceparent);
 }
 
 qvt_status change_new(struct change **out, const struct change *draft)
@@ -80,11 +82,13 @@ qvt_status change_new(struct change **out, const struct change *draft)
     if (change == NULL) {
         return QVT_NO_MEMORY;
     }
+
     *change = *draft;
     change->refs = 1;
     change->size_bytes = size + images_bytes(draft);
     change->encoded = NULL;
     copy_draft(change, draft);
+
     *out = change;
     return QVT_OK;
 }
@@ -101,11 +105,13 @@ void change_unref(struct change *change)
     if (change == NULL) {
         return;
     }
+
     QVT_ASSERT(change->refs > 0);
     change->refs--;
     if (change->refs > 0) {
         return;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         image_unref(change->puts[i]);
     }
@@ -119,19 +125,26 @@ static bool decides_offers(uint32_t kind)
            kind == RECORD_KIND_SERVICE;
 }
 
-/* The health and the readiness of a silo move no offer. But such a change also does what is due for the silo's service. */
 bool change_moves_offers(const struct change *change)
 {
-    const bool is_note = change->event == CHANGE_EVENT_SILO_HEALTH || change->event == CHANGE_EVENT_SILO_READY;
-    bool moves = false;
-    for (size_t i = 0; i < change->put_count && !moves; i++) {
+    /* A silo's health or readiness does not change which silos are offered. But the same change may also update the
+     * silo's service, and that record counts. */
+    const bool only_service_counts =
+        change->event == CHANGE_EVENT_SILO_HEALTH || change->event == CHANGE_EVENT_SILO_READY;
+
+    for (size_t i = 0; i < change->put_count; i++) {
         const uint32_t kind = image_kind(change->puts[i]);
-        moves = is_note ? kind == RECORD_KIND_SERVICE : decides_offers(kind);
+        if (kind == RECORD_KIND_SERVICE || (!only_service_counts && decides_offers(kind))) {
+            return true;
+        }
     }
-    for (size_t i = 0; i < change->delete_count && !moves; i++) {
-        moves = decides_offers(change->deletes[i].kind);
+
+    for (size_t i = 0; i < change->delete_count; i++) {
+        if (decides_offers(change->deletes[i].kind)) {
+            return true;
+        }
     }
-    return moves;
+    return false;
 }
 
 enum record_format changes_format(struct change *const *changes, size_t count)
@@ -140,7 +153,9 @@ enum record_format changes_format(struct change *const *changes, size_t count)
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < changes[i]->put_count; k++) {
             const enum record_format format = image_format(changes[i]->puts[k]);
-            highest = format > highest ? format : highest;
+            if (format > highest) {
+                highest = format;
+            }
         }
     }
     return highest;
@@ -162,6 +177,7 @@ qvt_status change_encoded(struct change *change, qvt_blob **out)
         buf_deinit(&bytes);
         QVT_TRY(status);
     }
+
     *out = change->encoded;
     return QVT_OK;
 }
@@ -208,11 +224,13 @@ static qvt_status put_records(struct buf *out, const struct change *change)
         QVT_TRY(change_encode_record(change->puts[i], out));
         QVT_TRY(wire_close(out, offset));
     }
+
     for (size_t i = 0; i < change->delete_count; i++) {
         QVT_TRY(wire_open(out, CHANGE_FIELD_DELETES, &offset));
         QVT_TRY(put_key(out, change->deletes[i].kind, change->deletes[i].key));
         QVT_TRY(wire_close(out, offset));
     }
+
     for (size_t i = 0; i < change->previous_type_count; i++) {
         QVT_TRY(wire_put_bytes(out, CHANGE_FIELD_PREVIOUS_ACTOR_TYPES, change->previous_types[i]));
     }
@@ -225,18 +243,22 @@ qvt_status change_encode(const struct change *change, enum change_reader reader,
     if (reader == CHANGE_FOR_CALLERS) {
         (void)position_format(text, change->position.revision, change->position.token);
     }
+
     QVT_TRY(buf_reserve(out, change_size_bytes(change)));
     QVT_TRY(change_encode_position(&change->position, qvt_slice_text(text), CHANGE_FIELD_POSITION, out));
     if (change->previous_token != 0) {
         QVT_TRY(wire_put_fixed64(out, CHANGE_FIELD_PREVIOUS_TOKEN, change->previous_token));
     }
+
     QVT_TRY(wire_put_uint(out, CHANGE_FIELD_EVENT, change->event));
     QVT_TRY(wire_put_time_us(out, CHANGE_FIELD_TIME, change->time_us));
     QVT_TRY(wire_put_text(out, CHANGE_FIELD_WHO, change->who));
     QVT_TRY(wire_put_text(out, CHANGE_FIELD_WHY, change->why));
     QVT_TRY(wire_put_text(out, CHANGE_FIELD_REQUEST_ID, change->request_id));
+
     QVT_TRY(put_records(out, change));
-    QVT_TRY(wire_put_uint(out, CHANGE_FIELD_ACK_WANTED, change->ack_wanted ? 1 : 0));
+
+    QVT_TRY(wire_put_uint(out, CHANGE_FIELD_ACK_WANTED, change->ack_wanted));
     if (change->request_hash != 0) {
         QVT_TRY(wire_put_fixed64(out, CHANGE_FIELD_REQUEST_HASH, change->request_hash));
     }
@@ -260,7 +282,8 @@ static void read_position(struct position *position, qvt_slice bytes)
     }
 }
 
-static void read_scalar(struct change *draft, const struct wire_field *field)
+/* The first pass reads the singular fields, and only counts the elements of lists. */
+static void read_or_count_field(struct change *draft, const struct wire_field *field)
 {
     switch (field->number) {
     case CHANGE_FIELD_POSITION: read_position(&draft->position, field->bytes); break;
@@ -287,6 +310,7 @@ qvt_status change_decode_record(struct image **out, qvt_slice bytes, struct imag
     uint32_t number = 0;
     qvt_slice key = {NULL, 0};
     qvt_slice value = {NULL, 0};
+
     while (wire_next(&bytes, &field)) {
         if (field.number == RECORD_FIELD_KIND) {
             kind = (uint32_t)field.value;
@@ -297,6 +321,7 @@ qvt_status change_decode_record(struct image **out, qvt_slice bytes, struct imag
             value = field.bytes;
         }
     }
+
     if (bytes.len > 0 || kind == 0 || number == 0) {
         return QVT_DATA_LOSS;
     }
@@ -315,12 +340,13 @@ static void read_key(struct change_key *out, qvt_slice bytes)
     }
 }
 
-/* The arrays have room for the counts of the first pass. The counts start again at 0. */
+/* The second pass fills the arrays, which have room for the counts of the first pass. It counts again from 0. */
 static qvt_status read_lists(struct change *draft, qvt_slice bytes)
 {
     struct image_origin origin = {draft->position.revision, draft->time_us};
     struct wire_field field;
     draft->put_count = draft->delete_count = draft->previous_type_count = 0;
+
     while (wire_next(&bytes, &field)) {
         if (field.number == CHANGE_FIELD_PUTS) {
             QVT_TRY(change_decode_record(&draft->puts[draft->put_count], field.bytes, origin));
@@ -334,16 +360,20 @@ static qvt_status read_lists(struct change *draft, qvt_slice bytes)
     return QVT_OK;
 }
 
-static qvt_status build(struct change **out, struct change *draft, qvt_slice bytes)
+static qvt_status decode_lists_and_build(struct change **out, struct change *draft, qvt_slice bytes)
 {
     draft->puts = calloc(draft->put_count + 1, sizeof *draft->puts);
     draft->deletes = calloc(draft->delete_count + 1, sizeof *draft->deletes);
     draft->previous_types = calloc(draft->previous_type_count + 1, sizeof *draft->previous_types);
-    bool allocated = draft->puts != NULL && draft->deletes != NULL && draft->previous_types != NULL;
-    qvt_status status = allocated ? read_lists(draft, bytes) : QVT_NO_MEMORY;
+
+    qvt_status status = QVT_NO_MEMORY;
+    if (draft->puts != NULL && draft->deletes != NULL && draft->previous_types != NULL) {
+        status = read_lists(draft, bytes);
+    }
     if (status == QVT_OK) {
         status = change_new(out, draft);
     }
+
     for (size_t i = 0; draft->puts != NULL && i < draft->put_count; i++) {
         image_unref(draft->puts[i]);
     }
@@ -359,10 +389,11 @@ qvt_status change_decode(struct change **out, qvt_slice bytes)
     struct wire_field field;
     qvt_slice rest = bytes;
     while (wire_next(&rest, &field)) {
-        read_scalar(&draft, &field);
+        read_or_count_field(&draft, &field);
     }
     if (rest.len > 0 || draft.position.revision == 0) {
         return QVT_DATA_LOSS;
     }
-    return build(out, &draft, bytes);
+
+    return decode_lists_and_build(out, &draft, bytes);
 }

@@ -14,7 +14,7 @@ struct change_key {
     qvt_slice key; /* owned by the change */
 };
 
-/* Immutable once built; shared by reference count, one thread. Slices are owned by the change. */
+/* A change is immutable once built, and owns its slices. Users on one thread share it by reference count. */
 struct change {
     uint32_t refs;
     struct position position;
@@ -25,20 +25,20 @@ struct change {
     qvt_slice why;
     qvt_slice request_id;
     qvt_slice traceparent;
-    uint64_t request_hash; /* of the request; 0: it had no request id, or an older tracker wrote the change */
+    uint64_t request_hash; /* 0: the request had no id, or an older tracker wrote the change */
     struct image **puts;
     size_t put_count;
     struct change_key *deletes;
     size_t delete_count;
-    qvt_slice *previous_types; /* actor types that its silos had before */
+    qvt_slice *previous_types; /* the actor types that the changed silos had before */
     size_t previous_type_count;
     bool ack_wanted;
     size_t size_bytes; /* private: change_size_bytes */
     qvt_blob *encoded; /* private: NULL until change_encoded */
 };
 
-/* A change with one reference: copies what the draft's slices and arrays point to and takes its own references to the
- * images. The draft's private fields and refs are ignored. NO_MEMORY. */
+/* Creates a change with one reference. Copies what the draft's slices and arrays point to, and takes its own
+ * references to the images. Ignores the draft's private fields and refs. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status change_new(struct change **out, const struct change *draft);
 
 struct change *change_ref(struct change *change);
@@ -55,7 +55,7 @@ bool change_moves_offers(const struct change *change);
 /* The highest image_format of the records that the changes put. */
 enum record_format changes_format(struct change *const *changes, size_t count);
 
-/* The memory it holds in bytes, images included, whoever shares them. */
+/* The memory that the change holds. Its images count in full, even if they are shared. */
 size_t change_size_bytes(const struct change *change);
 
 /* Who reads an encoded change. Only callers get the text form of its position. */
@@ -64,19 +64,19 @@ enum change_reader { CHANGE_FOR_STORE, CHANGE_FOR_CALLERS };
 /* Appends the whole change as an encoded `quark.version.v1.Change`. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status change_encode(const struct change *change, enum change_reader reader, struct buf *out);
 
-/* Appends the position as field `field` of another message. text: its text form for callers; "" for the store.
- * NO_MEMORY. */
+/* Appends the position as field `field` of another message. `text` is the position's text form for callers, or "" for
+ * the store. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status change_encode_position(const struct position *position, qvt_slice text, uint32_t field,
                                                  struct buf *out);
 
-/* One put as an encoded `quark.version.v1.Record`, for walks and for changes cut to a filter. NO_MEMORY. */
+/* Appends the image as an encoded `quark.version.v1.Record`. Walks and filtered changes use this. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status change_encode_record(const struct image *image, struct buf *out);
 
-/* Reads an encoded Record that a change of this origin put. NO_MEMORY; DATA_LOSS: not a Record. */
+/* Reads an encoded Record. `origin` names the change that put it. NO_MEMORY; DATA_LOSS: not a Record. */
 QVT_MUST_CHECK qvt_status change_decode_record(struct image **out, qvt_slice bytes, struct image_origin origin);
 
-/* The encoding of the whole change, made once and shared by all watchers; borrowed from the change, take a reference to
- * keep it: the registry drops that of changes far behind the head. NO_MEMORY. */
+/* Returns the encoding of the whole change, which is made once and shared by all watchers. *out is borrowed. Take a
+ * reference to keep it, because the history drops the encodings of its older changes. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status change_encoded(struct change *change, qvt_blob **out);
 void change_drop_encoded(struct change *change);
 

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-/* So many of the newest changes keep their encoding, which all watchers share. Older ones are encoded again when
+/* This many of the newest changes keep their encoding, which all watchers share. Older ones are encoded again when
  * needed. */
 #define ENCODED_CHANGES 256u
 
@@ -37,14 +37,17 @@ qvt_status history_reserve(struct history *history, size_t extra)
     if (history->count + extra <= history->capacity) {
         return QVT_OK;
     }
+
     size_t capacity = history->capacity == 0 ? 16 : history->capacity * 2;
     while (capacity < history->count + extra) {
         capacity *= 2;
     }
+
     struct kept_change *ring = malloc(capacity * sizeof *ring);
     if (ring == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (size_t i = 0; i < history->count; i++) {
         ring[i] = *slot_at(history, i);
     }
@@ -55,7 +58,7 @@ qvt_status history_reserve(struct history *history, size_t extra)
     return QVT_OK;
 }
 
-void history_push(struct history *history, struct change *change, int64_t heard_us)
+void history_push(struct history *history, struct change *change, int64_t received_us)
 {
     QVT_ASSERT(history->count < history->capacity);
     uint64_t revision = change->position.revision;
@@ -63,26 +66,32 @@ void history_push(struct history *history, struct change *change, int64_t heard_
         history->first_revision = revision;
     }
     QVT_ASSERT(revision == history->first_revision + history->count);
-    *slot_at(history, history->count) = (struct kept_change){change_ref(change), heard_us};
+
+    *slot_at(history, history->count) = (struct kept_change){change_ref(change), received_us};
     history->count++;
     history->bytes += change_size_bytes(change);
-    history->undated = history->undated || heard_us == HISTORY_UNDATED;
+    if (received_us == HISTORY_UNDATED) {
+        history->undated = true;
+    }
+
     if (history->count > ENCODED_CHANGES) {
         change_drop_encoded(slot_at(history, history->count - 1 - ENCODED_CHANGES)->change);
     }
 }
 
-static bool is_over(const struct history *history, const struct registry_limits *limits, int64_t now_us)
+static bool exceeds_limits(const struct history *history, const struct registry_limits *limits, int64_t now_us)
 {
     return history->count > limits->history_changes || history->bytes > limits->history_bytes ||
-           slot_at(history, 0)->heard_us < now_us - limits->history_us;
+           slot_at(history, 0)->received_us < now_us - limits->history_us;
 }
 
-static void date(struct history *history, int64_t now_us)
+static void date_undated_changes(struct history *history, int64_t now_us)
 {
     for (size_t i = 0; i < history->count; i++) {
         struct kept_change *kept = slot_at(history, i);
-        kept->heard_us = kept->heard_us == HISTORY_UNDATED ? now_us : kept->heard_us;
+        if (kept->received_us == HISTORY_UNDATED) {
+            kept->received_us = now_us;
+        }
     }
     history->undated = false;
 }
@@ -90,9 +99,10 @@ static void date(struct history *history, int64_t now_us)
 void history_trim(struct history *history, const struct registry_limits *limits, int64_t now_us)
 {
     if (history->undated) {
-        date(history, now_us);
+        date_undated_changes(history, now_us);
     }
-    while (history->count > 1 && is_over(history, limits, now_us)) {
+
+    while (history->count > 1 && exceeds_limits(history, limits, now_us)) {
         history_drop_oldest(history);
     }
 }

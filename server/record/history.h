@@ -5,12 +5,12 @@
 #include "rules/limits.h"
 #include "server/record/change.h"
 
-/* For a change that was loaded from a store. Its age counts from the next history_trim. */
+/* The received_us of a change that was loaded from a store. The change's age counts from the next history_trim. */
 #define HISTORY_UNDATED INT64_MIN
 
 struct kept_change {
     struct change *change;
-    int64_t heard_us; /* monotonic: the time in a change is a wall clock's, which may step */
+    int64_t received_us; /* monotonic, because change.time_us comes from a wall clock, which may step */
 };
 
 /* Invariants: the revisions are first_revision … first_revision + count - 1 without gap. Start from {0}. */
@@ -29,9 +29,9 @@ void history_deinit(struct history *history);
 /* Makes room for `extra` more changes. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status history_reserve(struct history *history, size_t extra);
 
-/* Adds a change and takes a reference to it. There must be room, and the change must follow the last one. heard_us:
- * monotonic, or HISTORY_UNDATED. */
-void history_push(struct history *history, struct change *change, int64_t heard_us);
+/* Adds a change and takes a reference to it. There must be room, and the change must follow the last one.
+ * received_us is a monotonic time, or HISTORY_UNDATED. */
+void history_push(struct history *history, struct change *change, int64_t received_us);
 
 /* Drops the oldest changes that the limits do not allow at the monotonic time now_us; the newest stays. */
 void history_trim(struct history *history, const struct registry_limits *limits, int64_t now_us);

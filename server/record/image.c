@@ -16,11 +16,11 @@ struct image {
     uint32_t key_len;
     uint32_t value_len;
     struct image_origin origin;
-    const void *parsed; /* behind the value: a struct registry_silo, a message, or a struct home_groups */
+    const void *parsed; /* a struct registry_silo, a message, or a struct home_groups; stored after the value */
     uint8_t bytes[];    /* key, NUL, value */
 };
 
-/* NULL: records of the kind keep no message. */
+/* Returns NULL if the images of this kind keep no message. */
 static const ProtobufCMessageDescriptor *message_type(uint32_t kind)
 {
     switch (kind) {
@@ -34,22 +34,36 @@ static const ProtobufCMessageDescriptor *message_type(uint32_t kind)
     }
 }
 
+static size_t parsed_size_of(uint32_t kind, const struct home_groups *groups, const ProtobufCMessage *message)
+{
+    if (kind == RECORD_KIND_SILO) {
+        return sizeof(struct registry_silo);
+    }
+    if (groups != NULL) {
+        return home_groups_size(groups);
+    }
+    return message_copy_size(message);
+}
+
 qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
                              const void *source, struct image_origin origin)
 {
     union home_groups_room room;
-    const struct home_groups *groups =
-        kind == RECORD_KIND_HOMES && source != NULL ? home_groups_make(&room, source) : NULL;
+    const struct home_groups *groups = NULL;
+    if (kind == RECORD_KIND_HOMES && source != NULL) {
+        groups = home_groups_make(&room, source);
+    }
     const ProtobufCMessage *message = groups == NULL ? source : NULL;
     QVT_ASSERT(message == NULL || message->descriptor == message_type(kind));
     QVT_ASSERT(key.len < UINT32_MAX && value.len < UINT32_MAX);
+
+    /* One blob holds the struct, the key, the value, and the parsed value at the next multiple of 8. */
     qvt_blob *blob = NULL;
     uint8_t *memory = NULL;
     const size_t parsed_at = (sizeof(struct image) + key.len + 1 + value.len + 7) & ~(size_t)7;
-    const size_t parsed_size = kind == RECORD_KIND_SILO ? sizeof(struct registry_silo)
-                               : groups != NULL         ? home_groups_size(groups)
-                                                        : message_copy_size(message);
+    const size_t parsed_size = parsed_size_of(kind, groups, message);
     QVT_TRY(qvt_blob_new(&blob, parsed_at + parsed_size, &memory));
+
     struct image *image = (struct image *)(void *)memory;
     image->blob = blob;
     image->kind = kind;
@@ -57,9 +71,8 @@ qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, 
     image->key_len = (uint32_t)key.len;
     image->value_len = (uint32_t)value.len;
     image->origin = origin;
-    image->parsed = groups != NULL    ? memcpy(memory + parsed_at, groups, parsed_size)
-                    : message != NULL ? (void *)message_copy(memory + parsed_at, message)
-                                      : NULL;
+    image->parsed = NULL;
+
     if (key.len > 0) {
         memcpy(image->bytes, key.data, key.len);
     }
@@ -67,19 +80,29 @@ qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, 
     if (value.len > 0) {
         memcpy(image->bytes + key.len + 1, value.data, value.len);
     }
+
     if (kind == RECORD_KIND_SILO) {
         struct registry_silo *silo = (struct registry_silo *)(void *)(memory + parsed_at);
-        image->parsed = silo_view_parse(silo, image) == QVT_OK ? silo : NULL;
+        if (silo_view_parse(silo, image) == QVT_OK) {
+            image->parsed = silo;
+        }
+    } else if (groups != NULL) {
+        image->parsed = memcpy(memory + parsed_at, groups, parsed_size);
+    } else if (message != NULL) {
+        image->parsed = message_copy(memory + parsed_at, message);
     }
+
     *out = image;
     return QVT_OK;
 }
 
-/* protobuf-c returns NULL both for a damaged value and without memory. This allocator tells them apart. */
+/* protobuf-c returns NULL if the value is damaged, and if memory is short. This allocator tells the two apart. */
 static void *allocate(void *lacks_memory, size_t size)
 {
     void *memory = malloc(size);
-    *(bool *)lacks_memory |= memory == NULL;
+    if (memory == NULL) {
+        *(bool *)lacks_memory = true;
+    }
     return memory;
 }
 
@@ -95,15 +118,20 @@ qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slic
     const ProtobufCMessageDescriptor *type = message_type(kind);
     if (type == NULL) {
         struct home_slot slots[HOME_BLOCK_SLOTS];
-        const bool has_slots = kind == RECORD_KIND_HOMES && home_block_read(value, slots);
-        return image_new_encoded(out, kind, field, key, value, has_slots ? slots : NULL, origin);
+        const struct home_slot *source = NULL;
+        if (kind == RECORD_KIND_HOMES && home_block_read(value, slots)) {
+            source = slots;
+        }
+        return image_new_encoded(out, kind, field, key, value, source, origin);
     }
+
     bool lacks_memory = false;
     ProtobufCAllocator allocator = {allocate, release, &lacks_memory};
     ProtobufCMessage *message = protobuf_c_message_unpack(type, &allocator, value.len, value.data);
     if (lacks_memory) {
         return QVT_NO_MEMORY;
     }
+
     const qvt_status status = image_new_encoded(out, kind, field, key, value, message, origin);
     protobuf_c_message_free_unpacked(message, &allocator);
     return status;
@@ -164,7 +192,10 @@ size_t image_size_bytes(const struct image *image)
 
 size_t image_memory_bytes(const struct image *image)
 {
-    return message_type(image->kind) == NULL ? image_size_bytes(image) : qvt_blob_slice(image->blob).len;
+    if (message_type(image->kind) == NULL) {
+        return image_size_bytes(image);
+    }
+    return qvt_blob_slice(image->blob).len;
 }
 
 const void *image_message(const struct image *image)
@@ -189,6 +220,7 @@ static enum record_format rollout_format(const Quark__Version__V1__Rollout *roll
     if (rollout->service[0] != '\0' || rollout->tolerate != NULL) {
         return RECORD_FORMAT_SERVICES;
     }
+
     bool is_for_builds = rollout->whole_build || rollout->replaced_by != 0;
     for (size_t i = 0; !is_for_builds && i < rollout->n_steps; i++) {
         is_for_builds = rollout->steps[i]->approval;
@@ -197,6 +229,7 @@ static enum record_format rollout_format(const Quark__Version__V1__Rollout *roll
         const Quark__Version__V1__RolloutType *type = rollout->actor_types[i];
         is_for_builds = type->target_version[0] != '\0' || type->from_version[0] == '\0';
     }
+
     return is_for_builds ? RECORD_FORMAT_AUTO_ROLLOUTS : RECORD_FORMAT_UPGRADES;
 }
 

@@ -22,36 +22,38 @@
  *   DRAIN       silo id                                    Drain
  *   ACTOR_TYPE  actor type                                 ActorTypeState
  *   AUDIT       the entry's number, 20 digits              AuditEntry
- *   HOMES       block and actor type (rules/homes/home.h)        HomeBlock
+ *   HOMES       block and actor type (rules/homes/home.h)  HomeBlock
  *   SERVICE     name                                       Service */
 
 /* These two fields have the same numbers in the values of all records. */
 enum { RECORD_MOD_REVISION = SETTING_FIELD_MOD_REVISION, RECORD_ETAG = SETTING_FIELD_ETAG };
 
-/* Whether trackers and libraries of commit d63d2b7 do not know the kind. */
+/* Whether the kind is unknown to trackers and libraries that have only RECORD_FORMAT_SILOS (commit d63d2b7). */
 static inline bool record_is_for_upgrades(uint32_t kind)
 {
     return kind > RECORD_KIND_SETTING;
 }
 
-/* Shared by reference count, one thread. The value of a silo, policy or setting holds its mod_revision and etag. */
+/* Users on one thread share an image by reference count. The value of a silo, policy or setting holds its mod_revision
+ * and etag. */
 struct image;
 struct registry_silo;
 
-/* Which change puts an image: its revision and its time by the store's wall clock. */
+/* The revision and the time of the change that put an image. The time comes from the store's wall clock. */
 struct image_origin {
     uint64_t revision;
     int64_t time_us;
 };
 
-/* A copy of key and encoded value with one reference. `field` is the number of the value in the contract's Record,
- * such as RECORD_FIELD_SILO. Parses the value, if the kind has image_message, image_silo or image_homes. NO_MEMORY. */
+/* Creates an image with one reference, and copies the key and the encoded value into it. `field` is the number of the
+ * value in the contract's Record, such as RECORD_FIELD_SILO. Parses the value, if the kind has image_message,
+ * image_silo or image_homes. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status image_new(struct image **out, uint32_t kind, uint32_t field, qvt_slice key, qvt_slice value,
                                     struct image_origin origin);
 
-/* The same for a value that the caller has just encoded from `source`. That is the message, or the HOME_BLOCK_SLOTS
- * slots of a record of homes. The image keeps a copy of it and parses nothing. For silos and other kinds, source is
- * NULL. NO_MEMORY. */
+/* Like image_new, for a value that the caller has just encoded from `source`. The source is the message, or the
+ * HOME_BLOCK_SLOTS slots of a record of homes. The image copies the source instead of parsing the value. For silos and
+ * other kinds, source is NULL. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status image_new_encoded(struct image **out, uint32_t kind, uint32_t field, qvt_slice key,
                                             qvt_slice value, const void *source, struct image_origin origin);
 
@@ -62,16 +64,16 @@ uint32_t image_kind(const struct image *image);
 uint32_t image_field(const struct image *image);
 struct image_origin image_origin(const struct image *image);
 
-/* Borrowed, valid while a reference is held. The key's bytes are followed by a NUL. */
+/* The results are borrowed, and valid while a reference is held. A NUL follows the key's bytes. */
 qvt_slice image_key(const struct image *image);
 qvt_slice image_value(const struct image *image);
 
-/* The value of a policy, setting, rollout, drain, actor type or service as its message, valid while a reference is held.
- * NULL: the record has another kind, or is damaged. A registry refuses damaged records, so its own always have a
- * message. */
+/* Returns the value of a policy, setting, rollout, drain, actor type or service as a message, which is valid while a
+ * reference is held. Returns NULL if the record has another kind, or is damaged. A registry refuses damaged records,
+ * so its records of these kinds always have a message. */
 const void *image_message(const struct image *image);
 
-/* The same for the record of a silo (silo_view.h). */
+/* Like image_message, for the record of a silo (silo_view.h). */
 const struct registry_silo *image_silo(const struct image *image);
 
 /* Fills in the slots of a record of homes. If image is NULL, no slot ever had a holder. */
@@ -83,13 +85,15 @@ bool image_is_damaged(const struct image *image);
 /* The blob that holds key and value, borrowed. A reference to it keeps both valid. */
 qvt_blob *image_blob(const struct image *image);
 
-/* Its size in bytes as limits count it: without the parsed value. */
+/* The image's size without the parsed value, which is how limits count it. */
 size_t image_size_bytes(const struct image *image);
 
-/* The same with its image_message, which is several times larger than the value. For limits on what is kept. */
+/* The image's size with its image_message, which is several times larger than the value. Limits on what is kept in
+ * memory use this size. */
 size_t image_memory_bytes(const struct image *image);
 
-/* The formats of a store. Each adds records that a tracker of the format before would misread. docs/reference/redis.md lists them. */
+/* The formats of a store. Each adds records that a tracker of the previous format would misread.
+ * docs/reference/redis.md lists them. */
 enum record_format {
     RECORD_FORMAT_SILOS = 1,
     RECORD_FORMAT_UPGRADES = 2,

@@ -22,6 +22,7 @@ void images_deinit(struct images *images)
     while ((image = table_next(&images->table, &cursor)) != NULL) {
         image_unref(image);
     }
+
     table_deinit(&images->table);
     images->table = (struct table){NULL, 0, 0};
 }
@@ -38,12 +39,14 @@ void images_remove(struct images *images, uint32_t kind, qvt_slice key)
 qvt_status images_put(struct images *images, struct image *image)
 {
     QVT_TRY(table_reserve(&images->table, 1));
+
     const struct change_key name = {image_kind(image), image_key(image)};
     uint64_t hash = table_hash(name.key, name.kind);
     struct image *before = table_find(&images->table, hash, same_record, &name);
     if (before != NULL) {
         table_remove(&images->table, hash, before);
     }
+
     table_add(&images->table, hash, image_ref(image));
     image_unref(before);
     return QVT_OK;

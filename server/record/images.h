@@ -1,4 +1,4 @@
-/* Records by kind and key, each with a reference. */
+/* A set of images, indexed by kind and key. The set holds a reference to each. */
 #ifndef QVT_SERVER_RECORD_IMAGES_H
 #define QVT_SERVER_RECORD_IMAGES_H
 
@@ -12,10 +12,10 @@ struct images {
 
 void images_deinit(struct images *images);
 
-/* Takes its own reference and replaces the record before. NO_MEMORY. */
+/* Takes a reference to the image, and replaces any image of the same kind and key. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status images_put(struct images *images, struct image *image);
 
-/* Borrowed; may be NULL. */
+/* Returns a borrowed image, or NULL. */
 struct image *images_find(const struct images *images, uint32_t kind, qvt_slice key);
 void images_remove(struct images *images, uint32_t kind, qvt_slice key);
 

@@ -5,25 +5,34 @@
 #include "google/protobuf/duration.pb-c.h"
 #include "google/protobuf/timestamp.pb-c.h"
 
-/* 0 if the time is too large for microseconds, as with wire_read_time_us. */
+/* Returns 0 if the time is too large for microseconds, as wire_read_time_us does. */
 static inline int64_t message_time_us(int64_t seconds, int32_t nanos)
 {
     const int64_t most = INT64_MAX / 1000000 - 3;
-    return seconds > most || seconds < -most ? 0 : seconds * 1000000 + nanos / 1000;
+    if (seconds > most || seconds < -most) {
+        return 0;
+    }
+    return seconds * 1000000 + nanos / 1000;
 }
 
-/* NULL: 0. */
+/* Both functions return 0 for NULL. */
 static inline int64_t timestamp_us(const Google__Protobuf__Timestamp *time)
 {
-    return time == NULL ? 0 : message_time_us(time->seconds, time->nanos);
+    if (time == NULL) {
+        return 0;
+    }
+    return message_time_us(time->seconds, time->nanos);
 }
 
 static inline int64_t duration_us(const Google__Protobuf__Duration *duration)
 {
-    return duration == NULL ? 0 : message_time_us(duration->seconds, duration->nanos);
+    if (duration == NULL) {
+        return 0;
+    }
+    return message_time_us(duration->seconds, duration->nanos);
 }
 
-/* us is not negative. */
+/* `us` must not be negative. */
 static inline Google__Protobuf__Timestamp timestamp_of(int64_t us)
 {
     Google__Protobuf__Timestamp time;

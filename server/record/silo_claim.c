@@ -5,6 +5,7 @@ void silo_claim_encode(struct encoder *encoder, uint32_t field, const struct sil
     if (claim->count == 0) {
         return;
     }
+
     const size_t begin = encode_begin(encoder);
     for (const struct claimed_build *build = claim->builds; build < claim->builds + claim->count; build++) {
         const size_t offset = encode_begin(encoder);
@@ -18,6 +19,7 @@ void silo_claim_encode(struct encoder *encoder, uint32_t field, const struct sil
         encode_uint(encoder, CLAIMED_BUILD_FIELD_UNNAMED, build->is_unnamed);
         encode_end(encoder, BUILD_CLAIM_FIELD_BUILDS, offset);
     }
+
     if (claim->service_created_us > 0) {
         encode_time_us(encoder, BUILD_CLAIM_FIELD_SERVICE_CREATED_AT, claim->service_created_us);
     }
@@ -27,11 +29,14 @@ void silo_claim_encode(struct encoder *encoder, uint32_t field, const struct sil
 
 size_t silo_claim_read(struct silo_claim *out, const struct registry_silo *silo)
 {
-    struct wire_field record[SILO_INFO_FIELD_CLAIM + 1], build[CLAIMED_BUILD_FIELD_UNNAMED + 1], field;
+    struct wire_field record[SILO_INFO_FIELD_CLAIM + 1];
     *out = (struct silo_claim){.count = 0};
     if (!silo->has_claim || !wire_read_fields(image_value(silo->image), record, SILO_INFO_FIELD_CLAIM + 1)) {
         return 0;
     }
+
+    struct wire_field field;
+    struct wire_field build[CLAIMED_BUILD_FIELD_UNNAMED + 1];
     for (qvt_slice rest = record[SILO_INFO_FIELD_CLAIM].bytes; wire_next(&rest, &field);) {
         if (field.number == BUILD_CLAIM_FIELD_SERVICE_CREATED_AT) {
             out->service_created_us = wire_read_time_us(field.bytes);
@@ -49,5 +54,6 @@ size_t silo_claim_read(struct silo_claim *out, const struct registry_silo *silo)
             };
         }
     }
+
     return record[SILO_INFO_FIELD_CLAIM].raw.len;
 }

@@ -1,4 +1,4 @@
-/* The contract's BuildClaim, as answers and the records of silos have it. */
+/* Encodes and reads the contract's BuildClaim, which is part of answers and of the records of silos. */
 #ifndef QVT_SERVER_RECORD_SILO_CLAIM_H
 #define QVT_SERVER_RECORD_SILO_CLAIM_H
 
@@ -7,7 +7,7 @@
 
 #define CLAIM_BUILDS_MAX 3u
 
-/* Slices are borrowed. Times are of the wall clock, and 0 means absent. */
+/* Slices are borrowed. Times come from the wall clock, and 0 means absent. */
 struct silo_claim {
     uint32_t count; /* 0: there is no claim */
     int64_t service_created_us;
@@ -25,7 +25,7 @@ struct silo_claim {
 /* Encodes nothing if there is no claim. */
 void silo_claim_encode(struct encoder *encoder, uint32_t field, const struct silo_claim *claim);
 
-/* Reads the claim that the silo has brought back. Returns how many bytes of the record it takes. */
+/* Reads the claim that the silo has sent back to the tracker. Returns the size of the claim in the record, in bytes. */
 size_t silo_claim_read(struct silo_claim *out, const struct registry_silo *silo);
 
 #endif

@@ -2,8 +2,8 @@
  * changes anything.
  *
  * For a registration, the generated code copies the fields that the silo owns, this file adds those that the tracker
- * decides, and the generated encoder writes them. For every other write, a patch replaces some fields of the record
- * before and copies the others byte for byte. So the fields of a newer tracker survive.
+ * decides, and the generated encoder writes them. For every other write, a patch replaces some fields of the previous
+ * record and copies the others byte for byte. So the fields of a newer tracker survive.
  *
  * The only failure is NO_MEMORY. */
 #include "server/record/silo_encode.h"
@@ -18,19 +18,31 @@
 
 /* ---- maps ---- */
 
-static qvt_status allocate(struct map *map, size_t count)
+static qvt_status map_allocate(struct map *map, size_t count)
 {
-    map->entries = count == 0 ? NULL : malloc(count * sizeof *map->entries);
-    map->count = map->entries == NULL ? 0 : count;
-    return map->count == count ? QVT_OK : QVT_NO_MEMORY;
+    *map = (struct map){NULL, 0};
+    if (count == 0) {
+        return QVT_OK;
+    }
+
+    map->entries = malloc(count * sizeof *map->entries);
+    if (map->entries == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    map->count = count;
+    return QVT_OK;
 }
 
 static int compare_entries(const void *a, const void *b)
 {
     const struct map_entry *left = a;
     const struct map_entry *right = b;
+
     int order = qvt_slice_compare(left->key, right->key);
-    return order != 0 ? order : (left->position < right->position ? -1 : 1);
+    if (order != 0) {
+        return order;
+    }
+    return left->position < right->position ? -1 : 1;
 }
 
 static bool is_sorted(const struct map *map)
@@ -43,13 +55,16 @@ static bool is_sorted(const struct map *map)
     return true;
 }
 
-static void sort(struct map *map)
+static void sort_and_deduplicate(struct map *map)
 {
-    size_t kept = 0;
     if (is_sorted(map)) {
         return;
     }
+
     qsort(map->entries, map->count, sizeof *map->entries, compare_entries);
+
+    /* The last of equal keys wins, as in any protobuf map. */
+    size_t kept = 0;
     for (size_t i = 0; i < map->count; i++) {
         if (i + 1 == map->count || !qvt_slice_equal(map->entries[i].key, map->entries[i + 1].key)) {
             map->entries[kept++] = map->entries[i];
@@ -60,12 +75,12 @@ static void sort(struct map *map)
 
 qvt_status map_collect_labels(struct map *out, const Quark__Version__V1__SiloInfo *silo)
 {
-    QVT_TRY(allocate(out, silo->n_labels));
+    QVT_TRY(map_allocate(out, silo->n_labels));
     for (size_t i = 0; i < out->count; i++) {
         qvt_slice text = qvt_slice_text(silo->labels[i]->value);
         out->entries[i] = (struct map_entry){qvt_slice_text(silo->labels[i]->key), text, NULL, i};
     }
-    sort(out);
+    sort_and_deduplicate(out);
     return QVT_OK;
 }
 
@@ -77,21 +92,21 @@ static void set_version(struct map *map, size_t i, const char *key,
 
 qvt_status map_collect_versions(struct map *out, const Quark__Version__V1__SiloInfo *silo)
 {
-    QVT_TRY(allocate(out, silo->n_actor_type_versions));
+    QVT_TRY(map_allocate(out, silo->n_actor_type_versions));
     for (size_t i = 0; i < out->count; i++) {
         set_version(out, i, silo->actor_type_versions[i]->key, silo->actor_type_versions[i]->value);
     }
-    sort(out);
+    sort_and_deduplicate(out);
     return QVT_OK;
 }
 
 qvt_status map_collect_request(struct map *out, const Quark__Version__V1__RegisterSiloVersionsRequest *request)
 {
-    QVT_TRY(allocate(out, request->n_actor_type_versions));
+    QVT_TRY(map_allocate(out, request->n_actor_type_versions));
     for (size_t i = 0; i < out->count; i++) {
         set_version(out, i, request->actor_type_versions[i]->key, request->actor_type_versions[i]->value);
     }
-    sort(out);
+    sort_and_deduplicate(out);
     return QVT_OK;
 }
 
@@ -110,7 +125,7 @@ static qvt_status put_labels(struct buf *out, const void *map)
     return QVT_OK;
 }
 
-static char *terminated(char room[SEMVER_TEXT_MAX + 1], qvt_slice text)
+static char *copy_with_nul(char room[SEMVER_TEXT_MAX + 1], qvt_slice text)
 {
     QVT_ASSERT(text.len <= SEMVER_TEXT_MAX);
     if (text.len > 0) {
@@ -120,7 +135,7 @@ static char *terminated(char room[SEMVER_TEXT_MAX + 1], qvt_slice text)
     return room;
 }
 
-/* A record has each version in its plain form, and beside it the text as it was written. The version must be valid. */
+/* A record has each version in its plain form, and also as the silo wrote it. The version must be valid. */
 static qvt_status put_version(struct buf *out, qvt_slice actor_type,
                               const Quark__Version__V1__AssemblyVersionInfo *asked)
 {
@@ -130,10 +145,11 @@ static qvt_status put_version(struct buf *out, qvt_slice actor_type,
     if (texts.plain.data == text.data && texts.plain.len == text.len && asked->typed_version[0] == '\0') {
         return silo_info_put_actor_type_versions(out, actor_type, asked);
     }
+
     char plain[SEMVER_TEXT_MAX + 1], typed[SEMVER_TEXT_MAX + 1];
     Quark__Version__V1__AssemblyVersionInfo version = *asked;
-    version.version = terminated(plain, texts.plain);
-    version.typed_version = terminated(typed, texts.typed);
+    version.version = copy_with_nul(plain, texts.plain);
+    version.typed_version = copy_with_nul(typed, texts.typed);
     return silo_info_put_actor_type_versions(out, actor_type, &version);
 }
 
@@ -150,7 +166,7 @@ static qvt_status put_versions(struct buf *out, const void *map)
 
 /* Returns the scheduling that the silo gets back after its drain. A silo that does not drain needs none, because its
  * scheduling already shows what operators have set. */
-static enum proto_scheduling after_drain(enum proto_scheduling scheduling, enum proto_scheduling by_operator)
+static enum proto_scheduling scheduling_after_drain(enum proto_scheduling scheduling, enum proto_scheduling by_operator)
 {
     return scheduling == SCHEDULING_DRAINING ? by_operator : SCHEDULING_UNSPECIFIED;
 }
@@ -177,24 +193,27 @@ static qvt_status put_predecessor(struct buf *out, const struct silo_predecessor
 
 static qvt_status put_crashed_at(struct buf *out, int64_t crashed_at_us)
 {
-    return crashed_at_us == 0 ? QVT_OK : wire_put_time_us(out, SILO_INFO_FIELD_CRASHED_AT, crashed_at_us);
+    if (crashed_at_us == 0) {
+        return QVT_OK;
+    }
+    return wire_put_time_us(out, SILO_INFO_FIELD_CRASHED_AT, crashed_at_us);
 }
 
 qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
 {
-    const struct incarnation *incarnation = &silo->incarnation;
-    const struct silo_info_maps maps = {.labels = {put_labels, &silo->labels},
-                                        .actor_type_versions = {put_versions, &silo->versions}};
-    Google__Protobuf__Duration lease_ttl = duration_of((int64_t)silo->lease_ttl_ms * 1000);
-    Google__Protobuf__Timestamp registered_at = timestamp_of(incarnation->registered_at_us);
     Quark__Version__V1__SiloInfo record;
     silo_info_copy_input(&record, silo->asked);
+
+    /* The tracker decides these fields. */
+    const struct incarnation *incarnation = &silo->incarnation;
+    Google__Protobuf__Duration lease_ttl = duration_of((int64_t)silo->lease_ttl_ms * 1000);
+    Google__Protobuf__Timestamp registered_at = timestamp_of(incarnation->registered_at_us);
     record.instance_id = (ProtobufCBinaryData){incarnation->instance_id.len, writable(incarnation->instance_id.data)};
     record.incarnation = incarnation->number;
     record.status = (Quark__Version__V1__SiloStatus)incarnation->status;
     record.scheduling = (Quark__Version__V1__Scheduling)incarnation->scheduling;
-    record.scheduling_after_drain =
-        (Quark__Version__V1__Scheduling)after_drain(incarnation->scheduling, incarnation->operator_scheduling);
+    record.scheduling_after_drain = (Quark__Version__V1__Scheduling)scheduling_after_drain(
+        incarnation->scheduling, incarnation->operator_scheduling);
     record.suspect = incarnation->suspect;
     record.unhealthy = incarnation->unhealthy;
     record.lease_ttl = &lease_ttl;
@@ -203,14 +222,19 @@ qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out)
     record.etag = writable(silo->etag);
     record.was_ready = silo->was_ready;
     record.team = writable(silo->team);
-    record.service = NULL;
+
+    const struct silo_info_maps maps = {.labels = {put_labels, &silo->labels},
+                                        .actor_type_versions = {put_versions, &silo->versions}};
+    record.service = NULL; /* the service is appended below, after fields with lower numbers */
     QVT_TRY(silo_info_encode(out, &record, &maps));
-    /* These fields have the highest numbers of a record, so all fields stay in order. */
+
+    /* The remaining fields have the highest numbers of a record, so all fields stay in order. */
     for (size_t i = 0; i < silo->predecessor_count; i++) {
         QVT_TRY(put_predecessor(out, &silo->predecessors[i]));
     }
     QVT_TRY(put_crashed_at(out, silo->crashed_at_us));
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_SERVICE, qvt_slice_text(silo->asked->service)));
+
     struct encoder encoder = {.out = out};
     if (silo->started_at_us != 0) {
         encode_time_us(&encoder, SILO_INFO_FIELD_STARTED_AT, silo->started_at_us);
@@ -231,15 +255,18 @@ static qvt_status put_patch(struct buf *out, const struct silo_patch *patch, uin
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING, (uint64_t)patch->scheduling));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SUSPECT, patch->suspect));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_UNHEALTHY, patch->unhealthy));
+
     QVT_TRY(put_labels(out, &patch->labels));
     QVT_TRY(put_versions(out, &patch->versions));
+
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_MOD_REVISION, mod_revision));
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_ETAG, qvt_slice_text(etag)));
+
     if (patch->dead_since_us != 0) {
         QVT_TRY(wire_put_time_us(out, SILO_INFO_FIELD_DEAD_SINCE, patch->dead_since_us));
     }
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN,
-                          (uint64_t)after_drain(patch->scheduling, patch->operator_scheduling)));
+                          (uint64_t)scheduling_after_drain(patch->scheduling, patch->operator_scheduling)));
     QVT_TRY(wire_put_text(out, SILO_INFO_FIELD_DISPLACED_BY, patch->displaced_by));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_WAS_READY, patch->was_ready));
     QVT_TRY(wire_put_uint(out, SILO_INFO_FIELD_LEASE_OVER, true));
@@ -251,7 +278,8 @@ static bool has_bit(uint64_t numbers, uint32_t number)
     return number < 64 && (numbers >> number & 1u) != 0;
 }
 
-static bool next_of(qvt_slice *rest, uint64_t numbers, struct wire_field *field)
+/* Cuts fields off *rest until one has its bit in `numbers`. Returns false if none has. */
+static inline bool next_selected_field(qvt_slice *rest, uint64_t numbers, struct wire_field *field)
 {
     while (wire_next(rest, field)) {
         if (has_bit(numbers, field->number)) {
@@ -268,22 +296,28 @@ static void append_field(struct buf *out, const struct wire_field *field)
     out->len += field->raw.len;
 }
 
-/* Appends the old fields whose numbers have no bit, and the new ones whose numbers have one. Both come in ascending
- * order, and so does the result. */
-static qvt_status merge(struct buf *out, qvt_slice old, qvt_slice new, uint64_t numbers)
+/* Appends the old fields that have no bit in `numbers`, and the new fields that have one. Both inputs are in ascending
+ * order of field numbers, and so is the result. */
+static qvt_status merge_fields(struct buf *out, qvt_slice old, qvt_slice new, uint64_t numbers)
 {
-    struct wire_field kept;
-    struct wire_field put;
     QVT_TRY(buf_reserve(out, old.len + new.len));
-    bool has_new = next_of(&new, numbers, &put);
-    for (bool has_old = true; has_old;) {
-        has_old = wire_next(&old, &kept);
-        for (; has_new && (!has_old || put.number <= kept.number); has_new = next_of(&new, numbers, &put)) {
-            append_field(out, &put);
+
+    struct wire_field old_field;
+    struct wire_field new_field;
+    bool has_new = next_selected_field(&new, numbers, &new_field);
+    while (wire_next(&old, &old_field)) {
+        while (has_new && new_field.number <= old_field.number) {
+            append_field(out, &new_field);
+            has_new = next_selected_field(&new, numbers, &new_field);
         }
-        if (has_old && !has_bit(numbers, kept.number)) {
-            append_field(out, &kept);
+        if (!has_bit(numbers, old_field.number)) {
+            append_field(out, &old_field);
         }
+    }
+
+    while (has_new) {
+        append_field(out, &new_field);
+        has_new = next_selected_field(&new, numbers, &new_field);
     }
     return QVT_OK;
 }
@@ -291,14 +325,21 @@ static qvt_status merge(struct buf *out, qvt_slice old, qvt_slice new, uint64_t 
 qvt_status silo_patch_encode(const struct image *old, const struct silo_patch *patch, uint64_t mod_revision,
                              const char *etag, struct buf *out)
 {
-    struct buf fields = BUF_INIT;
     uint64_t numbers = patch->fields | 1u << SILO_INFO_FIELD_MOD_REVISION | 1u << SILO_INFO_FIELD_ETAG;
-    numbers |= has_bit(numbers, SILO_INFO_FIELD_STATUS) ? 1u << SILO_INFO_FIELD_DEAD_SINCE : 0;
-    numbers |= has_bit(numbers, SILO_INFO_FIELD_SCHEDULING) ? 1u << SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN : 0;
-    numbers |= patch->crashed_at_us != 0 ? UINT64_C(1) << SILO_INFO_FIELD_CRASHED_AT : 0;
+    if (has_bit(numbers, SILO_INFO_FIELD_STATUS)) {
+        numbers |= 1u << SILO_INFO_FIELD_DEAD_SINCE;
+    }
+    if (has_bit(numbers, SILO_INFO_FIELD_SCHEDULING)) {
+        numbers |= 1u << SILO_INFO_FIELD_SCHEDULING_AFTER_DRAIN;
+    }
+    if (patch->crashed_at_us != 0) {
+        numbers |= UINT64_C(1) << SILO_INFO_FIELD_CRASHED_AT;
+    }
+
+    struct buf fields = BUF_INIT;
     qvt_status status = put_patch(&fields, patch, mod_revision, etag);
     if (status == QVT_OK) {
-        status = merge(out, image_value(old), buf_slice(&fields), numbers);
+        status = merge_fields(out, image_value(old), buf_slice(&fields), numbers);
     }
     buf_deinit(&fields);
     return status;

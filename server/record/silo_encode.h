@@ -1,4 +1,4 @@
-/* Makes the encoded SiloInfo of a record: from a registration, or from the record before. */
+/* Encodes the SiloInfo of a record, either from a registration or by patching the previous record. */
 #ifndef QVT_SERVER_RECORD_SILO_ENCODE_H
 #define QVT_SERVER_RECORD_SILO_ENCODE_H
 
@@ -13,7 +13,7 @@ struct map_entry {
     qvt_slice key;
     qvt_slice text;
     const Quark__Version__V1__AssemblyVersionInfo *version; /* may be NULL */
-    size_t position;                                        /* in the request */
+    size_t position;                                        /* the entry's index in the request */
 };
 
 /* A map of a request as records keep it: sorted by key, and the last of equal keys wins. Start from {0}. */
@@ -31,7 +31,7 @@ void map_deinit(struct map *map);
 
 enum { SILO_PREDECESSORS_MAX = 4 };
 
-/* A silo as a registration leaves it. The members after `asked` are what the tracker checks or decides. All other
+/* The state of a silo after a registration. The members after `asked` are what the tracker checks or decides. All other
  * fields that are not "Output only" go from `asked` into the record as they are. Everything is borrowed. */
 struct new_silo {
     const Quark__Version__V1__SiloInfo *asked;
@@ -46,7 +46,7 @@ struct new_silo {
     struct silo_predecessor predecessors[SILO_PREDECESSORS_MAX];
     size_t predecessor_count;
     int64_t crashed_at_us; /* wall clock; 0: none */
-    int64_t started_at_us; /* wall clock; 0: with this incarnation */
+    int64_t started_at_us; /* wall clock; 0: the process started with this incarnation */
     struct silo_claim claim;
     bool keeps_claim;
 };
@@ -54,7 +54,7 @@ struct new_silo {
 /* Appends the encoded SiloInfo. Equal silos give equal bytes. The versions must be valid. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status new_silo_encode(const struct new_silo *silo, struct buf *out);
 
-/* What a patch may replace in a silo's record: one bit a field, at its number. */
+/* The fields that a patch may replace in a silo's record. A field's number is the position of its bit. */
 enum {
     SILO_PATCH_ADDRESS = 1 << SILO_INFO_FIELD_ADDRESS,
     SILO_PATCH_PORT = 1 << SILO_INFO_FIELD_PORT,
@@ -66,7 +66,7 @@ enum {
     SILO_PATCH_VERSIONS = 1 << SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS,
     SILO_PATCH_DISPLACED_BY = 1 << SILO_INFO_FIELD_DISPLACED_BY,
     SILO_PATCH_WAS_READY = 1 << SILO_INFO_FIELD_WAS_READY,
-    SILO_PATCH_LEASE_OVER = 1 << SILO_INFO_FIELD_LEASE_OVER /* sets it */
+    SILO_PATCH_LEASE_OVER = 1 << SILO_INFO_FIELD_LEASE_OVER /* always sets the field to true */
 };
 
 /* Members that `fields` does not name are ignored. */
@@ -75,21 +75,21 @@ struct silo_patch {
     qvt_slice address;
     uint32_t port;
     enum proto_silo_status status;
-    int64_t dead_since_us; /* wall clock; for the status DEAD, else 0 */
+    int64_t dead_since_us; /* wall clock; 0 unless the status is DEAD */
     enum proto_scheduling scheduling;
-    enum proto_scheduling operator_scheduling; /* what holds again after a drain */
+    enum proto_scheduling operator_scheduling; /* the scheduling that the silo gets back after a drain */
     bool suspect;
     bool unhealthy;
     struct map labels;
     struct map versions;
     qvt_slice displaced_by;
     bool was_ready;
-    int64_t crashed_at_us; /* wall clock. It has no bit in `fields`: 0 keeps what the record has */
+    int64_t crashed_at_us; /* wall clock; 0 keeps the record's value. `fields` has no bit for this member */
 };
 
-/* Appends the record's value with these fields, mod_revision and etag replaced, and keeps the rest byte for byte. A
- * patch without fields fits every record, because all have mod_revision and etag at the same numbers. The buffer is
- * empty. NO_MEMORY. */
+/* Appends the value of `old` with the patch's fields, mod_revision and etag replaced. Keeps the rest byte for byte. A
+ * patch without fields works on every kind of record, because all have mod_revision and etag at the same numbers.
+ * `out` must be empty. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_patch_encode(const struct image *old, const struct silo_patch *patch,
                                             uint64_t mod_revision, const char *etag, struct buf *out);
 

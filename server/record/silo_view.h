@@ -12,7 +12,7 @@
 /* The actors of the type have no homes. */
 #define HOMED_NOT HOMED_UNSPECIFIED
 
-/* Teams are counted under so many numbers. Two teams that get the same number count as one. */
+/* Each team's name maps to one of this many numbers. Two teams that get the same number count as one. */
 enum { SILO_TEAMS = 256 };
 
 /* The number for the name in SiloInfo.team. 0: the name is empty. */
@@ -26,11 +26,13 @@ struct registry_silo {
     qvt_slice address;
     qvt_slice zone_id;
     qvt_slice etag;
-    qvt_slice displaced_by; /* another silo, by the rules of rules/address.h; empty: none */
-    qvt_slice versions; /* encoded, from the first to the last entry; empty: none. Equal bytes mean equal versions */
+    qvt_slice displaced_by; /* the silo that has displaced this one (rules/address.h); empty: none */
+    /* The encoded actor_type_versions, from the first to the last entry; empty: none. Equal bytes mean equal
+     * versions. */
+    qvt_slice versions;
     uint64_t incarnation;
     uint64_t mod_revision;
-    uint64_t address_hash; /* of address and port, however they were written; 0: none */
+    uint64_t address_hash; /* covers address and port, however they were written; 0: none */
     int64_t registered_at_us;
     int64_t started_at_us; /* wall clock; registered_at_us, unless the process had registered before */
     int64_t dead_since_us; /* wall clock, while DEAD */
@@ -40,21 +42,21 @@ struct registry_silo {
     uint32_t lease_ttl_ms;
     enum proto_silo_status status;
     enum proto_scheduling scheduling;
-    enum proto_scheduling
-        operator_scheduling; /* what operators set for the id, also while it drains: STAGED, CORDONED, or 0 */
-    enum proto_homed homed;  /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
-    uint8_t team;            /* silo_view_team of the team's name */
+    /* What operators have set for this silo id, even while the silo drains: STAGED, CORDONED, or 0. */
+    enum proto_scheduling operator_scheduling;
+    enum proto_homed homed; /* HOMED_STOP if any of its types stops without a lease; HOMED_NOT if none has homes */
+    uint8_t team;           /* silo_view_team of the team's name */
     bool suspect;
     bool unhealthy;
     bool has_service;
-    bool has_claim;      /* silo_claim.h reads it */
-    bool keeps_claim;    /* it gets each new claim at once */
+    bool has_claim;      /* silo_claim_read returns the claim */
+    bool keeps_claim;    /* the silo gets each new claim at once */
     bool was_ready;      /* a readiness check succeeded for this id with this build */
-    bool is_lease_over;  /* it is DEAD, and other silos may get its slots at once */
-    uint32_t type_count; /* actor types */
+    bool is_lease_over;  /* the silo is DEAD, and other silos may get its slots at once */
+    uint32_t type_count; /* the number of actor types */
 };
 
-/* NULL is fine. */
+/* Returns false for NULL. */
 static inline bool silo_lives(const struct registry_silo *silo)
 {
     return silo != NULL && silo->status != SILO_STATUS_DEAD;
@@ -89,7 +91,7 @@ uint64_t silo_address_hash(qvt_slice address, uint32_t port);
  * The versions are not kept parsed, because that would take more memory than the record itself. */
 bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out);
 
-/* The same, but faster, because it reads only the name of the actor type. */
+/* Like silo_view_next_version, but faster, because it reads only the name of the actor type. */
 bool silo_view_next_type(qvt_slice *rest, qvt_slice *actor_type);
 
 /* Cuts the next predecessor off *rest, which begins as a whole SiloInfo. False: no more. */
@@ -100,7 +102,7 @@ qvt_slice silo_view_team_name(const struct registry_silo *silo);
 
 bool silo_view_has_label(const struct registry_silo *silo, const char *name);
 
-/* What a silo calls its build. Both are empty if it names no service. */
+/* The name that a silo gives its build. Both members are empty if the silo names no service. */
 struct silo_build {
     qvt_slice service;
     qvt_slice build_id;
@@ -122,7 +124,7 @@ static inline uint64_t silo_view_unnamed_key(const struct registry_silo *silo)
     return silo_view_key(silo, (struct silo_build){{NULL, 0}, {NULL, 0}});
 }
 
-/* Whether both silos have the same actor types at the same versions, and call their builds the same. */
+/* Whether both silos have the same actor types at the same versions, and give their builds the same name. */
 bool silo_view_same_versions(const struct registry_silo *a, const struct registry_silo *b);
 
 /* Whether some actor type is on both silos. */

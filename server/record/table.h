@@ -18,7 +18,7 @@ enum table_of {
     TABLE_OF_LEASES_BY_ID
 };
 
-/* As table_reserve, but each of these tables grows at another number of silos. If all grew for the same
+/* Like table_reserve, but each of these tables grows at a different number of silos. If all grew for the same
  * registration, other requests would wait for all of them. */
 QVT_MUST_CHECK static inline qvt_status table_reserve_apart(struct table *table, size_t extra, enum table_of kind)
 {
