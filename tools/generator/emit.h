@@ -19,24 +19,24 @@ struct emit {
     size_t file_count;
     unsigned kinds;        /* bits of the table in generate.c */
     const char *encode;    /* the full name of the message to write an encoder for; NULL: none */
-    const char *read;      /* the same for a reader */
-    const char *openapi;   /* where to write it; NULL: not */
-    const char *reference; /* where to write it; NULL: not */
+    const char *read;      /* the full name of the message to write a reader for; NULL: none */
+    const char *openapi;   /* the path of the OpenAPI document; NULL: none is written */
+    const char *reference; /* the path of the API reference; NULL: none is written */
 };
 
-/* A new file of the response; borrowed. */
+/* Adds a file to the response, and returns its text. `emit` owns the buffer. */
 struct buf *emit_open(struct emit *emit, const char *name);
 
-/* The header `<proto>.<kind>.h` up to its declarations, and its end. what: one sentence on its job. */
+/* These write the header `<proto>.<kind>.h` before and after its declarations. `what` is one sentence on its job. */
 struct buf *emit_open_header(struct emit *emit, const struct model_file *file, const char *kind, const char *what,
                              const char *includes);
 void emit_close_header(struct buf *out);
 
-/* The source `<proto>.<kind>.c` with its own header included, then `includes`. */
+/* Begins the source `<proto>.<kind>.c`, which includes its own header and then `includes`. */
 struct buf *emit_open_source(struct emit *emit, const struct model_file *file, const char *kind, const char *includes);
 
-/* `#include` lines of `<suffix>` for the file itself (if asked) and its imports that messages of it are used from;
- * an arena string. Suffix such as ".json.h". */
+/* Returns an `#include` line for each import whose messages the file uses, and for the file if `itself` is set. The
+ * included names end with `suffix`, such as ".json.h". The text lives in the arena. */
 const char *emit_includes(struct emit *emit, const struct model_file *file, const char *suffix, bool itself);
 
 /* Whether neither side streams. */
@@ -48,7 +48,7 @@ const char *emit_short_name(struct arena *arena, const struct model_file *file, 
 const char *emit_field_constant(struct arena *arena, const struct model_field *field);
 const char *emit_enum_tag(struct arena *arena, const struct model_enum *type);
 
-/* One emitter a file. Each writes what the file asks for, nothing when there is nothing. */
+/* Each emitter has its own source file. An emitter writes nothing if the input has nothing for it. */
 void emit_methods(struct emit *emit, const struct model_file *file);
 void emit_server(struct emit *emit, const struct model_file *file);
 void emit_client(struct emit *emit, const struct model_file *file);

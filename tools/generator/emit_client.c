@@ -76,8 +76,8 @@ static const char read_source[] =
     "    return qvt_error_set(error, QVT_INTERNAL, NULL, \"the response is no %s: %s\", name, PB_GET_ERROR(&stream));\n"
     "}\n\n";
 
-/* The head of a starting function; without a request where the client streams. */
-static void add_start(struct buf *out, const struct model_method *method)
+/* The function that starts a call has no request parameter if the client streams. */
+static void write_start_signature(struct buf *out, const struct model_method *method)
 {
     text_add(out, "qvt_status %s_client_%s(qvt_rpc_client_call **out, qvt_rpc_channel *channel,\n    ",
              method->service->snake, method->snake);
@@ -87,13 +87,13 @@ static void add_start(struct buf *out, const struct model_method *method)
     text_raw(out, "const qvt_rpc_call_options *options,\n    const qvt_rpc_client_callbacks *callbacks, void *data)");
 }
 
-static void add_send(struct buf *out, const struct model_method *method)
+static void write_send_signature(struct buf *out, const struct model_method *method)
 {
     text_add(out, "qvt_status %s_client_send_%s(qvt_rpc_client_call *call,\n    const %s *request)",
              method->service->snake, method->snake, method->input->nanopb_type);
 }
 
-static void add_read(struct buf *out, const struct model_method *method)
+static void write_read_signature(struct buf *out, const struct model_method *method)
 {
     text_add(out, "qvt_status %s_client_read_%s(qvt_slice message,\n    %s *response, qvt_error *error)",
              method->service->snake, method->snake, method->output->nanopb_type);
@@ -103,27 +103,29 @@ static void declare_method(struct buf *out, const struct model_method *method)
 {
     text_c_comment(out, "", method->comment);
     text_raw(out, "QVT_MUST_CHECK ");
-    add_start(out, method);
+    write_start_signature(out, method);
     text_raw(out, ";\n");
+
     if (method->client_streaming) {
         text_raw(out, "QVT_MUST_CHECK ");
-        add_send(out, method);
+        write_send_signature(out, method);
         text_raw(out, ";\n");
     }
+
     text_raw(out, "QVT_MUST_CHECK ");
-    add_read(out, method);
+    write_read_signature(out, method);
     text_raw(out, ";\n\n");
 }
 
 static void define_method(struct buf *out, const struct model_method *method)
 {
-    add_start(out, method);
+    write_start_signature(out, method);
     if (method->client_streaming) {
         text_add(out,
                  "\n{\n    return qvt_rpc_client_call_start(out, channel, &%s_methods[%zu], options, callbacks, "
                  "data);\n}\n\n",
                  method->service->snake, method->index);
-        add_send(out, method);
+        write_send_signature(out, method);
         text_add(out, "\n{\n    return send_one(call, %s_fields, request);\n}\n\n", method->input->nanopb_type);
     } else {
         text_add(out,
@@ -131,25 +133,31 @@ static void define_method(struct buf *out, const struct model_method *method)
                  "callbacks, data);\n}\n\n",
                  method->service->snake, method->index, method->input->nanopb_type);
     }
-    add_read(out, method);
+
+    write_read_signature(out, method);
     text_add(out, "\n{\n    return read_one(message, %s_fields, response, error, \"%s\");\n}\n\n",
              method->output->nanopb_type, method->output->full_name);
 }
 
 static void define_shared(struct buf *out, const struct model_file *file)
 {
-    bool whole = false;
-    bool streamed = false;
+    bool has_single_request = false;
+    bool has_request_stream = false;
     for (size_t i = 0; i < file->service_count; i++) {
         for (size_t j = 0; j < file->services[i].method_count; j++) {
             bool client_streaming = file->services[i].methods[j].client_streaming;
-            streamed = streamed || client_streaming;
-            whole = whole || !client_streaming;
+            has_request_stream = has_request_stream || client_streaming;
+            has_single_request = has_single_request || !client_streaming;
         }
     }
+
     text_raw(out, encode_source);
-    text_raw(out, whole ? start_source : "");
-    text_raw(out, streamed ? send_source : "");
+    if (has_single_request) {
+        text_raw(out, start_source);
+    }
+    if (has_request_stream) {
+        text_raw(out, send_source);
+    }
     text_raw(out, read_source);
 }
 
@@ -162,6 +170,7 @@ void emit_client(struct emit *emit, const struct model_file *file)
     if (methods == 0) {
         return;
     }
+
     const char *head =
         text_format(emit->arena, "#include \"qvt/rpc/client.h\"\n%s", emit_includes(emit, file, ".pb.h", true));
     const char *includes = text_format(
@@ -169,6 +178,7 @@ void emit_client(struct emit *emit, const struct model_file *file)
         names_file(emit->arena, file->name, ".methods.h"));
     struct buf *header = emit_open_header(emit, file, "client", "Client stubs on nanopb messages.", head);
     struct buf *source = emit_open_source(emit, file, "client", includes);
+
     text_raw(header, head_comment);
     define_shared(source, file);
     for (size_t i = 0; i < file->service_count; i++) {

@@ -1,7 +1,8 @@
-/* <proto>.contract.h: the fingerprint of each service, for QVT_ACTOR_TYPE_CONTRACT. It stands on stdint.h alone.
+/* <proto>.contract.h: the fingerprint of each service, for QVT_ACTOR_TYPE_CONTRACT. The header needs only stdint.h.
  *
- * It is the hash of the service's contract in one canonical text: silos compare it to see whether they speak alike.
- * The text names what is on the wire and nothing else: no comments, options, defaults, files, or order of declaration.
+ * A fingerprint is the hash of the service's contract in a canonical text. Silos compare fingerprints to see whether
+ * they have the same contract. The text has only what is on the wire. It leaves out comments, options, defaults, files,
+ * and the order of declaration.
  *
  *     qvt contract 1
  *     service shop.v1.Orders
@@ -12,12 +13,17 @@
  *     enum shop.v1.Part
  *       0 PART_UNSPECIFIED
  *
- * Lines end with a line feed. Methods are in byte order of their names: name, input, output and one of unary, client, server,
- * bidi. Then every message that these reach, in byte order of full names, each with its fields in order of their numbers:
- * number, name, `optional` (with presence), `required`, `repeated`, `map` or `oneof NAME` where it applies, and the type as
- * it is written in a .proto file, messages and enums by full name, a map as `KEY VALUE`. Then every enum, likewise, its
- * values in order of number, then name. The fingerprint is XXH64 of these bytes with seed 0; a 0, which means that there is
- * none, becomes 1. */
+ * Lines end with a line feed. The text has three parts:
+ *
+ * 1. The methods, in byte order of their names. Each has its name, input, output and one of unary, client, server and
+ *    bidi.
+ * 2. Every message that the methods reach, in byte order of full names. Its fields follow in order of their numbers.
+ *    Each has its number, its name, a label if one applies, and its type. The labels are `optional` (with presence),
+ *    `required`, `repeated`, `map` and `oneof NAME`. A type is written as in a .proto file, a message or enum by its
+ *    full name, and a map as `KEY VALUE`.
+ * 3. Every enum that the methods reach, in byte order of full names. Its values are sorted by number, then by name.
+ *
+ * The fingerprint is XXH64 of these bytes with seed 0. A hash of 0 becomes 1, because 0 means "no fingerprint". */
 #include <inttypes.h>
 #include <string.h>
 
@@ -27,7 +33,7 @@
 #include "tools/generator/set.h"
 #include "tools/generator/text.h"
 
-/* What a service reaches. */
+/* The messages and enums that a service uses, directly or through fields. */
 struct reach {
     struct arena *arena;
     struct set messages;
@@ -40,6 +46,7 @@ static void reach_message(struct reach *reach, const struct model_message *messa
     if (!message->map_entry && !set_add(reach->arena, &reach->messages, message)) {
         return;
     }
+
     for (size_t i = 0; i < message->field_count; i++) {
         const struct model_field *field = &message->fields[i];
         if (field->enumeration != NULL) {
@@ -51,7 +58,7 @@ static void reach_message(struct reach *reach, const struct model_message *messa
     }
 }
 
-/* Messages, enums and methods begin with their names. */
+/* The structs of messages, enums and methods all have the name to sort by as their first member. */
 static int compare_names(const void *a, const void *b)
 {
     const char *const *const *left = a, *const *const *right = b;
@@ -67,7 +74,7 @@ static int compare_values(const void *a, const void *b)
     return strcmp((*left)->name, (*right)->name);
 }
 
-/* In proto2 every singular scalar has presence, and says so here as proto3's `optional`. */
+/* In proto2, every singular scalar has presence. Unless it is required, it gets the label of proto3's `optional`. */
 static void write_label(struct buf *out, const struct model_field *field)
 {
     if (field->oneof != NULL && !field->oneof->synthetic) {
@@ -109,6 +116,7 @@ static void write_enum(struct buf *out, struct arena *arena, const struct model_
         (void)set_add(arena, &values, &enumeration->values[i]);
     }
     set_sort(&values, compare_values);
+
     text_add(out, "enum %s\n", enumeration->full_name);
     for (size_t i = 0; i < values.count; i++) {
         const struct model_enum_value *value = values.items[i];
@@ -131,6 +139,7 @@ static void write_service(struct buf *out, struct arena *arena, const struct mod
         (void)set_add(arena, &methods, &service->methods[i]);
     }
     set_sort(&methods, compare_names);
+
     text_add(out, "qvt contract 1\nservice %s\n", service->full_name);
     for (size_t i = 0; i < methods.count; i++) {
         const struct model_method *method = methods.items[i];
@@ -148,6 +157,7 @@ static void write_contract(struct buf *out, struct arena *arena, const struct mo
     }
     set_sort(&reach.messages, compare_names);
     set_sort(&reach.enums, compare_names);
+
     write_service(out, arena, service);
     for (size_t i = 0; i < reach.messages.count; i++) {
         write_message(out, arena, reach.messages.items[i]);
@@ -171,6 +181,7 @@ void emit_contract(struct emit *emit, const struct model_file *file)
     if (file->service_count == 0) {
         return;
     }
+
     struct buf *header =
         emit_open_header(emit, file, "contract", "What the services' contracts amount to.", "#include <stdint.h>\n");
     for (size_t i = 0; i < file->service_count; i++) {

@@ -1,12 +1,13 @@
 /* <proto>.encode.{h,c}: an encoder for the protobuf-c message that the option encode=MESSAGE names.
  *
- * Each message that this one holds gets a static function. Such a function writes the fields in the order of their numbers.
- * It reserves room once for each run of scalar fields, and calls a function for each message, list and map between the runs.
- * The header that declare_encoder writes says what callers can rely on.
+ * Each message that this one holds gets a static function. Such a function writes the fields in the order of their
+ * numbers. It reserves room once for each run of scalar fields, and calls a function for each message, list and map
+ * between the runs. The header that declare_encoder writes says what callers can rely on.
  *
  * The encoder knows the kinds of fields that records need. emit_check_encode reports any other kind as an error. */
 #include <string.h>
 
+#include "base/minmax.h"
 #include "tools/generator/emit.h"
 #include "tools/generator/names.h"
 #include "tools/generator/record.h"
@@ -41,11 +42,12 @@ static const struct model_field *map_value(const struct model_field *map)
 
 /* ---- what can be encoded ---- */
 
-/* The copy of the input is shallow, so it cannot clear a field of a message inside. */
+/* The generated MESSAGE_copy_input is shallow, so it cannot clear an output-only field of an inner message. */
 static void check_input(struct model *model, const struct model_field *input)
 {
     struct set inside = {NULL, 0};
     record_collect(model->arena, &inside, model_held_message(input));
+
     for (size_t i = 0; i < inside.count; i++) {
         const struct model_message *message = inside.items[i];
         for (size_t j = 0; j < message->field_count; j++) {
@@ -70,7 +72,7 @@ void emit_check_encode(struct model *model, const char *full_name)
 
 /* ---- scalar fields ---- */
 
-/* Mostly the room is there and many texts are empty. These macros save a call in both cases. */
+/* The buffer usually has room, and many texts are empty. These macros save a call in both cases. */
 static const char shared_code[] =
     "#define RESERVE(out, size) ((size) <= (out)->cap - (out)->len ? QVT_OK : buf_reserve((out), (size)))\n"
     "#define TEXT(text) ((text) == NULL || *(text) == '\\0' ? qvt_slice_make(NULL, 0) : qvt_slice_text(text))\n\n"
@@ -79,8 +81,10 @@ static const char shared_code[] =
 /* `member` is a C expression for one value of the field. */
 static const char *slice_of(struct encoder *encoder, const struct model_field *field, const char *member)
 {
-    return field->type == TYPE_STRING ? text_format(encoder->arena, "TEXT(%s)", member)
-                                      : text_format(encoder->arena, "qvt_slice_make(%s.data, %s.len)", member, member);
+    if (field->type == TYPE_STRING) {
+        return text_format(encoder->arena, "TEXT(%s)", member);
+    }
+    return text_format(encoder->arena, "qvt_slice_make(%s.data, %s.len)", member, member);
 }
 
 static const char *number_of(struct encoder *encoder, const struct model_field *field)
@@ -95,8 +99,8 @@ static const char *number_of(struct encoder *encoder, const struct model_field *
     }
 }
 
-/* The condition that a member of a oneof is the one that is set. */
-static const char *is_chosen(struct encoder *encoder, const struct model_field *field)
+/* Returns a C condition that holds if this member of its oneof is set. */
+static const char *chosen_condition(struct encoder *encoder, const struct model_field *field)
 {
     return text_format(encoder->arena, "message->%s == %d", field->oneof->case_member, (int)field->number);
 }
@@ -110,14 +114,20 @@ static const char *scalar_call(struct encoder *encoder, const struct model_field
         return text_format(arena, "wire_write_%s(at, %d, text_%d)", field->oneof == NULL ? "text" : "bytes", number,
                            number);
     }
+
     const char *value = number_of(encoder, field);
     if (field->type == TYPE_FIXED64 || field->type == TYPE_DOUBLE) {
         const char *call = text_format(arena, "wire_write_fixed64(at, %d, %s)", number, value);
-        return field->oneof == NULL ? text_format(arena, "%s != 0 ? %s : at", value, call) : call;
+        if (field->oneof != NULL) {
+            return call;
+        }
+        return text_format(arena, "%s != 0 ? %s : at", value, call);
     }
-    return field->oneof == NULL
-               ? text_format(arena, "wire_write_uint(at, %d, %s)", number, value)
-               : text_format(arena, "wire_write_varint(wire_write_tag(at, %d, WIRE_VARINT), %s)", number, value);
+
+    if (field->oneof != NULL) {
+        return text_format(arena, "wire_write_varint(wire_write_tag(at, %d, WIRE_VARINT), %s)", number, value);
+    }
+    return text_format(arena, "wire_write_uint(at, %d, %s)", number, value);
 }
 
 static void write_run(struct encoder *encoder, const struct model_field **fields, size_t count)
@@ -125,23 +135,28 @@ static void write_run(struct encoder *encoder, const struct model_field **fields
     struct buf *out = encoder->out;
     const char *room = text_format(encoder->arena, "%zu * WIRE_HEAD_MAX", count);
     text_raw(out, "    {\n");
+
+    /* The generated code measures the texts first, so that it reserves room only once. */
     for (size_t i = 0; i < count; i++) {
         const struct model_field *field = fields[i];
         if (!is_text(field)) {
             continue;
         }
+
         const char *text = slice_of(encoder, field, text_format(encoder->arena, "message->%s", field->c_name));
         if (field->oneof != NULL) {
-            text = text_format(encoder->arena, "%s ? %s : qvt_slice_make(NULL, 0)", is_chosen(encoder, field), text);
+            text = text_format(encoder->arena, "%s ? %s : qvt_slice_make(NULL, 0)", chosen_condition(encoder, field),
+                               text);
         }
         text_add(out, "        qvt_slice text_%d = %s;\n", (int)field->number, text);
         room = text_format(encoder->arena, "%s + text_%d.len", room, (int)field->number);
     }
     text_add(out, "        QVT_TRY(RESERVE(out, %s));\n        uint8_t *at = out->data + out->len;\n", room);
+
     for (size_t i = 0; i < count; i++) {
         const char *call = scalar_call(encoder, fields[i]);
         if (fields[i]->oneof != NULL) {
-            call = text_format(encoder->arena, "%s ? %s : at", is_chosen(encoder, fields[i]), call);
+            call = text_format(encoder->arena, "%s ? %s : at", chosen_condition(encoder, fields[i]), call);
         }
         text_add(out, "        at = %s;\n", call);
     }
@@ -161,19 +176,26 @@ static const char *short_name(struct encoder *encoder)
     return names_snake(encoder->arena, encoder->root->name);
 }
 
-/* The function that writes one entry. It is public for a map of the root. */
+/* Returns the name of the function that writes one entry. That function is public for a map of the root message. */
 static const char *entry_function(struct encoder *encoder, const struct model_field *map)
 {
-    return text_format(encoder->arena, "%s_put_%s",
-                       map->parent == encoder->root ? short_name(encoder) : map->parent->snake, map->c_name);
+    const char *prefix = map->parent->snake;
+    if (map->parent == encoder->root) {
+        prefix = short_name(encoder);
+    }
+    return text_format(encoder->arena, "%s_put_%s", prefix, map->c_name);
 }
 
 static const char *entry_signature(struct encoder *encoder, const struct model_field *map)
 {
     const struct model_message *value = map_value(map)->message;
+    const char *value_type = "qvt_slice ";
+    if (value != NULL) {
+        value_type = text_format(encoder->arena, "const %s *", value->c_type);
+    }
+
     return text_format(encoder->arena, "qvt_status %s(struct buf *out, qvt_slice key, %svalue)",
-                       entry_function(encoder, map),
-                       value == NULL ? "qvt_slice " : text_format(encoder->arena, "const %s *", value->c_type));
+                       entry_function(encoder, map), value_type);
 }
 
 static void define_entry(struct encoder *encoder, const struct model_field *map)
@@ -186,6 +208,7 @@ static void define_entry(struct encoder *encoder, const struct model_field *map)
              "    uint8_t *at = wire_write_text(begin, 1, key);\n",
              map->parent == encoder->root ? "" : "static ", entry_signature(encoder, map),
              value == NULL ? " + value.len" : "", (int)map->number);
+
     if (value == NULL) {
         text_raw(out, "    at = wire_write_text(at, 2, value);\n");
     } else {
@@ -200,12 +223,17 @@ static void define_entry(struct encoder *encoder, const struct model_field *map)
                  "        at = wire_end_message(out->data + value_offset, out->data + out->len);\n    }\n",
                  value->snake);
     }
+
     text_raw(out, "    out->len = (size_t)(wire_end_message(begin, at) - out->data);\n    return QVT_OK;\n}\n\n");
 }
 
 static void define_map(struct encoder *encoder, const struct model_field *map)
 {
     const char *value = text_format(encoder->arena, "message->%s[keys[i].index]->value", map->c_name);
+    if (is_text(map_value(map))) {
+        value = slice_of(encoder, map_value(map), value);
+    }
+
     text_add(encoder->out,
              "static qvt_status sort_%s(struct buf *out, const %s *message)\n{\n"
              "    size_t count = message->n_%s;\n"
@@ -220,8 +248,7 @@ static void define_map(struct encoder *encoder, const struct model_field *map)
              "        if (i + 1 == count || !qvt_slice_equal(keys[i].text, keys[i + 1].text)) {\n"
              "            status = %s(out, keys[i].text, %s);\n        }\n    }\n"
              "    free(keys);\n    return status;\n}\n\n",
-             map->message->snake, map->parent->c_type, map->c_name, map->c_name, entry_function(encoder, map),
-             is_text(map_value(map)) ? slice_of(encoder, map_value(map), value) : value);
+             map->message->snake, map->parent->c_type, map->c_name, map->c_name, entry_function(encoder, map), value);
 }
 
 /* ---- messages ---- */
@@ -237,17 +264,19 @@ static void write_map_call(struct encoder *encoder, const struct model_field *ma
     text_add(encoder->out, "sort_%s(out, message));\n", map->message->snake);
 }
 
-/* A message, or a list of messages or texts. */
+/* Writes the code for a field that holds a message, or a list of messages or texts. */
 static void write_elements(struct encoder *encoder, const struct model_field *field)
 {
     struct buf *out = encoder->out;
     const char *member = text_format(encoder->arena, "message->%s%s", field->c_name, field->repeated ? "[i]" : "");
     if (field->repeated) {
         text_add(out, "    for (size_t i = 0; i < message->n_%s; i++) {\n", field->c_name);
+    } else if (field->oneof != NULL) {
+        text_add(out, "    if (%s && %s != NULL) {\n", chosen_condition(encoder, field), member);
     } else {
-        text_add(out, "    if (%s%s%s != NULL) {\n", field->oneof == NULL ? "" : is_chosen(encoder, field),
-                 field->oneof == NULL ? "" : " && ", member);
+        text_add(out, "    if (%s != NULL) {\n", member);
     }
+
     if (is_text(field)) {
         text_add(out, "        QVT_TRY(wire_put_bytes(out, %d, %s));\n    }\n", (int)field->number,
                  slice_of(encoder, field, member));
@@ -259,16 +288,21 @@ static void write_elements(struct encoder *encoder, const struct model_field *fi
              (int)field->number, field->message->snake, member);
 }
 
-/* The body of a function that has `out` and `message`. */
+/* Writes the body of a function whose parameters are `out` and `message`. */
 static void write_body(struct encoder *encoder, const struct model_message *message)
 {
+    text_raw(encoder->out, "\n{\n");
+    if (message->field_count == 0) {
+        text_raw(encoder->out, "    (void)out;\n    (void)message;\n");
+    }
+
     const struct model_field **fields = model_sort_fields(encoder->arena, message);
-    text_raw(encoder->out, message->field_count > 0 ? "\n{\n" : "\n{\n    (void)out;\n    (void)message;\n");
     for (size_t i = 0; i < message->field_count;) {
         size_t run = 0;
         while (i + run < message->field_count && is_scalar(fields[i + run])) {
             run++;
         }
+
         if (run > 0) {
             write_run(encoder, fields + i, run);
         } else if (fields[i]->is_map) {
@@ -276,8 +310,9 @@ static void write_body(struct encoder *encoder, const struct model_message *mess
         } else {
             write_elements(encoder, fields[i]);
         }
-        i += run > 0 ? run : 1;
+        i += max_size(run, 1);
     }
+
     text_raw(encoder->out, "    return QVT_OK;\n}\n\n");
 }
 
@@ -294,9 +329,13 @@ static bool has_map(const struct model_message *message)
 static const char *encode_signature(struct encoder *encoder)
 {
     const char *name = short_name(encoder);
+    const char *maps_parameter = "";
+    if (has_map(encoder->root)) {
+        maps_parameter = text_format(encoder->arena, ", const struct %s_maps *maps", name);
+    }
+
     return text_format(encoder->arena, "qvt_status %s_encode(struct buf *out, const %s *message%s)", name,
-                       encoder->root->c_type,
-                       has_map(encoder->root) ? text_format(encoder->arena, ", const struct %s_maps *maps", name) : "");
+                       encoder->root->c_type, maps_parameter);
 }
 
 static const char *put_signature(struct encoder *encoder, const struct model_message *message)
@@ -316,23 +355,27 @@ static void define_input_copy(struct encoder *encoder)
     struct buf *out = encoder->out;
     const struct model_message *root = encoder->root;
     text_add(out, "%s\n{\n    %s__init(to);\n    (void)from;\n", input_signature(encoder), root->c_lower);
+
     for (size_t i = 0; i < root->field_count; i++) {
         const struct model_field *field = &root->fields[i];
         const char *name = field->c_name;
         if (is_output_only(field)) {
             continue;
         }
+
         if (field->oneof != NULL) {
             const char *choice = field->oneof->case_member;
             text_add(out, "    if (from->%s == %d) {\n        to->%s = from->%s;\n        to->%s = from->%s;\n    }\n",
                      choice, (int)field->number, choice, choice, name, name);
             continue;
         }
+
         if (field->repeated) {
             text_add(out, "    to->n_%s = from->n_%s;\n", name, name);
         }
         text_add(out, "    to->%s = from->%s;\n", name, name);
     }
+
     text_raw(out, "}\n");
 }
 
@@ -341,6 +384,7 @@ static void define_encoder(struct encoder *encoder)
     struct buf *out = encoder->out;
     struct set messages = {NULL, 0};
     record_collect(encoder->arena, &messages, encoder->root);
+
     bool sorts = false;
     for (size_t i = 0; i < messages.count; i++) {
         sorts = sorts || has_map(messages.items[i]);
@@ -349,6 +393,7 @@ static void define_encoder(struct encoder *encoder)
         }
     }
     text_add(out, "\n%s%s", shared_code, sorts ? sort_code : "");
+
     for (size_t i = 0; i < messages.count; i++) {
         const struct model_message *message = messages.items[i];
         for (size_t j = 0; j < message->field_count; j++) {
@@ -357,9 +402,15 @@ static void define_encoder(struct encoder *encoder)
                 define_map(encoder, &message->fields[j]);
             }
         }
-        text_raw(out, message == encoder->root ? encode_signature(encoder) : put_signature(encoder, message));
+
+        if (message == encoder->root) {
+            text_raw(out, encode_signature(encoder));
+        } else {
+            text_raw(out, put_signature(encoder, message));
+        }
         write_body(encoder, message);
     }
+
     define_input_copy(encoder);
 }
 
@@ -376,6 +427,7 @@ static void declare_maps(struct encoder *encoder)
                 text_format(encoder->arena, "%s%s%s", members, *members == '\0' ? "" : ", ", root->fields[i].c_name);
         }
     }
+
     text_add(out,
              "\n/* For a caller that has sorted a map already, or changes its values. If `put` is set, the encoder "
              "calls it in\n"
@@ -390,6 +442,7 @@ static void declare_encoder(struct encoder *encoder)
     if (has_map(encoder->root)) {
         declare_maps(encoder);
     }
+
     text_add(
         encoder->out,
         "/* Appends the fields in the order of their numbers, so equal messages give equal bytes. Maps are sorted by "
@@ -407,6 +460,7 @@ void emit_encode(struct emit *emit)
     if (emit->encode == NULL) {
         return;
     }
+
     struct encoder encoder = {.arena = emit->arena, .root = model_find_message(emit->model, emit->encode)};
     const struct model_file *file = encoder.root->file;
     const char *includes = text_format(emit->arena, "#include \"base/buf.h\"\n#include \"%s\"\n",
@@ -414,6 +468,7 @@ void emit_encode(struct emit *emit)
     encoder.out = emit_open_header(emit, file, "encode", "An encoder that gives equal messages equal bytes.", includes);
     declare_encoder(&encoder);
     emit_close_header(encoder.out);
+
     encoder.out = emit_open_source(
         emit, file, "encode", "#include <stdlib.h>\n\n#include \"base/check.h\"\n#include \"base/wire_write.h\"\n");
     define_encoder(&encoder);

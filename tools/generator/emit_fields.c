@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "tools/generator/emit.h"
 #include "tools/generator/names.h"
 #include "tools/generator/text.h"
@@ -31,13 +32,16 @@ const char *emit_enum_tag(struct arena *arena, const struct model_enum *type)
     return text_format(arena, "proto_%s", emit_short_name(arena, type->file, type->full_name));
 }
 
-/* The name of the enum stands in front of the value once, whether or not the value begins with it. */
+/* The constant begins with the name of the enum exactly once, even if the value's own name begins with it. */
 static const char *value_constant(struct arena *arena, const struct model_enum *type,
                                   const struct model_enum_value *value)
 {
     const char *prefix = text_format(arena, "%s_", names_snake(arena, type->name));
     const char *name = names_symbol(arena, value->name);
-    name += strncmp(name, prefix, strlen(prefix)) == 0 ? strlen(prefix) : 0;
+    if (strncmp(name, prefix, strlen(prefix)) == 0) {
+        name += strlen(prefix);
+    }
+
     return names_constant(arena,
                           text_format(arena, "%s_%s", emit_short_name(arena, type->file, type->full_name), name));
 }
@@ -48,44 +52,50 @@ static const char *size_constant(struct arena *arena, const struct model_enum *t
                           text_format(arena, "%s_array_size", emit_short_name(arena, type->file, type->full_name)));
 }
 
-struct claim {
+/* A C name that a header will declare, and the declaration in the schema that it comes from. */
+struct symbol {
     const char *c_name;
-    const char *scope, *name; /* in the schema */
+    const char *scope; /* the full name of the message or enum */
+    const char *name;  /* the field or value; "" for the enum itself */
     const struct model_file *file;
     int line;
 };
 
-static void add_claim(struct buf *claims, struct claim claim)
+static void add_symbol(struct buf *symbols, struct symbol symbol)
 {
-    text_require(buf_append(claims, &claim, sizeof(claim)));
+    text_require(buf_append(symbols, &symbol, sizeof(symbol)));
 }
 
-static void claim_names(struct arena *arena, struct buf *claims, const struct model_file *file)
+static void collect_symbols(struct arena *arena, struct buf *symbols, const struct model_file *file)
 {
     for (size_t at = 0; at < file->enum_count; at++) {
         const struct model_enum *type = &file->enums[at];
-        add_claim(claims, (struct claim){emit_enum_tag(arena, type), type->full_name, "", file, type->line});
-        add_claim(claims, (struct claim){size_constant(arena, type), type->full_name, "", file, type->line});
+        add_symbol(symbols, (struct symbol){emit_enum_tag(arena, type), type->full_name, "", file, type->line});
+        add_symbol(symbols, (struct symbol){size_constant(arena, type), type->full_name, "", file, type->line});
         for (size_t i = 0; i < type->value_count; i++) {
             const char *constant = value_constant(arena, type, &type->values[i]);
-            add_claim(claims, (struct claim){constant, type->full_name, type->values[i].name, file, type->line});
+            add_symbol(symbols, (struct symbol){constant, type->full_name, type->values[i].name, file, type->line});
         }
     }
+
     for (size_t at = 0; at < file->message_count; at++) {
         const struct model_message *type = &file->messages[at];
         for (size_t i = 0; i < type->field_count && !type->map_entry; i++) {
             const struct model_field *field = &type->fields[i];
-            add_claim(claims, (struct claim){emit_field_constant(arena, field), type->full_name, field->name, file,
-                                             field->line});
+            add_symbol(symbols, (struct symbol){emit_field_constant(arena, field), type->full_name, field->name, file,
+                                                field->line});
         }
     }
 }
 
-static int compare_claims(const void *left, const void *right)
+static int compare_symbols(const void *left, const void *right)
 {
-    const struct claim *a = left, *b = right;
+    const struct symbol *a = left, *b = right;
     int order = strcmp(a->file->package, b->file->package);
-    return order != 0 ? order : strcmp(a->c_name, b->c_name);
+    if (order != 0) {
+        return order;
+    }
+    return strcmp(a->c_name, b->c_name);
 }
 
 void emit_check_fields(struct model *model)
@@ -93,33 +103,36 @@ void emit_check_fields(struct model *model)
     struct buf all = BUF_INIT;
     for (size_t i = 0; i < model->file_count; i++) {
         if (model->files[i].generate) {
-            claim_names(model->arena, &all, &model->files[i]);
+            collect_symbols(model->arena, &all, &model->files[i]);
         }
     }
-    struct claim *claims = (void *)all.data;
-    size_t count = all.len / sizeof(*claims);
+
+    struct symbol *symbols = (void *)all.data;
+    size_t count = all.len / sizeof(*symbols);
     if (count > 0) {
-        qsort(claims, count, sizeof(*claims), compare_claims);
+        qsort(symbols, count, sizeof(*symbols), compare_symbols);
     }
+
     for (size_t i = 1; i < count; i++) {
-        const struct claim *a = &claims[i - 1], *b = &claims[i];
-        if (compare_claims(a, b) == 0) {
+        const struct symbol *a = &symbols[i - 1], *b = &symbols[i];
+        if (compare_symbols(a, b) == 0) {
             model_error(model, b->file, b->line, "%s%s%s and %s%s%s have the same name in C: %s", a->scope,
                         *a->name == '\0' ? "" : ".", a->name, b->scope, *b->name == '\0' ? "" : ".", b->name,
                         b->c_name);
         }
     }
+
     buf_deinit(&all);
 }
 
-/* The size is no value of the enum, so that a switch needs no case for it. */
+/* The array size is a macro and not a value of the enum, so that a switch needs no case for it. */
 static void declare_enum(struct arena *arena, struct buf *out, const struct model_enum *type)
 {
     long long highest = 0;
     text_add(out, "enum %s {\n", emit_enum_tag(arena, type));
     for (size_t i = 0; i < type->value_count; i++) {
         text_add(out, "    %s = %d,\n", value_constant(arena, type, &type->values[i]), (int)type->values[i].number);
-        highest = type->values[i].number > highest ? type->values[i].number : highest;
+        highest = max_i64(highest, type->values[i].number);
     }
     text_add(out, "};\n#define %s %lldu\n\n", size_constant(arena, type), highest + 1);
 }
@@ -142,6 +155,7 @@ static void write_map_entry(struct emit *emit)
             return;
         }
     }
+
     text_raw(emit_open(emit, map_entry_file),
              "/* The fields of an entry of any map. Generated by protoc-gen-qvt. */\n"
              "#ifndef MAP_ENTRY_FIELDS_H\n#define MAP_ENTRY_FIELDS_H\n\n"
@@ -158,10 +172,13 @@ void emit_fields(struct emit *emit, const struct model_file *file)
     if (!has_fields && file->enum_count == 0) {
         return;
     }
+
+    const char *includes = "";
     if (has_map) {
         write_map_entry(emit);
+        includes = text_format(emit->arena, "#include \"%s\"\n", map_entry_file);
     }
-    const char *includes = has_map ? text_format(emit->arena, "#include \"%s\"\n", map_entry_file) : "";
+
     struct buf *out = emit_open_header(emit, file, "fields", "Field numbers and enums.", includes);
     for (size_t i = 0; i < file->enum_count; i++) {
         declare_enum(emit->arena, out, &file->enums[i]);

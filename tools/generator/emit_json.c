@@ -26,24 +26,40 @@ static bool has_required(const struct model_message *message)
     return false;
 }
 
+static void define_field(struct emit *emit, struct buf *out, const struct model_field *field)
+{
+    text_add(out, "    {%s, %s, ", text_c_quoted(emit->arena, field->json_name),
+             text_c_quoted_member(emit->arena, field->json_name));
+
+    const struct model_message *held = model_held_message(field);
+    if (held != NULL) {
+        text_add(out, "&%s_json_type, ", held->snake);
+    } else {
+        text_raw(out, "NULL, ");
+    }
+
+    if (field->oneof != NULL && !field->oneof->synthetic) {
+        text_add(out, "\"%s\"},\n", field->oneof->name);
+    } else {
+        text_raw(out, "NULL},\n");
+    }
+}
+
 static void define_message(struct emit *emit, struct buf *out, const struct model_message *message)
 {
-    const struct model_field **fields = model_sort_fields(emit->arena, message);
+    const char *table = "NULL";
     if (message->field_count > 0) {
-        text_add(out, "static const struct json_field %s_fields[] = {\n", message->snake);
+        const struct model_field **fields = model_sort_fields(emit->arena, message);
+        table = text_format(emit->arena, "%s_fields", message->snake);
+        text_add(out, "static const struct json_field %s[] = {\n", table);
+        for (size_t i = 0; i < message->field_count; i++) {
+            define_field(emit, out, fields[i]);
+        }
+        text_raw(out, "};\n");
     }
-    for (size_t i = 0; i < message->field_count; i++) {
-        const struct model_message *held = model_held_message(fields[i]);
-        bool has_oneof = fields[i]->oneof != NULL && !fields[i]->oneof->synthetic;
-        text_add(out, "    {%s, %s, ", text_c_quoted(emit->arena, fields[i]->json_name),
-                 text_c_quoted_member(emit->arena, fields[i]->json_name));
-        text_add(out, held != NULL ? "&%s_json_type, " : "NULL, ", held != NULL ? held->snake : "");
-        text_add(out, has_oneof ? "\"%s\"},\n" : "NULL},\n", has_oneof ? fields[i]->oneof->name : "");
-    }
-    text_add(out, "%sconst struct json_message_type %s_json_type = {\n    &%s__descriptor, ",
-             message->field_count > 0 ? "};\n" : "", message->snake, message->c_lower);
-    text_add(out, "%s%s, %s, NULL, NULL};\n\n", message->field_count > 0 ? message->snake : "",
-             message->field_count > 0 ? "_fields" : "NULL", has_required(message) ? "true" : "false");
+
+    text_add(out, "const struct json_message_type %s_json_type = {\n    &%s__descriptor, %s, %s, NULL, NULL};\n\n",
+             message->snake, message->c_lower, table, has_required(message) ? "true" : "false");
 }
 
 static void emit_types(struct emit *emit, const struct model_file *file)
@@ -51,12 +67,14 @@ static void emit_types(struct emit *emit, const struct model_file *file)
     if (file->message_count == 0) {
         return;
     }
+
     const char *head =
         text_format(emit->arena, "#include \"json/message.h\"\n%s", emit_includes(emit, file, ".pb-c.h", true));
     const char *includes =
         text_format(emit->arena, "#include \"json/well_known.h\"\n%s", emit_includes(emit, file, ".json.h", false));
     struct buf *header = emit_open_header(emit, file, "json", "Messages for JSON.", head);
     struct buf *source = emit_open_source(emit, file, "json", includes);
+
     struct buf list = BUF_INIT;
     for (size_t i = 0; i < file->message_count; i++) {
         const struct model_message *message = &file->messages[i];
@@ -69,6 +87,7 @@ static void emit_types(struct emit *emit, const struct model_file *file)
     text_add(source, "const struct json_message_type *const %s[] = {\n%.*s    NULL,\n};\n", list_name(emit, file),
              (int)list.len, (const char *)list.data);
     buf_deinit(&list);
+
     text_add(header,
              "\n/* Every message of the file, for json_type_find; ends with NULL. */\n"
              "extern const struct json_message_type *const %s[];\n\n",
@@ -86,7 +105,7 @@ static const char refuse_source[] =
     "    qvt_rpc_unary_fail(unary, &error);\n"
     "}\n\n";
 
-static const char *local(struct emit *emit, const struct model_method *method)
+static const char *dispatch_name(struct emit *emit, const struct model_method *method)
 {
     return text_format(emit->arena, "dispatch_%s__%s", names_snake(emit->arena, method->service->name), method->snake);
 }
@@ -96,7 +115,7 @@ static void define_dispatch(struct emit *emit, struct buf *out, const struct mod
     text_add(out,
              "static void %s(const void *handlers, void *self, qvt_rpc_unary *unary,\n    const ProtobufCMessage "
              "*request)\n{\n",
-             local(emit, method));
+             dispatch_name(emit, method));
     text_add(out, "    const %s_handlers *typed = handlers;\n", method->service->snake);
     text_add(out, "    if (typed->%s == NULL) {\n        refuse(unary, \"%s\");\n        return;\n    }\n",
              method->member, method->name);
@@ -110,11 +129,16 @@ static void define_service(struct emit *emit, struct buf *out, const struct mode
             define_dispatch(emit, out, &service->methods[i]);
         }
     }
+
     text_add(out, "const struct json_binding %s_bindings[] = {\n", service->snake);
     for (size_t i = 0; i < service->method_count; i++) {
         const struct model_method *method = &service->methods[i];
+        const char *dispatch = "NULL";
+        if (emit_is_unary(method)) {
+            dispatch = dispatch_name(emit, method);
+        }
         text_add(out, "    {&%s_methods[%zu],\n     &%s_json_type,\n     &%s_json_type,\n     %s},\n", service->snake,
-                 i, method->input->snake, method->output->snake, emit_is_unary(method) ? local(emit, method) : "NULL");
+                 i, method->input->snake, method->output->snake, dispatch);
     }
     text_raw(out, "};\n\n");
 }
@@ -131,6 +155,7 @@ static void emit_bindings(struct emit *emit, const struct model_file *file)
     if (!has_method) {
         return;
     }
+
     const char *includes =
         text_format(emit->arena, "#include \"%s\"\n#include \"%s\"\n#include \"json/well_known.h\"\n%s",
                     names_file(emit->arena, file->name, ".methods.h"), names_file(emit->arena, file->name, ".server.h"),
@@ -138,7 +163,10 @@ static void emit_bindings(struct emit *emit, const struct model_file *file)
     struct buf *header =
         emit_open_header(emit, file, "bindings", "Services as tables.", "#include \"json/binding.h\"\n");
     struct buf *source = emit_open_source(emit, file, "bindings", includes);
-    text_raw(source, has_unary ? refuse_source : "");
+
+    if (has_unary) {
+        text_raw(source, refuse_source);
+    }
     for (size_t i = 0; i < file->service_count; i++) {
         const struct model_service *service = &file->services[i];
         if (service->method_count > 0) {
@@ -153,9 +181,10 @@ static void emit_bindings(struct emit *emit, const struct model_file *file)
 
 /* ---- routes ---- */
 
-/* Negative if the gateway tries a first: at the first difference, a has the literal. Routes of different lengths never match
- * the same path. They are compared by length only to make the order total. */
-static int prefer(const struct model_route *a, const struct model_route *b)
+/* The result is negative if the gateway tries `a` first. At the first segment where one route has a literal and the
+ * other a capture, the literal wins. Routes of different lengths never match the same path. They are compared by length
+ * only to make the order total. */
+static int compare_routes(const struct model_route *a, const struct model_route *b)
 {
     for (size_t i = 0; i < a->segment_count && i < b->segment_count; i++) {
         int left = a->segments[i].literal == NULL;
@@ -173,7 +202,7 @@ static size_t sort_routes(const struct model_service *service, const struct mode
     for (size_t i = 0; i < service->method_count; i++) {
         for (size_t j = 0; j < service->methods[i].route_count; j++) {
             size_t at = count++;
-            for (; at > 0 && prefer(&service->methods[i].routes[j], sorted[at - 1]) < 0; at--) {
+            for (; at > 0 && compare_routes(&service->methods[i].routes[j], sorted[at - 1]) < 0; at--) {
                 sorted[at] = sorted[at - 1];
             }
             sorted[at] = &service->methods[i].routes[j];
@@ -186,20 +215,29 @@ static void define_table(struct emit *emit, struct buf *out, const struct model_
 {
     const struct model_route **sorted = text_alloc(emit->arena, total * sizeof(*sorted));
     size_t count = sort_routes(service, sorted);
+
     for (size_t i = 0; i < count; i++) {
         text_add(out, "static const struct json_segment %s_segments_%zu[] = {\n", service->snake, i);
         for (size_t j = 0; j < sorted[i]->segment_count; j++) {
             const struct model_segment *segment = &sorted[i]->segments[j];
-            text_add(out, segment->literal != NULL ? "    {\"%s\", NULL},\n" : "    {NULL, \"%s\"},\n",
-                     segment->literal != NULL ? segment->literal : segment->field_path);
+            if (segment->literal != NULL) {
+                text_add(out, "    {\"%s\", NULL},\n", segment->literal);
+            } else {
+                text_add(out, "    {NULL, \"%s\"},\n", segment->field_path);
+            }
         }
         text_raw(out, "};\n\n");
     }
+
     text_add(out, "static const struct json_route %s_route_list[] = {\n", service->snake);
     for (size_t i = 0; i < count; i++) {
         text_add(out, "    {JSON_VERB_%s, \"%s\",\n     %s_segments_%zu, %zu, %zu, ", sorted[i]->verb, sorted[i]->text,
                  service->snake, i, sorted[i]->segment_count, sorted[i]->method->index);
-        text_add(out, *sorted[i]->body != '\0' ? "\"%s\"},\n" : "NULL},\n", sorted[i]->body);
+        if (*sorted[i]->body != '\0') {
+            text_add(out, "\"%s\"},\n", sorted[i]->body);
+        } else {
+            text_raw(out, "NULL},\n");
+        }
     }
     text_add(out, "};\n\nconst struct json_routes %s_routes = {%s_route_list, %zu};\n\n", service->snake,
              service->snake, count);
@@ -223,6 +261,7 @@ static void emit_routes(struct emit *emit, const struct model_file *file)
     if (total == 0) {
         return;
     }
+
     struct buf *header = emit_open_header(emit, file, "routes", "HTTP routes.", "#include \"json/route.h\"\n");
     struct buf *source = emit_open_source(emit, file, "routes", "");
     for (size_t i = 0; i < file->service_count; i++) {

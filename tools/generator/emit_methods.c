@@ -27,6 +27,7 @@ static void declare_service(struct emit *emit, struct buf *out, const struct mod
     if (service->method_count > 0) {
         text_add(out, "extern const qvt_rpc_method %s_methods[%zu];\n\n", service->snake, service->method_count);
     }
+
     text_raw(out, "/* Where each method is in it. */\nenum {\n");
     for (size_t i = 0; i < service->method_count; i++) {
         const struct model_method *method = &service->methods[i];
@@ -37,22 +38,22 @@ static void declare_service(struct emit *emit, struct buf *out, const struct mod
 
 static void define_service(struct buf *out, const struct model_service *service)
 {
-    if (service->method_count > 0) {
-        text_add(out, "const qvt_rpc_method %s_methods[%zu] = {\n", service->snake, service->method_count);
+    if (service->method_count == 0) {
+        text_add(out, "const qvt_rpc_service %s = {\"%s\", NULL, 0};\n\n", service->snake, service->full_name);
+        return;
     }
+
+    text_add(out, "const qvt_rpc_method %s_methods[%zu] = {\n", service->snake, service->method_count);
     for (size_t i = 0; i < service->method_count; i++) {
         const struct model_method *method = &service->methods[i];
         text_add(out, "    {\"/%s/%s\", \"%s\",\n     \"%s\", \"%s\",\n     %s, %s, %zu},\n", service->full_name,
                  method->name, method->name, method->input->full_name, method->output->full_name, kind_of(method),
                  idempotency_of(method), i);
     }
-    text_add(out, "%sconst qvt_rpc_service %s = {\"%s\", ", service->method_count > 0 ? "};\n\n" : "", service->snake,
-             service->full_name);
-    if (service->method_count > 0) {
-        text_add(out, "%s_methods, %zu};\n\n", service->snake, service->method_count);
-    } else {
-        text_raw(out, "NULL, 0};\n\n");
-    }
+    text_raw(out, "};\n\n");
+
+    text_add(out, "const qvt_rpc_service %s = {\"%s\", %s_methods, %zu};\n\n", service->snake, service->full_name,
+             service->snake, service->method_count);
 }
 
 void emit_methods(struct emit *emit, const struct model_file *file)
@@ -60,6 +61,7 @@ void emit_methods(struct emit *emit, const struct model_file *file)
     if (file->service_count == 0) {
         return;
     }
+
     struct buf *header =
         emit_open_header(emit, file, "methods", "Services and their methods.", "#include \"qvt/rpc/method.h\"\n");
     struct buf *source = emit_open_source(emit, file, "methods", "");

@@ -1,8 +1,9 @@
-/* Writes the OpenAPI 3.0.3 document of all services with routes, and the same bytes as a C array beside the first service.
+/* Writes the OpenAPI 3.0.3 document of all services with routes. Also writes the same bytes as a C array, in the folder
+ * of the first service.
  *
- * The paths come first. They note each message and enum that they refer to. The schemas of these follow, and may note more.
- * Without the option openapi=FILE, or without a route, nothing is written. Nothing fails here, because the model has been
- * checked. */
+ * The emitter writes the paths first, and records each message and enum that they refer to. It then writes the schemas
+ * of these types, which may refer to more types. Without the option openapi=FILE, or without a route, it writes
+ * nothing. Nothing fails here, because the model has been checked. */
 #include <ctype.h>
 #include <string.h>
 
@@ -14,7 +15,7 @@
 struct openapi {
     struct emit *emit;
     struct buf *out;
-    /* What the document refers to, in the order in which it was met. */
+    /* The types that the document refers to, in the order of their first use. */
     struct set messages;
     struct set enums;
 };
@@ -56,22 +57,25 @@ static const char *well_known_schema(struct openapi *doc, const struct model_mes
          "\"type\": \"object\", \"properties\": {\"@type\": {\"type\": \"string\"}}, \"additionalProperties\": true"},
         {"Empty", "\"type\": \"object\""},
     };
+
     for (size_t i = 0; i < sizeof(schemas) / sizeof(schemas[0]); i++) {
         if (strcmp(schemas[i].name, message->name) == 0) {
             return schemas[i].schema;
         }
     }
-    /* The others are wrappers of one value. */
+
+    /* The other well-known types are wrappers of one value. */
     return text_format(doc->emit->arena, "%s, \"nullable\": true", scalar_schema(message->fields[0].type));
 }
 
-/* Writes `{"$ref": …}` and notes that the document needs the schema. A well-known type is written in place. */
-static void openapi_message(struct openapi *doc, const struct model_message *message)
+/* Writes `{"$ref": …}` and records that the document needs the schema. A well-known type is written in place. */
+static void write_message_ref(struct openapi *doc, const struct model_message *message)
 {
     if (model_is_well_known(message)) {
         text_add(doc->out, "{%s}", well_known_schema(doc, message));
         return;
     }
+
     (void)set_add(doc->emit->arena, &doc->messages, message);
     text_add(doc->out, "{\"$ref\": \"#/components/schemas/%s\"}", message->full_name);
 }
@@ -79,7 +83,7 @@ static void openapi_message(struct openapi *doc, const struct model_message *mes
 static void write_value(struct openapi *doc, const struct model_field *field)
 {
     if (field->message != NULL) {
-        openapi_message(doc, field->message);
+        write_message_ref(doc, field->message);
     } else if (field->enumeration != NULL) {
         (void)set_add(doc->emit->arena, &doc->enums, field->enumeration);
         text_add(doc->out, "{\"$ref\": \"#/components/schemas/%s\"}", field->enumeration->full_name);
@@ -95,17 +99,24 @@ static const char *spell_as_json(struct openapi *doc, const char *comment)
     char *out = text;
     bool is_quoted = false;
     for (const char *at = comment; *at != '\0'; at++) {
-        is_quoted = is_quoted != (*at == '`');
-        bool is_joint = is_quoted && *at == '_' && islower((unsigned char)at[1]);
-        at += is_joint ? 1 : 0;
-        *out++ = is_joint ? (char)toupper((unsigned char)*at) : *at;
+        if (*at == '`') {
+            is_quoted = !is_quoted;
+        }
+
+        if (is_quoted && *at == '_' && islower((unsigned char)at[1])) {
+            at++;
+            *out++ = (char)toupper((unsigned char)*at);
+        } else {
+            *out++ = *at;
+        }
     }
+
     *out = '\0';
     return text;
 }
 
 /* Writes a comma, `indent` and the comment as the member `name`. Writes nothing if the comment is empty. */
-static void openapi_comment(struct openapi *doc, const char *indent, const char *name, const char *comment)
+static void write_comment(struct openapi *doc, const char *indent, const char *name, const char *comment)
 {
     if (*comment != '\0') {
         text_add(doc->out, ",%s\"%s\": ", indent, name);
@@ -114,7 +125,7 @@ static void openapi_comment(struct openapi *doc, const char *indent, const char 
 }
 
 /* Writes the schema of a field's value, with the comment: a reference, or the JSON form of a scalar, list or map. */
-static void openapi_field(struct openapi *doc, const struct model_field *field, const char *comment)
+static void write_field_schema(struct openapi *doc, const struct model_field *field, const char *comment)
 {
     bool refers = field->enumeration != NULL || field->message != NULL;
     if (field->is_map) {
@@ -134,20 +145,26 @@ static void openapi_field(struct openapi *doc, const struct model_field *field, 
     } else {
         text_add(doc->out, "{%s", scalar_schema(field->type));
     }
-    openapi_comment(doc, " ", "description", comment);
+
+    write_comment(doc, " ", "description", comment);
     text_raw(doc->out, "}");
 }
 
 static void write_message(struct openapi *doc, const struct model_message *message)
 {
     text_add(doc->out, "      \"%s\": {\n        \"type\": \"object\"", message->full_name);
-    openapi_comment(doc, "\n        ", "description", message->comment);
-    text_raw(doc->out, message->field_count == 0 ? "\n      }" : ",\n        \"properties\": {\n");
+    write_comment(doc, "\n        ", "description", message->comment);
+    if (message->field_count == 0) {
+        text_raw(doc->out, "\n      }");
+        return;
+    }
+
+    text_raw(doc->out, ",\n        \"properties\": {\n");
     for (size_t i = 0; i < message->field_count; i++) {
         text_raw(doc->out, "          ");
         text_json_literal(doc->out, message->fields[i].json_name);
         text_raw(doc->out, ": ");
-        openapi_field(doc, &message->fields[i], message->fields[i].comment);
+        write_field_schema(doc, &message->fields[i], message->fields[i].comment);
         text_raw(doc->out, i + 1 < message->field_count ? ",\n" : "\n        }\n      }");
     }
 }
@@ -163,7 +180,8 @@ static void add_value_comments(struct openapi *doc, const struct model_enum *enu
         }
     }
     text_add(&text, "%c", '\0');
-    openapi_comment(doc, "\n        ", "description", (const char *)text.data);
+
+    write_comment(doc, "\n        ", "description", (const char *)text.data);
     buf_deinit(&text);
 }
 
@@ -179,10 +197,12 @@ static void write_enum(struct openapi *doc, const struct model_enum *enumeration
 }
 
 /* Writes `"components": {…}` with all that the paths refer to, and all that these schemas refer to. */
-static void openapi_schemas(struct openapi *doc)
+static void write_schemas(struct openapi *doc)
 {
     text_raw(doc->out, "  \"components\": {\n    \"securitySchemes\": {\n"
                        "      \"token\": {\"type\": \"http\", \"scheme\": \"bearer\"}\n    },\n    \"schemas\": {\n");
+
+    /* write_message may add to both sets while this loop runs. */
     for (size_t i = 0; i < doc->messages.count; i++) {
         write_message(doc, doc->messages.items[i]);
         text_raw(doc->out, ",\n");
@@ -191,6 +211,7 @@ static void openapi_schemas(struct openapi *doc)
         write_enum(doc, doc->enums.items[i]);
         text_raw(doc->out, ",\n");
     }
+
     text_raw(
         doc->out,
         "      \"google.rpc.Status\": {\n        \"type\": \"object\",\n"
@@ -226,17 +247,21 @@ static void write_path(struct openapi *doc, const struct model_route *route)
 {
     for (size_t i = 0; i < route->segment_count; i++) {
         const struct model_segment *segment = &route->segments[i];
-        text_add(doc->out, segment->literal != NULL ? "/%s" : "/{%s}",
-                 segment->literal != NULL ? segment->literal : segment->field_path);
+        if (segment->literal != NULL) {
+            text_add(doc->out, "/%s", segment->literal);
+        } else {
+            text_add(doc->out, "/{%s}", segment->field_path);
+        }
     }
 }
 
-/* OpenAPI groups by path. */
+/* Ignores the verbs, because OpenAPI groups operations by path. */
 static bool same_path(const struct model_route *a, const struct model_route *b)
 {
     if (a->segment_count != b->segment_count) {
         return false;
     }
+
     for (size_t i = 0; i < a->segment_count; i++) {
         const char *left = a->segments[i].literal != NULL ? a->segments[i].literal : a->segments[i].field_path;
         const char *right = b->segments[i].literal != NULL ? b->segments[i].literal : b->segments[i].field_path;
@@ -260,38 +285,47 @@ static bool is_captured(const struct model_route *route, const char *path)
 static void write_parameter(struct openapi *doc, const char *place, const char *name, const struct model_field *field,
                             size_t *count)
 {
-    text_add(doc->out, "%s          {\"name\": ", (*count)++ == 0 ? "        \"parameters\": [\n" : ",\n");
+    text_raw(doc->out, *count == 0 ? "        \"parameters\": [\n" : ",\n");
+    (*count)++;
+
+    text_raw(doc->out, "          {\"name\": ");
     text_json_literal(doc->out, name);
     text_add(doc->out, ", \"in\": \"%s\"%s", place, strcmp(place, "path") == 0 ? ", \"required\": true" : "");
-    openapi_comment(doc, " ", "description", field->comment);
+
+    write_comment(doc, " ", "description", field->comment);
     text_raw(doc->out, ", \"schema\": ");
-    openapi_field(doc, field, "");
+    write_field_schema(doc, field, "");
     text_raw(doc->out, "}");
 }
 
-/* A message's field as a query names it, by both spellings. */
+/* The dotted name of a field in a query string, in the spellings of the .proto file and of JSON. */
 struct query_name {
     const char *proto;
     const char *json;
 };
 
-static struct query_name join(struct emit *emit, const struct query_name *parent, const struct model_field *field)
+static struct query_name query_name_of(struct emit *emit, const struct query_name *parent,
+                                       const struct model_field *field)
 {
-    return parent == NULL ? (struct query_name){field->name, field->json_name}
-                          : (struct query_name){text_format(emit->arena, "%s.%s", parent->proto, field->name),
-                                                text_format(emit->arena, "%s.%s", parent->json, field->json_name)};
+    if (parent == NULL) {
+        return (struct query_name){field->name, field->json_name};
+    }
+    return (struct query_name){text_format(emit->arena, "%s.%s", parent->proto, field->name),
+                               text_format(emit->arena, "%s.%s", parent->json, field->json_name)};
 }
 
-/* Query parameters: every field that is no capture; messages by their fields, two levels deep. */
+/* Writes a query parameter for each field that the path does not capture. An inner message gets one for each of its
+ * fields. Messages below that second level are left out. */
 static void write_query(struct openapi *doc, const struct model_route *route, const struct model_message *message,
                         const struct query_name *parent, size_t *count)
 {
     for (size_t i = 0; i < message->field_count; i++) {
         const struct model_field *field = &message->fields[i];
-        const struct query_name name = join(doc->emit, parent, field);
+        const struct query_name name = query_name_of(doc->emit, parent, field);
         if (is_captured(route, name.proto) || (field->repeated && field->message != NULL)) {
             continue;
         }
+
         if (field->message == NULL || model_is_well_known(field->message)) {
             write_parameter(doc, "query", name.json, field, count);
         } else if (parent == NULL) {
@@ -308,10 +342,14 @@ static void write_parameters(struct openapi *doc, const struct model_route *rout
             write_parameter(doc, "path", route->segments[i].field_path, route->segments[i].field, &count);
         }
     }
+
     if (*route->body == '\0') {
         write_query(doc, route, route->method->input, NULL, &count);
     }
-    text_raw(doc->out, count > 0 ? "\n        ],\n" : "");
+
+    if (count > 0) {
+        text_raw(doc->out, "\n        ],\n");
+    }
 }
 
 static void write_body(struct openapi *doc, const struct model_route *route)
@@ -319,9 +357,10 @@ static void write_body(struct openapi *doc, const struct model_route *route)
     if (*route->body == '\0') {
         return;
     }
+
     text_raw(doc->out,
              "        \"requestBody\": {\"required\": true, \"content\": {\"application/json\": {\"schema\": ");
-    openapi_message(doc, route->body_field == NULL ? route->method->input : route->body_field->message);
+    write_message_ref(doc, route->body_field == NULL ? route->method->input : route->body_field->message);
     text_raw(doc->out, "}}},\n");
 }
 
@@ -330,11 +369,12 @@ static void write_responses(struct openapi *doc, const struct model_route *route
     bool stream = route->method->server_streaming;
     text_raw(doc->out, "        \"responses\": {\n          \"200\": {\"description\": \"OK\", \"content\": {");
     text_add(doc->out, "\"%s\": {\"schema\": ", stream ? "text/event-stream" : "application/json");
-    openapi_message(doc, route->method->output);
+    write_message_ref(doc, route->method->output);
     if (stream) {
         text_raw(doc->out, "}, \"application/x-ndjson\": {\"schema\": ");
-        openapi_message(doc, route->method->output);
+        write_message_ref(doc, route->method->output);
     }
+
     text_raw(
         doc->out,
         "}}},\n          \"default\": {\"description\": \"An error\", \"content\": {\"application/json\": {\"schema\": "
@@ -359,18 +399,22 @@ static void write_operation(struct openapi *doc, const struct model_route *route
     if (route->is_additional) {
         text_add(doc->out, "_%td", route - method->routes);
     }
+
     text_add(doc->out, "\",\n        \"tags\": [\"%s\"]", method->service->name);
-    openapi_comment(doc, "\n        ", "summary", summary_of(doc->emit, method->comment));
-    openapi_comment(doc, "\n        ", "description", method->comment);
+    write_comment(doc, "\n        ", "summary", summary_of(doc->emit, method->comment));
+    write_comment(doc, "\n        ", "description", method->comment);
     text_raw(doc->out, ",\n");
-    text_raw(doc->out, method->deprecated ? "        \"deprecated\": true,\n" : "");
+    if (method->deprecated) {
+        text_raw(doc->out, "        \"deprecated\": true,\n");
+    }
+
     write_parameters(doc, route);
     write_body(doc, route);
     write_responses(doc, route);
 }
 
 /* Writes `"paths": {…},` for all services of the files to generate. */
-static void openapi_paths(struct openapi *doc)
+static void write_paths(struct openapi *doc)
 {
     const struct set list = collect_routes(doc->emit);
     bool first = true;
@@ -383,10 +427,12 @@ static void openapi_paths(struct openapi *doc)
         if (seen) {
             continue;
         }
+
         text_raw(doc->out, first ? "\n    \"" : ",\n    \"");
         write_path(doc, list.items[i]);
         text_raw(doc->out, "\": {\n");
         first = false;
+
         for (size_t j = i; j < list.count; j++) {
             if (same_path(list.items[j], list.items[i])) {
                 text_raw(doc->out, j == i ? "" : ",\n");
@@ -395,12 +441,13 @@ static void openapi_paths(struct openapi *doc)
         }
         text_raw(doc->out, "\n    }");
     }
+
     text_raw(doc->out, "\n  },\n");
 }
 
 /* ---- the document ---- */
 
-/* The first of the files to generate that has routes: it names the document. */
+/* Returns the first service with routes in the files to generate, or NULL. The document is named after it. */
 static const struct model_service *main_service(const struct model *model)
 {
     for (size_t i = 0; i < model->file_count; i++) {
@@ -421,21 +468,26 @@ static void write_head(struct openapi *doc, const struct model_service *service)
     const char *version = strrchr(service->file->package, '.');
     text_raw(doc->out, "{\n  \"openapi\": \"3.0.3\",\n  \"info\": {\n    \"title\": ");
     text_json_literal(doc->out, service->full_name);
-    openapi_comment(doc, "\n    ", "version", version == NULL ? "v1" : version + 1);
-    openapi_comment(doc, "\n    ", "description", service->comment);
-    /* The empty one: servers without credentials serve everybody. */
+    write_comment(doc, "\n    ", "version", version == NULL ? "v1" : version + 1);
+    write_comment(doc, "\n    ", "description", service->comment);
+
+    /* The empty requirement is for servers without credentials, which serve everybody. */
     text_raw(doc->out, "\n  },\n  \"security\": [{\"token\": []}, {}],\n");
 }
 
 static void write_array(struct emit *emit, const struct model_service *service, const struct buf *document)
 {
     const char *slash = strrchr(service->file->name, '/');
-    const char *dir =
-        slash == NULL ? ""
-                      : text_format(emit->arena, "%.*s", (int)(slash - service->file->name + 1), service->file->name);
-    const char *prefix = *service->file->package == '\0'
-                             ? "openapi"
-                             : text_format(emit->arena, "%s_openapi", names_snake(emit->arena, service->file->package));
+    const char *dir = "";
+    if (slash != NULL) {
+        dir = text_format(emit->arena, "%.*s", (int)(slash - service->file->name + 1), service->file->name);
+    }
+
+    const char *prefix = "openapi";
+    if (*service->file->package != '\0') {
+        prefix = text_format(emit->arena, "%s_openapi", names_snake(emit->arena, service->file->package));
+    }
+
     const char *path = text_format(emit->arena, "%sopenapi.h", dir);
     const char *guard = names_constant(emit->arena, path);
     struct buf *header = emit_open(emit, path);
@@ -446,6 +498,7 @@ static void write_array(struct emit *emit, const struct model_service *service, 
         "/* JSON, not terminated. */\nextern const unsigned char %s[];\nextern const size_t %s_len;\n\n",
         guard, guard, prefix, prefix);
     emit_close_header(header);
+
     struct buf *source = emit_open(emit, text_format(emit->arena, "%sopenapi.c", dir));
     text_add(source, "/* Generated by protoc-gen-qvt. */\n#include \"%s\"\n\nconst unsigned char %s[] = {", path,
              prefix);
@@ -461,10 +514,12 @@ void emit_openapi(struct emit *emit)
     if (emit->openapi == NULL || service == NULL) {
         return;
     }
+
     struct openapi doc = {.emit = emit, .out = emit_open(emit, emit->openapi)};
     write_head(&doc, service);
-    openapi_paths(&doc);
-    openapi_schemas(&doc);
+    write_paths(&doc);
+    write_schemas(&doc);
     text_raw(doc.out, "}\n");
+
     write_array(emit, service, doc.out);
 }

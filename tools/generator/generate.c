@@ -8,7 +8,7 @@
 
 enum { ARENA_CAP = 1 << 30 };
 
-/* What may be written for a file; a bit of `kinds` for each, in this order. */
+/* The kinds of output for a file. Each has a bit in emit.kinds, in this order. */
 static const struct {
     const char *name;
     void (*emit)(struct emit *emit, const struct model_file *file);
@@ -19,15 +19,17 @@ static const struct {
 
 enum { EMITTER_COUNT = sizeof(emitters) / sizeof(emitters[0]), JSON = 1 << 5, FIELDS = 1 << 6 };
 
-/* "server+client" → kinds. */
-static bool read_kinds(struct emit *emit, char *text)
+/* Sets emit->kinds from a text such as "server+client". Prints an error and returns false for an unknown kind. */
+static bool parse_kinds(struct emit *emit, char *text)
 {
     char *rest = NULL;
     emit->kinds = 0;
     for (char *word = strtok_r(text, "+", &rest); word != NULL; word = strtok_r(NULL, "+", &rest)) {
         unsigned found = 0;
         for (unsigned i = 0; i < EMITTER_COUNT; i++) {
-            found |= strcmp(word, emitters[i].name) == 0 ? 1u << i : 0;
+            if (strcmp(word, emitters[i].name) == 0) {
+                found = 1u << i;
+            }
         }
         if (found == 0) {
             fprintf(
@@ -37,19 +39,21 @@ static bool read_kinds(struct emit *emit, char *text)
                 word);
             return false;
         }
+
         emit->kinds |= found;
     }
     return true;
 }
 
-/* "a=b,c=d" → the emitters' options; false for a word it does not know. */
-static bool read_parameters(struct emit *emit, const char *text)
+/* Sets the emitters' options from a text such as "a=b,c=d". Prints an error and returns false for an unknown word. */
+static bool parse_parameters(struct emit *emit, const char *text)
 {
     char *words = text_format(emit->arena, "%s", text);
     char *rest = NULL;
+
     for (char *word = strtok_r(words, ",", &rest); word != NULL; word = strtok_r(NULL, ",", &rest)) {
         if (strncmp(word, "emit=", 5) == 0) {
-            if (!read_kinds(emit, word + 5)) {
+            if (!parse_kinds(emit, word + 5)) {
                 return false;
             }
         } else if (strncmp(word, "encode=", 7) == 0) {
@@ -81,6 +85,7 @@ static void run_emitters(struct emit *emit)
             }
         }
     }
+
     emit_encode(emit);
     emit_read(emit);
     emit_openapi(emit);
@@ -92,9 +97,10 @@ static void write_response(struct emit *emit, struct buf *out)
     typedef Google__Protobuf__Compiler__CodeGeneratorResponse__File response_file;
     Google__Protobuf__Compiler__CodeGeneratorResponse response =
         GOOGLE__PROTOBUF__COMPILER__CODE_GENERATOR_RESPONSE__INIT;
-    response_file *files = text_alloc(emit->arena, emit->file_count * sizeof(*files));
     response.has_supported_features = true;
     response.supported_features = GOOGLE__PROTOBUF__COMPILER__CODE_GENERATOR_RESPONSE__FEATURE__FEATURE_PROTO3_OPTIONAL;
+
+    response_file *files = text_alloc(emit->arena, emit->file_count * sizeof(*files));
     response.file = text_alloc(emit->arena, emit->file_count * sizeof(*response.file));
     for (size_t i = 0; i < emit->file_count; i++) {
         google__protobuf__compiler__code_generator_response__file__init(&files[i]);
@@ -103,6 +109,7 @@ static void write_response(struct emit *emit, struct buf *out)
         files[i].content = (char *)emit->files[i].text.data;
         response.file[response.n_file++] = &files[i];
     }
+
     size_t size = google__protobuf__compiler__code_generator_response__get_packed_size(&response);
     text_reserve(out, size);
     out->len += google__protobuf__compiler__code_generator_response__pack(&response, out->data + out->len);
@@ -110,9 +117,10 @@ static void write_response(struct emit *emit, struct buf *out)
 
 static bool run(struct emit *emit, struct model *model, const Google__Protobuf__Compiler__CodeGeneratorRequest *request)
 {
-    if (!read_parameters(emit, request->parameter == NULL ? "" : request->parameter)) {
+    if (!parse_parameters(emit, request->parameter == NULL ? "" : request->parameter)) {
         return false;
     }
+
     model->with_json = (emit->kinds & JSON) != 0 || emit->openapi != NULL || emit->reference != NULL;
     model_build(model, emit->arena, request);
     if (model->error_count == 0 && (emit->kinds & FIELDS) != 0) {
@@ -127,6 +135,7 @@ static bool run(struct emit *emit, struct model *model, const Google__Protobuf__
     if (model->error_count > 0) {
         return false;
     }
+
     run_emitters(emit);
     return true;
 }
@@ -139,10 +148,12 @@ bool generate(struct buf *response, const Google__Protobuf__Compiler__CodeGenera
     struct emit emit = {.arena = &arena, .model = &model, .kinds = JSON - 1};
     arena_init(&arena, ARENA_CAP);
     emit.files = text_alloc(&arena, EMIT_FILES_MAX * sizeof(*emit.files));
+
     bool done = run(&emit, &model, request);
     if (done) {
         write_response(&emit, response);
     }
+
     for (size_t i = 0; i < emit.file_count; i++) {
         buf_deinit(&emit.files[i].text);
     }

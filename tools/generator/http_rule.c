@@ -1,8 +1,8 @@
 /* Reads the option google.api.http of a method into its routes.
  *
- * protobuf-c keeps the option as an unknown field. This file unpacks it, splits each path template into literals and captures
- * of one segment, and finds the fields that the captures and the body name. A rule that the gateway cannot serve is reported
- * with model_error and gives no route. */
+ * protobuf-c keeps the option as an unknown field. This file unpacks it, splits each path template into literals and
+ * captures of one segment, and finds the fields that the captures and the body name. A rule that the gateway cannot
+ * serve is reported with model_error and gives no route. */
 #include "tools/generator/http_rule.h"
 
 #include <ctype.h>
@@ -17,8 +17,8 @@
 /* The limits of json/route.c. */
 enum { SEGMENTS_MAX = 32, CAPTURES_MAX = 16 };
 
-static bool refuse(struct model *model, const struct model_route *route, const char *problem, const char *text,
-                   size_t len)
+static bool refuse_path(struct model *model, const struct model_route *route, const char *problem, const char *text,
+                        size_t len)
 {
     const struct model_method *method = route->method;
     model_error(model, method->service->file, method->http_line, "%s: path \"%s\": %s \"%.*s\"", method->name,
@@ -26,20 +26,30 @@ static bool refuse(struct model *model, const struct model_route *route, const c
     return false;
 }
 
-/* The field at the end of a dotted path; NULL when a step names no field or no singular message. */
-static const struct model_field *resolve(const struct model_message *message, const char *path, size_t len)
+/* Returns the field at the end of a dotted path. Returns NULL if a step names no field, or if a step before the last
+ * is not a singular message. */
+static const struct model_field *resolve_field_path(const struct model_message *message, const char *path, size_t len)
 {
     const struct model_field *field = NULL;
     while (len > 0) {
-        const char *dot = memchr(path, '.', len);
-        size_t step = dot == NULL ? len : (size_t)(dot - path);
-        field = message == NULL ? NULL : model_find_field(message, path, step);
-        if (field == NULL || (dot != NULL && field->repeated)) {
+        if (message == NULL) {
             return NULL;
         }
+
+        const char *dot = memchr(path, '.', len);
+        if (dot == NULL) {
+            return model_find_field(message, path, len);
+        }
+
+        size_t step = (size_t)(dot - path);
+        field = model_find_field(message, path, step);
+        if (field == NULL || field->repeated) {
+            return NULL;
+        }
+
         message = field->message;
-        path += dot == NULL ? step : step + 1;
-        len -= dot == NULL ? step : step + 1;
+        path += step + 1;
+        len -= step + 1;
     }
     return field;
 }
@@ -52,17 +62,18 @@ static bool parse_capture(struct model *model, struct model_route *route, const 
     const char *equals = memchr(path, '=', path_len);
     if (equals != NULL) {
         if (path + path_len - equals != 2 || equals[1] != '*') {
-            return refuse(model, route, "a capture takes one segment, as in {name} or {name=*}, not", text, len);
+            return refuse_path(model, route, "a capture takes one segment, as in {name} or {name=*}, not", text, len);
         }
         path_len = (size_t)(equals - path);
     }
-    segment->field = resolve(route->method->input, path, path_len);
+
+    segment->field = resolve_field_path(route->method->input, path, path_len);
     segment->field_path = text_format(model->arena, "%.*s", (int)path_len, path);
     if (segment->field == NULL) {
-        return refuse(model, route, "no such field in the request:", path, path_len);
+        return refuse_path(model, route, "no such field in the request:", path, path_len);
     }
     if (segment->field->repeated || segment->field->type == TYPE_MESSAGE || segment->field->type == TYPE_GROUP) {
-        return refuse(model, route, "a capture must be a singular scalar:", path, path_len);
+        return refuse_path(model, route, "a capture must be a singular scalar:", path, path_len);
     }
     return true;
 }
@@ -71,9 +82,10 @@ static bool parse_literal(struct model *model, struct model_route *route, const 
 {
     for (size_t i = 0; i < len; i++) {
         if (!isalnum((unsigned char)text[i]) && strchr("-_.~", text[i]) == NULL) {
-            return refuse(model, route, "a literal is made of letters, digits and -_.~, not", text, len);
+            return refuse_path(model, route, "a literal is made of letters, digits and -_.~, not", text, len);
         }
     }
+
     route->segments[route->segment_count++].literal = text_format(model->arena, "%.*s", (int)len, text);
     return true;
 }
@@ -89,40 +101,56 @@ static bool is_captured_before(const struct model_route *route, const struct mod
     return false;
 }
 
-/* Splits the template and finds its fields. False after an error was reported. */
+/* Appends a capture or a literal to the route's segments. */
+static bool parse_segment(struct model *model, struct model_route *route, const char *text, size_t len)
+{
+    if (len > 2 && text[0] == '{' && text[len - 1] == '}') {
+        return parse_capture(model, route, text, len);
+    }
+    return parse_literal(model, route, text, len);
+}
+
+/* Splits the template and finds its fields. Reports an error and returns false if the template is invalid. */
 static bool parse_template(struct model *model, struct model_route *route, const char *text)
 {
+    if (*text != '/') {
+        return refuse_path(model, route, "must start with / and not with", text, strcspn(text, "/"));
+    }
+
     size_t slashes = 0;
     for (const char *at = text; *at != '\0'; at++) {
-        slashes += *at == '/' ? 1 : 0;
-    }
-    if (*text != '/') {
-        return refuse(model, route, "must start with / and not with", text, strcspn(text, "/"));
+        if (*at == '/') {
+            slashes++;
+        }
     }
     if (slashes > SEGMENTS_MAX) {
-        return refuse(model, route, "more than 32 segments:", text, strlen(text));
+        return refuse_path(model, route, "more than 32 segments:", text, strlen(text));
     }
+
     const char *whole = text;
     size_t captures = 0;
     route->segments = text_alloc(model->arena, slashes * sizeof(*route->segments));
     while (*text == '/') {
         text++;
         size_t len = strcspn(text, "/");
-        bool capture = len > 2 && text[0] == '{' && text[len - 1] == '}';
         if (len == 0) {
-            return refuse(model, route, "empty segment before", text, strlen(text));
+            return refuse_path(model, route, "empty segment before", text, strlen(text));
         }
-        if (!(capture ? parse_capture : parse_literal)(model, route, text, len)) {
+        if (!parse_segment(model, route, text, len)) {
             return false;
         }
+
         const struct model_segment *last = &route->segments[route->segment_count - 1];
         if (is_captured_before(route, last)) {
-            return refuse(model, route, "captured twice:", last->field_path, strlen(last->field_path));
+            return refuse_path(model, route, "captured twice:", last->field_path, strlen(last->field_path));
         }
-        captures += capture ? 1 : 0;
+        if (last->field_path != NULL) {
+            captures++;
+        }
         if (captures > CAPTURES_MAX) {
-            return refuse(model, route, "more than 16 captures:", whole, strlen(whole));
+            return refuse_path(model, route, "more than 16 captures:", whole, strlen(whole));
         }
+
         text += len;
     }
     return true;
@@ -137,11 +165,14 @@ static qvt_slice payload_of(const ProtobufCMessageUnknownField *field)
     while (prefix < field->len && prefix < WIRE_VARINT_MAX && (field->data[prefix] & 0x80) != 0) {
         prefix++;
     }
-    return prefix < field->len ? qvt_slice_make(field->data + prefix + 1, field->len - prefix - 1)
-                               : qvt_slice_make(NULL, 0);
+
+    if (prefix >= field->len) {
+        return qvt_slice_make(NULL, 0);
+    }
+    return qvt_slice_make(field->data + prefix + 1, field->len - prefix - 1);
 }
 
-/* An option that is set piece by piece arrives as several occurrences; put together they are one message. */
+/* An option that is set piece by piece arrives as several fields. Their joined payloads are one message. */
 static Google__Api__HttpRule *read_rule(const Google__Protobuf__MethodOptions *options)
 {
     struct buf wire = BUF_INIT;
@@ -151,10 +182,16 @@ static Google__Api__HttpRule *read_rule(const Google__Protobuf__MethodOptions *o
         const ProtobufCMessageUnknownField *field = &options->base.unknown_fields[i];
         if (field->tag == HTTP_RULE_OPTION && field->wire_type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED) {
             found = true;
-            whole = buf_append_slice(&wire, payload_of(field)) == QVT_OK && whole;
+            if (buf_append_slice(&wire, payload_of(field)) != QVT_OK) {
+                whole = false;
+            }
         }
     }
-    Google__Api__HttpRule *rule = found && whole ? google__api__http_rule__unpack(NULL, wire.len, wire.data) : NULL;
+
+    Google__Api__HttpRule *rule = NULL;
+    if (found && whole) {
+        rule = google__api__http_rule__unpack(NULL, wire.len, wire.data);
+    }
     buf_deinit(&wire);
     return rule;
 }
@@ -183,6 +220,7 @@ static bool check_body(struct model *model, struct model_route *route)
     if (*route->body == '\0') {
         return true;
     }
+
     if (is_verb(route, "GET") || is_verb(route, "DELETE")) {
         model_error(model, file, method->http_line, "%s: a %s has no body", method->name,
                     is_verb(route, "GET") ? "get" : "delete");
@@ -191,6 +229,7 @@ static bool check_body(struct model *model, struct model_route *route)
     if (strcmp(route->body, "*") == 0) {
         return true;
     }
+
     route->body_field = model_find_field(method->input, route->body, strlen(route->body));
     if (route->body_field == NULL) {
         model_error(model, file, method->http_line, "%s: body \"%s\" is no field of %s", method->name, route->body,
@@ -216,6 +255,7 @@ static void add_route(struct model *model, struct model_method *method, const Go
             method->name);
         return;
     }
+
     if (is_additional && rule->n_additional_bindings > 0) {
         model_error(model, file, method->http_line, "%s: additional_bindings inside additional_bindings", method->name);
         return;
@@ -225,6 +265,7 @@ static void add_route(struct model *model, struct model_method *method, const Go
                     method->name);
         return;
     }
+
     route.text = text_format(model->arena, "%s", route.text);
     route.body = text_format(model->arena, "%s", rule->body);
     if (parse_template(model, &route, route.text) && check_body(model, &route)) {
@@ -239,10 +280,12 @@ void http_rule_add_routes(struct model *model, struct model_method *method,
     if (rule == NULL) {
         return;
     }
+
     method->routes = text_alloc(model->arena, (1 + rule->n_additional_bindings) * sizeof(*method->routes));
     add_route(model, method, rule, false);
     for (size_t i = 0; i < rule->n_additional_bindings; i++) {
         add_route(model, method, rule->additional_bindings[i], true);
     }
+
     google__api__http_rule__free_unpacked(rule, NULL);
 }

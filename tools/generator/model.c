@@ -1,9 +1,9 @@
 /* Builds the model from protoc's request, and answers the emitters' questions about it.
  *
- * model_build adds the messages and enums of all files, and then links each field to its type. For the files to generate, it
- * then adds the services and checks the names. http_rule.c reads the routes of a method.
+ * model_build adds the messages and enums of all files, and then links each field to its type. For the files to
+ * generate, it then adds the services and checks the names. http_rule.c reads the routes of a method.
  *
- * A fault in a schema does not stop the build, so that one run reports all faults. The caller looks at error_count. */
+ * A fault in a schema does not stop the build, so that one run reports all faults. The caller checks error_count. */
 #include "tools/generator/model.h"
 
 #include <stdarg.h>
@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "google/protobuf/descriptor.fields.h"
 #include "tools/generator/http_rule.h"
 #include "tools/generator/names.h"
@@ -24,7 +25,8 @@ void model_error(struct model *model, const struct model_file *file, int line, c
     va_start(list, format);
     (void)vsnprintf(text, sizeof(text), format, list);
     va_end(list);
-    fprintf(stderr, "%s:%d: error: %s\n", file->name, line > 0 ? line : 1, text);
+
+    fprintf(stderr, "%s:%d: error: %s\n", file->name, max_int(line, 1), text);
     model->error_count++;
 }
 
@@ -92,9 +94,14 @@ const char *model_type_name(const struct model_field *field)
         [TYPE_BYTES] = "bytes",       [TYPE_UINT32] = "uint32", [TYPE_SFIXED32] = "sfixed32",
         [TYPE_SFIXED64] = "sfixed64", [TYPE_SINT32] = "sint32", [TYPE_SINT64] = "sint64",
     };
-    return field->message != NULL       ? field->message->full_name
-           : field->enumeration != NULL ? field->enumeration->full_name
-                                        : names[field->type];
+
+    if (field->message != NULL) {
+        return field->message->full_name;
+    }
+    if (field->enumeration != NULL) {
+        return field->enumeration->full_name;
+    }
+    return names[field->type];
 }
 
 const struct model_message *model_held_message(const struct model_field *field)
@@ -108,9 +115,11 @@ bool model_is_well_known(const struct model_message *message)
         "Any",        "BoolValue",  "BytesValue", "DoubleValue", "Duration",  "Empty",       "FieldMask",
         "FloatValue", "Int32Value", "Int64Value", "StringValue", "Timestamp", "UInt32Value", "UInt64Value",
     };
+
     if (strcmp(message->file->package, "google.protobuf") != 0) {
         return false;
     }
+
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         if (strcmp(message->name, names[i]) == 0) {
             return true;
@@ -132,7 +141,7 @@ struct location {
     size_t len;
 };
 
-/* One step deeper, by field number and index. If the path is full, the result is the parent. */
+/* Returns the location one step deeper, by field number and index. If the path is full, returns the parent. */
 static struct location location_child(const struct location *parent, int32_t field, int32_t index)
 {
     struct location child = *parent;
@@ -156,23 +165,30 @@ static const source_location *location_find(const struct location *at)
     return NULL;
 }
 
-/* From 1; 0 if it is unknown. */
+/* Lines count from 1. Returns 0 if the line is unknown. */
 static int location_line(const struct location *at)
 {
     const source_location *location = location_find(at);
-    return location == NULL || location->n_span == 0 ? 0 : location->span[0] + 1;
+    if (location == NULL || location->n_span == 0) {
+        return 0;
+    }
+    return location->span[0] + 1;
 }
 
-/* The line of an option, or else that of what has the option. */
+/* Returns the line of an option. If that is unknown, returns the line of the declaration that has the option. */
 static int location_option_line(const struct location *at, int32_t field, int32_t number)
 {
     struct location option = location_child(at, field, number);
     int line = location_line(&option);
-    return line != 0 ? line : location_line(at);
+    if (line != 0) {
+        return line;
+    }
+    return location_line(at);
 }
 
-/* A comment arrives with the blank that followed its marker in front of each line. */
-static char *trimmed(struct arena *arena, const char *text)
+/* protoc leaves the blank after the comment marker at the start of each line. This function removes that blank, the
+ * blanks at the end of each line, and empty lines around the comment. */
+static char *trim_comment(struct arena *arena, const char *text)
 {
     char *out = text_alloc(arena, strlen(text) + 1);
     size_t len = 0;
@@ -183,11 +199,17 @@ static char *trimmed(struct arena *arena, const char *text)
         while (end > start && (end[-1] == ' ' || end[-1] == '\t' || end[-1] == '\r')) {
             end--;
         }
+
         memcpy(out + len, start, (size_t)(end - start));
         len += (size_t)(end - start);
         out[len++] = '\n';
-        line += width + (line[width] == '\n' ? 1 : 0);
+
+        line += width;
+        if (*line == '\n') {
+            line++;
+        }
     }
+
     while (len > 0 && out[len - 1] == '\n') {
         len--;
     }
@@ -195,18 +217,22 @@ static char *trimmed(struct arena *arena, const char *text)
     return out + strspn(out, "\n");
 }
 
-/* The comment in front, or else the one behind, without markers and outer blanks. "" if there is none. */
+/* Returns the leading comment, or else the trailing one, without markers and outer blanks. "" if there is none. */
 static const char *location_comment(struct arena *arena, const struct location *at)
 {
     const source_location *location = location_find(at);
     if (location == NULL) {
         return "";
     }
+
     const char *text = location->leading_comments;
     if (text == NULL || *text == '\0') {
         text = location->trailing_comments;
     }
-    return text == NULL ? "" : trimmed(arena, text);
+    if (text == NULL) {
+        return "";
+    }
+    return trim_comment(arena, text);
 }
 
 /* ---- messages and enums ---- */
@@ -229,17 +255,27 @@ static size_t count_enums(Google__Protobuf__DescriptorProto *const *messages, si
     return total;
 }
 
-static const char *qualified(struct arena *arena, const char *scope, const char *name)
+static const char *qualified_name(struct arena *arena, const char *scope, const char *name)
 {
-    return *scope == '\0' ? name : text_format(arena, "%s.%s", scope, name);
+    if (*scope == '\0') {
+        return name;
+    }
+    return text_format(arena, "%s.%s", scope, name);
 }
 
-static void describe(struct model *model, const struct model_file *file, const struct location *at,
-                     const char **comment, int *line)
+/* `line` may be NULL. Only the files to generate get comments and lines. */
+static void read_comment_and_line(struct model *model, const struct model_file *file, const struct location *at,
+                                  const char **comment, int *line)
 {
-    *comment = file->generate ? location_comment(model->arena, at) : "";
+    int found_line = 0;
+    *comment = "";
+    if (file->generate) {
+        *comment = location_comment(model->arena, at);
+        found_line = location_line(at);
+    }
+
     if (line != NULL) {
-        *line = file->generate ? location_line(at) : 0;
+        *line = found_line;
     }
 }
 
@@ -248,18 +284,19 @@ static void add_enum(struct model *model, struct model_file *file, const Google_
 {
     struct model_enum *out = &file->enums[file->enum_count++];
     out->name = proto->name;
-    out->full_name = qualified(model->arena, scope, proto->name);
+    out->full_name = qualified_name(model->arena, scope, proto->name);
     out->file = file;
     out->c_type = names_c_type(model->arena, out->full_name);
     out->c_lower = names_c_lower(model->arena, out->full_name);
+    read_comment_and_line(model, file, at, &out->comment, &out->line);
+
     out->value_count = proto->n_value;
     out->values = text_alloc(model->arena, proto->n_value * sizeof(*out->values));
-    describe(model, file, at, &out->comment, &out->line);
     for (size_t i = 0; i < proto->n_value; i++) {
         struct location value = location_child(at, ENUM_DESCRIPTOR_PROTO_FIELD_VALUE, (int32_t)i);
         out->values[i].name = proto->value[i]->name;
         out->values[i].number = proto->value[i]->number;
-        describe(model, file, &value, &out->values[i].comment, NULL);
+        read_comment_and_line(model, file, &value, &out->values[i].comment, NULL);
     }
 }
 
@@ -288,6 +325,7 @@ static enum model_presence presence_of(const struct model_file *file,
     if (type == TYPE_MESSAGE || type == TYPE_GROUP) {
         return PRESENCE_POINTER;
     }
+
     if (file->proto3) {
         return PRESENCE_NONE;
     }
@@ -309,7 +347,8 @@ static void add_field(struct model *model, struct model_message *message,
     field->repeated = proto->label == GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__LABEL__LABEL_REPEATED;
     field->presence = presence_of(message->file, proto);
     field->parent = message;
-    describe(model, message->file, at, &field->comment, &field->line);
+    read_comment_and_line(model, message->file, at, &field->comment, &field->line);
+
     if (proto->has_oneof_index) {
         struct model_oneof *oneof = &message->oneofs[proto->oneof_index];
         oneof->synthetic = oneof->synthetic || proto->proto3_optional;
@@ -324,21 +363,24 @@ static void add_message(struct model *model, struct model_file *file, const Goog
     const char *scope = parent == NULL ? file->package : parent->full_name;
     out->proto = proto;
     out->name = proto->name;
-    out->full_name = qualified(model->arena, scope, proto->name);
+    out->full_name = qualified_name(model->arena, scope, proto->name);
     out->file = file;
     out->parent = parent;
+
     out->snake = names_snake(model->arena, out->full_name);
     out->c_type = names_c_type(model->arena, out->full_name);
     out->c_lower = names_c_lower(model->arena, out->full_name);
     out->nanopb_type = names_nanopb_type(model->arena, out->full_name);
     out->map_entry = proto->options != NULL && proto->options->map_entry;
-    describe(model, file, at, &out->comment, &out->line);
+    read_comment_and_line(model, file, at, &out->comment, &out->line);
+
     add_oneofs(model, out, proto);
     out->fields = text_alloc(model->arena, proto->n_field * sizeof(*out->fields));
     for (size_t i = 0; i < proto->n_field; i++) {
         struct location field = location_child(at, DESCRIPTOR_PROTO_FIELD_FIELD, (int32_t)i);
         add_field(model, out, proto->field[i], &field);
     }
+
     for (size_t i = 0; i < proto->n_enum_type; i++) {
         struct location nested = location_child(at, DESCRIPTOR_PROTO_FIELD_ENUM_TYPE, (int32_t)i);
         add_enum(model, file, proto->enum_type[i], out->full_name, &nested);
@@ -358,6 +400,7 @@ static void add_types(struct model *model, struct model_file *file)
     size_t enums = proto->n_enum_type + count_enums(proto->message_type, proto->n_message_type);
     file->messages = text_alloc(model->arena, messages * sizeof(*file->messages));
     file->enums = text_alloc(model->arena, enums * sizeof(*file->enums));
+
     for (size_t i = 0; i < proto->n_enum_type; i++) {
         struct location at = location_child(&root, FILE_DESCRIPTOR_PROTO_FIELD_ENUM_TYPE, (int32_t)i);
         add_enum(model, file, proto->enum_type[i], file->package, &at);
@@ -366,6 +409,7 @@ static void add_types(struct model *model, struct model_file *file)
         struct location at = location_child(&root, FILE_DESCRIPTOR_PROTO_FIELD_MESSAGE_TYPE, (int32_t)i);
         add_message(model, file, proto->message_type[i], NULL, &at);
     }
+
     QVT_ASSERT(file->message_count == messages && file->enum_count == enums);
 }
 
@@ -383,9 +427,10 @@ static void link_fields(struct model *model, struct model_file *file)
             } else if (field->type == TYPE_ENUM) {
                 field->enumeration = model_find_enum(model, type_name);
             }
+
             if (type_name != NULL && field->message == NULL && field->enumeration == NULL) {
-                model_error(model, file, field->line, "%s.%s: nobody declares %s", message->full_name, field->name,
-                            type_name);
+                model_error(model, file, field->line, "%s.%s: the type %s is not declared", message->full_name,
+                            field->name, type_name);
             }
         }
     }
@@ -402,15 +447,20 @@ static void add_name(struct arena *arena, struct set *names, const char *front, 
 static struct set names_of(const struct model *model, const char *prefix,
                            const Google__Protobuf__ServiceDescriptorProto *service)
 {
-    static const char *const suffixes[] = {"",         "_handlers", "_methods", "_serve",
-                                           "_service", "_bindings", "_routes",  "_route_list"};
+    static const char *const suffixes[] = {"", "_handlers", "_methods", "_serve", "_service"};
+    static const char *const json_suffixes[] = {"_bindings", "_routes", "_route_list"};
+
     struct arena *arena = model->arena;
     const char *upper = names_constant(arena, prefix);
     struct set names = {0};
-    for (size_t i = 0; i < (model->with_json ? sizeof(suffixes) / sizeof(suffixes[0]) : 5); i++) {
+    for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
         add_name(arena, &names, prefix, suffixes[i], "");
     }
+    for (size_t i = 0; model->with_json && i < sizeof(json_suffixes) / sizeof(json_suffixes[0]); i++) {
+        add_name(arena, &names, prefix, json_suffixes[i], "");
+    }
     add_name(arena, &names, upper, "_METHOD_COUNT", "");
+
     for (size_t i = 0; i < service->n_method; i++) {
         const Google__Protobuf__MethodDescriptorProto *method = service->method[i];
         const char *name = names_snake(arena, method->name);
@@ -427,7 +477,7 @@ static struct set names_of(const struct model *model, const char *prefix,
     return names;
 }
 
-static bool has_common(const struct set *a, const struct set *b)
+static bool have_common_name(const struct set *a, const struct set *b)
 {
     for (size_t i = 0; i < a->count; i++) {
         for (size_t j = 0; j < b->count; j++) {
@@ -439,8 +489,8 @@ static bool has_common(const struct set *a, const struct set *b)
     return false;
 }
 
-/* Services that differ in capitals alone are refused by check_file. */
-static bool is_twin(const struct model_file *file, const char *prefix)
+/* Two services get the same prefix if their names differ only in capitals. check_file refuses them. */
+static bool has_service_with_prefix(const struct model_file *file, const char *prefix)
 {
     for (size_t i = 0; i < file->service_count; i++) {
         if (strcmp(file->services[i].snake, prefix) == 0) {
@@ -450,8 +500,9 @@ static bool is_twin(const struct model_file *file, const char *prefix)
     return false;
 }
 
-/* A prefix under which no two services of a file emit the same name. `Order` with `LineGet` and `OrderLine` with `Get` would
- * both have ORDER_LINE_GET, `Order` would have the handlers of `OrderHandlers`. Adds the service's names to *taken. */
+/* Chooses a prefix so that no two services of a file emit the same name. For example, `Order` with `LineGet` and
+ * `OrderLine` with `Get` would both have ORDER_LINE_GET. The handlers of `Order` would clash with a service
+ * `OrderHandlers`. Adds the service's names to *taken. */
 static const char *choose_prefix(const struct model *model, const struct model_file *file, const char *full_name,
                                  const Google__Protobuf__ServiceDescriptorProto *service, struct set *taken)
 {
@@ -460,11 +511,13 @@ static const char *choose_prefix(const struct model *model, const struct model_f
         /* One word alone could be a function of the C library or a keyword. */
         prefix = text_format(model->arena, "%s_service", prefix);
     }
+
     struct set own = names_of(model, prefix, service);
-    while (!is_twin(file, prefix) && has_common(&own, taken)) {
+    while (!has_service_with_prefix(file, prefix) && have_common_name(&own, taken)) {
         prefix = text_format(model->arena, "%s_", prefix);
         own = names_of(model, prefix, service);
     }
+
     for (size_t i = 0; i < own.count; i++) {
         (void)set_add(model->arena, taken, own.items[i]);
     }
@@ -480,17 +533,20 @@ static void add_method(struct model *model, struct model_service *service,
     method->snake = names_snake(model->arena, proto->name);
     method->member = names_member(model->arena, method->snake);
     method->service = service;
+
     method->input = model_find_message(model, proto->input_type);
     method->output = model_find_message(model, proto->output_type);
     if (method->input == NULL || method->output == NULL) {
-        model_error(model, service->file, 0, "%s.%s: nobody declares %s", service->full_name, proto->name,
+        model_error(model, service->file, 0, "%s.%s: the type %s is not declared", service->full_name, proto->name,
                     method->input == NULL ? proto->input_type : proto->output_type);
         return;
     }
+
     method->client_streaming = proto->client_streaming;
     method->server_streaming = proto->server_streaming;
     method->comment = location_comment(model->arena, at);
     method->line = location_line(at);
+
     if (proto->options != NULL) {
         method->idempotency = (int)proto->options->idempotency_level;
         method->deprecated = proto->options->deprecated;
@@ -507,8 +563,8 @@ static bool is_joined(const char *name, const char *front, const char *back)
     return strncmp(name, front, len) == 0 && strcmp(name + len, back) == 0;
 }
 
-/* The client has `send_x` and `read_x` beside `x`, the table of methods ends with `METHOD_COUNT`. */
-static bool is_taken(const struct model_service *service, const char *snake)
+/* For a method `x`, the client also has `send_x` and `read_x`. The enum of methods ends with `METHOD_COUNT`. */
+static bool is_method_name_taken(const struct model_service *service, const char *snake)
 {
     bool taken = strcmp(snake, "method_count") == 0;
     for (size_t i = 0; i < service->method_count && !taken; i++) {
@@ -522,7 +578,7 @@ static void avoid_clashes(struct model *model, struct model_service *service)
 {
     for (size_t i = 0; i < service->method_count; i++) {
         struct model_method *method = &service->methods[i];
-        if (is_taken(service, method->snake)) {
+        if (is_method_name_taken(service, method->snake)) {
             method->snake = text_format(model->arena, "%s_", method->snake);
         }
     }
@@ -535,23 +591,25 @@ static void add_services(struct model *model, struct model_file *file)
     struct location root = {.file = proto};
     struct set taken = {0};
     file->services = text_alloc(model->arena, proto->n_service * sizeof(*file->services));
+
     for (size_t i = 0; i < proto->n_service; i++) {
         const Google__Protobuf__ServiceDescriptorProto *from = proto->service[i];
         struct location at = location_child(&root, FILE_DESCRIPTOR_PROTO_FIELD_SERVICE, (int32_t)i);
         struct model_service *service = &file->services[file->service_count];
         service->name = from->name;
-        service->full_name =
-            *file->package == '\0' ? from->name : text_format(model->arena, "%s.%s", file->package, from->name);
+        service->full_name = qualified_name(model->arena, file->package, from->name);
         service->file = file;
         service->snake = choose_prefix(model, file, service->full_name, from, &taken);
         service->upper = names_constant(model->arena, service->snake);
         service->comment = location_comment(model->arena, &at);
         service->line = location_line(&at);
+
         service->methods = text_alloc(model->arena, from->n_method * sizeof(*service->methods));
         for (size_t j = 0; j < from->n_method; j++) {
             struct location method = location_child(&at, SERVICE_DESCRIPTOR_PROTO_FIELD_METHOD, (int32_t)j);
             add_method(model, service, from->method[j], &method);
         }
+
         avoid_clashes(model, service);
         file->service_count++;
     }
@@ -571,6 +629,7 @@ static void check_field(struct model *model, const struct model_field *field)
         model_error(model, message->file, field->line, "%s.%s: %s is not supported", message->full_name, field->name,
                     field->message->full_name);
     }
+
     for (const struct model_field *other = message->fields; other < field; other++) {
         if (strcmp(other->c_name, field->c_name) == 0) {
             model_error(model, message->file, field->line, "%s: fields \"%s\" and \"%s\" have the same name in C",
@@ -590,28 +649,41 @@ static const char *second_member(struct arena *arena, const struct model_field *
     if (field->repeated) {
         return text_format(arena, "n_%s", field->c_name);
     }
-    return field->presence == PRESENCE_HAS ? text_format(arena, "has_%s", field->c_name) : NULL;
+    if (field->presence == PRESENCE_HAS) {
+        return text_format(arena, "has_%s", field->c_name);
+    }
+    return NULL;
 }
 
-/* Refuses a field that has the name of a member that protobuf-c adds to the struct. */
+/* Whether protobuf-c adds a member with this name to the message's struct, or fails to escape it as a keyword. */
+static bool is_reserved_member(struct arena *arena, const struct model_message *message, const char *name)
+{
+    if (strcmp(name, "base") == 0 || strcmp(name, "restrict") == 0) {
+        return true;
+    }
+
+    for (size_t i = 0; i < message->oneof_count; i++) {
+        if (strcmp(message->oneofs[i].case_member, name) == 0) {
+            return true;
+        }
+    }
+
+    for (size_t i = 0; i < message->field_count; i++) {
+        const char *second = second_member(arena, &message->fields[i]);
+        if (second != NULL && strcmp(second, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void check_members(struct model *model, const struct model_field *field)
 {
     const struct model_message *message = field->parent;
-    const char *taken = strcmp(field->c_name, "base") == 0 ? "base" : NULL;
-    for (size_t i = 0; i < message->oneof_count && taken == NULL; i++) {
-        taken = strcmp(message->oneofs[i].case_member, field->c_name) == 0 ? field->c_name : NULL;
-    }
-    for (size_t i = 0; i < message->field_count && taken == NULL; i++) {
-        const char *second = second_member(model->arena, &message->fields[i]);
-        taken = second != NULL && strcmp(second, field->c_name) == 0 ? second : NULL;
-    }
-    if (taken == NULL && strcmp(field->c_name, "restrict") == 0) {
-        taken = "restrict";
-    }
-    if (taken != NULL) {
+    if (is_reserved_member(model->arena, message, field->c_name)) {
         model_error(model, message->file, field->line,
                     "%s.%s: protobuf-c cannot have this field, because \"%s\" means something else in its struct",
-                    message->full_name, field->name, taken);
+                    message->full_name, field->name, field->c_name);
     }
 }
 
@@ -637,6 +709,7 @@ static void check_messages(struct model *model, const struct model_file *file)
             check_members(model, &message->fields[j]);
         }
         check_cases(model, message);
+
         for (size_t j = 0; j < i; j++) {
             if (strcmp(file->messages[j].snake, message->snake) == 0 ||
                 strcmp(file->messages[j].c_type, message->c_type) == 0) {
@@ -652,6 +725,7 @@ static bool same_route(const struct model_route *a, const struct model_route *b)
     if (strcmp(a->verb, b->verb) != 0 || a->segment_count != b->segment_count) {
         return false;
     }
+
     for (size_t i = 0; i < a->segment_count; i++) {
         const char *left = a->segments[i].literal;
         const char *right = b->segments[i].literal;
@@ -662,7 +736,7 @@ static bool same_route(const struct model_route *a, const struct model_route *b)
     return true;
 }
 
-/* Reports each route of `method` that an earlier method or an earlier route of the same one has. */
+/* Reports each route of `method` that repeats an earlier route, of this method or of an earlier one. */
 static void check_routes(struct model *model, const struct model_service *service, const struct model_method *method)
 {
     for (size_t i = 0; i < method->route_count; i++) {
@@ -689,6 +763,7 @@ static void check_services(struct model *model, const struct model_file *file)
                             file->services[j].name, service->name);
             }
         }
+
         for (size_t j = 0; j < service->method_count; j++) {
             const struct model_method *method = &service->methods[j];
             check_routes(model, service, method);
@@ -708,7 +783,7 @@ static void check_file(struct model *model, const struct model_file *file)
 {
     if (model->with_json) {
         if (file->message_count > 0 && model_is_well_known(&file->messages[0])) {
-            model_error(model, file, 0, "comes with qvt and is not generated again");
+            model_error(model, file, 0, "this file comes with qvt and is not generated again");
         }
         check_messages(model, file);
     }
@@ -742,9 +817,11 @@ void model_build(struct model *model, struct arena *arena,
         file->generate = is_requested(request, file->name);
         add_types(model, file);
     }
+
     for (size_t i = 0; i < model->file_count; i++) {
         link_fields(model, &model->files[i]);
     }
+
     for (size_t i = 0; i < model->file_count; i++) {
         if (model->files[i].generate) {
             add_services(model, &model->files[i]);

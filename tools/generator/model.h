@@ -1,8 +1,8 @@
-/* What the generator knows about the files it was given: names resolved, C names made, rules checked.
+/* What the generator knows about its input files, after it has resolved their names, made C names and checked them.
  *
  * 1. Everything lives in one arena and is read-only once model_build returned.
- * 2. Messages, enums and services of a file are in order of declaration, a nested type behind its parent.
- * 3. Comments and lines are filled in for files to be generated only; "" and 0 elsewhere. */
+ * 2. Messages, enums and services of a file are in order of declaration. A nested type follows its parent.
+ * 3. Only the files to generate have comments and lines. In other files, they are "" and 0. */
 #ifndef QVT_TOOLS_GENERATOR_MODEL_H
 #define QVT_TOOLS_GENERATOR_MODEL_H
 
@@ -36,7 +36,7 @@ enum model_type {
     TYPE_SINT64 = 18,
 };
 
-/* How protobuf-c tells that a singular field is there. */
+/* How protobuf-c shows that a singular field is present. */
 enum model_presence {
     PRESENCE_NONE,    /* proto3 scalar: absent is the default value */
     PRESENCE_POINTER, /* message, proto2 string: NULL */
@@ -59,12 +59,12 @@ struct model_field {
     int32_t number;
     enum model_type type;
     enum model_presence presence;
-    bool repeated; /* maps too */
-    bool is_map;   /* then message is the entry: fields key and value */
+    bool repeated; /* true for maps too */
+    bool is_map;   /* `message` is then the map's entry, with the fields key and value */
     const struct model_message *parent;
-    const struct model_message *message;  /* of TYPE_MESSAGE */
-    const struct model_enum *enumeration; /* of TYPE_ENUM */
-    const struct model_oneof *oneof;      /* NULL outside; also set for proto3 `optional` */
+    const struct model_message *message;  /* set for TYPE_MESSAGE */
+    const struct model_enum *enumeration; /* set for TYPE_ENUM */
+    const struct model_oneof *oneof;      /* NULL outside a oneof; also set for proto3 `optional` */
     const char *comment;
     int line;
 };
@@ -72,7 +72,7 @@ struct model_field {
 struct model_oneof {
     const char *name;
     const char *case_member; /* "value_case" */
-    bool synthetic;          /* of a proto3 `optional` */
+    bool synthetic;          /* protoc made this oneof for a proto3 `optional` field */
 };
 
 struct model_message {
@@ -80,7 +80,7 @@ struct model_message {
     const char *name;
     const Google__Protobuf__DescriptorProto *proto;
     const struct model_file *file;
-    const struct model_message *parent; /* of a nested type */
+    const struct model_message *parent; /* NULL unless the type is nested */
     const char *snake;
     const char *c_type;
     const char *c_lower;
@@ -112,9 +112,10 @@ struct model_enum {
     int line;
 };
 
+/* One segment of a route's path is either a literal or a capture. */
 struct model_segment {
-    const char *literal;    /* or */
-    const char *field_path; /* a capture: "silo_id", "silo.silo_id" */
+    const char *literal;    /* NULL for a capture */
+    const char *field_path; /* the captured field, such as "silo_id" or "silo.silo_id"; NULL for a literal */
     const struct model_field *field;
 };
 
@@ -132,7 +133,7 @@ struct model_route {
 struct model_method {
     const char *name;
     const char *snake;
-    const char *member; /* snake, safe as a C member */
+    const char *member; /* `snake`, escaped so that it can name a C member */
     const struct model_service *service;
     const struct model_message *input;
     const struct model_message *output;
@@ -182,8 +183,8 @@ struct model {
     size_t error_count;
 };
 
-/* Builds and checks; every fault of the input is printed as `file:line: error: …` and counted in error_count. The
- * request must outlive the model. Sets all but with_json, which the caller has set. */
+/* Builds and checks the model. Prints each fault of the input as `file:line: error: …`, and counts it in error_count.
+ * The request must outlive the model. The caller sets with_json first, and this function sets all other members. */
 void model_build(struct model *model, struct arena *arena,
                  const Google__Protobuf__Compiler__CodeGeneratorRequest *request);
 
@@ -191,20 +192,20 @@ void model_build(struct model *model, struct arena *arena,
 void model_error(struct model *model, const struct model_file *file, int line, const char *format, ...)
     QVT_PRINTF(4, 5);
 
-/* NULL when there is none. The name may start with a dot. */
+/* Both return NULL if no type has this name. The name may start with a dot. */
 const struct model_message *model_find_message(const struct model *model, const char *full_name);
 const struct model_enum *model_find_enum(const struct model *model, const char *full_name);
 
-/* By proto name; NULL when there is none. */
+/* Finds a field by its name in the .proto file. Returns NULL if there is none. */
 const struct model_field *model_find_field(const struct model_message *message, const char *name, size_t len);
 
-/* The fields in the order of their numbers; in the arena. */
+/* Returns the fields in the order of their numbers. The array lives in the arena. */
 const struct model_field **model_sort_fields(struct arena *arena, const struct model_message *message);
 
-/* The type of the field, or of its elements, as a .proto file has it; messages and enums by full name. */
+/* The type of the field, or of its elements, as a .proto file spells it. Messages and enums get their full names. */
 const char *model_type_name(const struct model_field *field);
 
-/* The message that the field holds, or that the values of a map are. NULL if there is none. */
+/* The message type of the field, or of the values if the field is a map. NULL if that type is not a message. */
 const struct model_message *model_held_message(const struct model_field *field);
 
 /* Whether the message is one of those google.protobuf types that JSON writes in a form of their own. */

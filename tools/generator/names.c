@@ -6,7 +6,7 @@
 
 #include "tools/generator/text.h"
 
-/* The list of protoc-gen-c, which decides the members of its structs. */
+/* The keywords that protoc-gen-c escapes when it names the members of its structs. */
 static const char *const protobuf_c_keywords[] = {
     "and",         "and_eq",    "asm",      "auto",     "bitand",   "bitor",      "bool",         "break",
     "case",        "catch",     "char",     "class",    "compl",    "const",      "continue",     "default",
@@ -20,7 +20,7 @@ static const char *const protobuf_c_keywords[] = {
     "static_cast",
 };
 
-/* Those of C17, C23 and C++20 that protoc-gen-c does not know. */
+/* The keywords of C17, C23 and C++20 that protoc-gen-c does not know. */
 static const char *const newer_keywords[] = {
     "alignas",       "alignof",      "char16_t",  "char32_t",  "char8_t",  "co_await",      "co_return", "co_yield",
     "concept",       "constexpr",    "decltype",  "export",    "noexcept", "nullptr",       "requires",  "restrict",
@@ -56,6 +56,7 @@ char *names_snake(struct arena *arena, const char *full_name)
                            (!is_upper(full_name[i - 1]) || (i + 1 < len && islower((unsigned char)full_name[i + 1])));
         text_add(&out, "%s%c", starts_word ? "_" : "", c == '.' ? '_' : tolower((unsigned char)c));
     }
+
     char *snake = text_format(arena, "%.*s", (int)out.len, (const char *)out.data);
     buf_deinit(&out);
     return snake;
@@ -102,6 +103,7 @@ static char *c_name(struct arena *arena, const char *full_name, bool is_type)
             begins_word = false;
         }
     }
+
     char *name = text_format(arena, "%.*s", (int)out.len, (const char *)out.data);
     buf_deinit(&out);
     return name;
@@ -121,14 +123,19 @@ char *names_c_field(struct arena *arena, const char *name)
 {
     char *member = lower(text_format(arena, "%s", name));
     size_t count = sizeof(protobuf_c_keywords) / sizeof(protobuf_c_keywords[0]);
-    return is_in(protobuf_c_keywords, count, member) ? text_format(arena, "%s_", member) : member;
+    if (is_in(protobuf_c_keywords, count, member)) {
+        return text_format(arena, "%s_", member);
+    }
+    return member;
 }
 
 char *names_nanopb_type(struct arena *arena, const char *full_name)
 {
     char *name = text_format(arena, "%s", full_name);
     for (char *at = name; *at != '\0'; at++) {
-        *at = *at == '.' ? '_' : *at;
+        if (*at == '.') {
+            *at = '_';
+        }
     }
     return name;
 }

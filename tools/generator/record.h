@@ -8,8 +8,8 @@
 /* Adds the message and all that it holds, however deep. The message may be NULL. */
 void record_collect(struct arena *arena, struct set *messages, const struct model_message *message);
 
-/* Returns the message with this name, or NULL. Reports an error if it is missing, and for each field that a record cannot
- * have. The errors name the option ("encode") and what it writes ("encoder"). */
+/* Returns the message with this name, or NULL. Reports an error if it is missing, and for each field that a record
+ * cannot have. The errors name the option ("encode") and what it writes ("encoder"). */
 const struct model_message *record_check(struct model *model, const char *full_name, const char *option,
                                          const char *product);
 

@@ -1,6 +1,6 @@
-/* Reads protoc's request. It first checks how deep the messages nest, because protobuf-c unpacks them by recursion. It then
- * unpacks the request, and checks the names and indexes that the generator relies on. A request that fails a check is refused
- * as a whole. */
+/* Reads protoc's request. This file first checks how deep the messages nest, because protobuf-c unpacks them by
+ * recursion. It then unpacks the request, and checks the names and indexes that the generator relies on. A request that
+ * fails a check is refused as a whole. */
 #include "tools/generator/request.h"
 
 #include <ctype.h>
@@ -20,6 +20,7 @@ static bool is_identifier(const char *name)
     if (name == NULL || (!isalpha((unsigned char)*name) && *name != '_')) {
         return false;
     }
+
     for (; *name != '\0'; name++) {
         if (!isalnum((unsigned char)*name) && *name != '_') {
             return false;
@@ -34,6 +35,7 @@ static bool is_file_name(const char *name)
     if (name == NULL || *name == '\0' || strstr(name, "*/") != NULL || strstr(name, "/*") != NULL) {
         return false;
     }
+
     for (; *name != '\0'; name++) {
         if ((unsigned char)*name < 0x20 || *name == '"' || *name == '\\') {
             return false;
@@ -42,21 +44,22 @@ static bool is_file_name(const char *name)
     return true;
 }
 
-/* Identifiers with dots in between; none at all is fine. */
+/* A package is empty, or consists of identifiers with dots between them. */
 static bool is_package(const char *name)
 {
-    bool begins = true;
     if (name == NULL || *name == '\0') {
         return true;
     }
+
+    bool begins_identifier = true;
     for (; *name != '\0'; name++) {
         bool letter = isalpha((unsigned char)*name) || *name == '_';
-        if (!letter && (begins || (!isdigit((unsigned char)*name) && *name != '.'))) {
+        if (!letter && (begins_identifier || (!isdigit((unsigned char)*name) && *name != '.'))) {
             return false;
         }
-        begins = *name == '.';
+        begins_identifier = *name == '.';
     }
-    return !begins;
+    return !begins_identifier;
 }
 
 static bool is_sound_field(const Google__Protobuf__FieldDescriptorProto *field, size_t oneof_count)
@@ -99,6 +102,7 @@ static bool is_sound_message(const Google__Protobuf__DescriptorProto *message)
     for (size_t i = 0; i < message->n_nested_type && sound; i++) {
         sound = is_sound_message(message->nested_type[i]);
     }
+
     bool is_entry = message->options != NULL && message->options->map_entry;
     return sound && (!is_entry || is_sound_entry(message));
 }
@@ -131,8 +135,8 @@ static bool is_sound_file(const Google__Protobuf__FileDescriptorProto *file)
 
 enum { REQUEST_DEPTH_MAX = 64 };
 
-/* Moves to the next length-delimited field with that number; false: no more, or no protobuf. */
-static bool next(qvt_slice *rest, uint32_t number, qvt_slice *out)
+/* Moves to the next length-delimited field with this number. Returns false at the end, or if the bytes are broken. */
+static bool next_bytes_field(qvt_slice *rest, uint32_t number, qvt_slice *out)
 {
     struct wire_field field;
     while (wire_next(rest, &field)) {
@@ -147,7 +151,7 @@ static bool next(qvt_slice *rest, uint32_t number, qvt_slice *out)
 static bool is_shallow(qvt_slice message, unsigned depth)
 {
     qvt_slice nested;
-    while (next(&message, DESCRIPTOR_PROTO_FIELD_NESTED_TYPE, &nested)) {
+    while (next_bytes_field(&message, DESCRIPTOR_PROTO_FIELD_NESTED_TYPE, &nested)) {
         if (depth == REQUEST_DEPTH_MAX || !is_shallow(nested, depth + 1)) {
             return false;
         }
@@ -160,8 +164,8 @@ static bool is_request_shallow(qvt_slice request)
 {
     qvt_slice file;
     qvt_slice message;
-    while (next(&request, CODE_GENERATOR_REQUEST_FIELD_PROTO_FILE, &file)) {
-        while (next(&file, FILE_DESCRIPTOR_PROTO_FIELD_MESSAGE_TYPE, &message)) {
+    while (next_bytes_field(&request, CODE_GENERATOR_REQUEST_FIELD_PROTO_FILE, &file)) {
+        while (next_bytes_field(&file, FILE_DESCRIPTOR_PROTO_FIELD_MESSAGE_TYPE, &message)) {
             if (!is_shallow(message, 1)) {
                 return false;
             }
@@ -186,6 +190,7 @@ request_message *request_read(qvt_slice wire)
     if (request == NULL) {
         return refuse(request);
     }
+
     for (size_t i = 0; i < request->n_proto_file; i++) {
         if (!is_sound_file(request->proto_file[i])) {
             return refuse(request);

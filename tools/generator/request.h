@@ -1,4 +1,4 @@
-/* The request of protoc: read, and refused where the rest of the generator could not rely on it. */
+/* Reads protoc's request, and refuses one that the rest of the generator could not rely on. */
 #ifndef QVT_TOOLS_GENERATOR_REQUEST_H
 #define QVT_TOOLS_GENERATOR_REQUEST_H
 
@@ -7,8 +7,8 @@
 
 typedef Google__Protobuf__Compiler__CodeGeneratorRequest request_message;
 
-/* Decodes and checks: names are identifiers, types are named, indexes are inside, messages nest at most 64 deep. NULL
- * otherwise, after a line on stderr. protoc itself never sends such a request. */
+/* Decodes the request. Checks that names are identifiers, types are named, indexes are in range, and messages nest at
+ * most 64 deep. Otherwise, prints a line to stderr and returns NULL. protoc itself never sends such a request. */
 request_message *request_read(qvt_slice wire);
 
 /* NULL is fine. */

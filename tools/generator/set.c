@@ -12,11 +12,16 @@ bool set_add(struct arena *arena, struct set *set, const void *item)
             return false;
         }
     }
-    /* There is room for the next power of two. */
+
+    /* The array grows whenever the count is 0 or a power of two, so the set need not store its capacity. */
     if ((set->count & (set->count - 1)) == 0) {
         const void **items = text_alloc(arena, (set->count + 1) * 2 * sizeof(const void *));
-        set->items = set->count == 0 ? items : memcpy(items, set->items, set->count * sizeof(const void *));
+        if (set->count > 0) {
+            memcpy(items, set->items, set->count * sizeof(const void *));
+        }
+        set->items = items;
     }
+
     set->items[set->count++] = item;
     return true;
 }

@@ -1,4 +1,4 @@
-/* Pointers in the order in which they were added, each once. */
+/* A set of pointers that keeps the order in which they were added. */
 #ifndef QVT_TOOLS_GENERATOR_SET_H
 #define QVT_TOOLS_GENERATOR_SET_H
 
@@ -12,7 +12,7 @@ struct set {
     size_t count;
 };
 
-/* False: it was there. */
+/* Returns false if the set already has the item. */
 bool set_add(struct arena *arena, struct set *set, const void *item);
 
 void set_sort(struct set *set, int (*compare)(const void *a, const void *b));

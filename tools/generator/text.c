@@ -6,23 +6,33 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minmax.h"
+
+static _Noreturn void exit_out_of_memory(void)
+{
+    fputs("protoc-gen-qvt: out of memory\n", stderr);
+    exit(1);
+}
+
 void text_require(qvt_status status)
 {
     if (status != QVT_OK) {
-        fputs("protoc-gen-qvt: out of memory\n", stderr);
-        exit(1);
+        exit_out_of_memory();
     }
 }
 
 void *text_alloc(struct arena *arena, size_t size)
 {
-    void *memory = arena_alloc(arena, size == 0 ? 1 : size);
-    text_require(memory == NULL ? QVT_NO_MEMORY : QVT_OK);
+    void *memory = arena_alloc(arena, max_size(size, 1));
+    if (memory == NULL) {
+        exit_out_of_memory();
+    }
+
     memset(memory, 0, size);
     return memory;
 }
 
-static char *take(struct arena *arena, struct buf *text)
+static char *move_to_arena(struct arena *arena, struct buf *text)
 {
     char *copy = text_alloc(arena, text->len + 1);
     if (text->len > 0) {
@@ -39,7 +49,10 @@ char *text_format(struct arena *arena, const char *format, ...)
     va_copy(again, list);
     int len = vsnprintf(NULL, 0, format, list);
     va_end(list);
-    text_require(len < 0 ? QVT_NO_MEMORY : QVT_OK);
+    if (len < 0) {
+        exit_out_of_memory();
+    }
+
     char *text = text_alloc(arena, (size_t)len + 1);
     (void)vsnprintf(text, (size_t)len + 1, format, again);
     va_end(again);
@@ -94,21 +107,23 @@ char *text_c_quoted(struct arena *arena, const char *text)
 {
     struct buf literal = BUF_INIT;
     text_c_literal(&literal, text);
-    return take(arena, &literal);
+    return move_to_arena(arena, &literal);
 }
 
 char *text_c_quoted_member(struct arena *arena, const char *text)
 {
     struct buf json = BUF_INIT;
-    struct buf literal = BUF_INIT;
     text_raw(&json, ",");
     text_json_literal(&json, text);
     text_add(&json, ":%c", '\0');
+
+    struct buf literal = BUF_INIT;
     text_c_literal(&literal, (const char *)json.data);
     buf_deinit(&json);
-    return take(arena, &literal);
+    return move_to_arena(arena, &literal);
 }
 
+/* Puts a blank between a star and a slash, so that the text cannot end or begin a C comment. */
 static void add_comment_line(struct buf *out, const char *line, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
@@ -124,14 +139,15 @@ void text_c_comment(struct buf *out, const char *indent, const char *text)
     if (*text == '\0') {
         return;
     }
+
     text_add(out, "%s/* ", indent);
-    for (const char *line = text; line != NULL;) {
-        const char *end = strchr(line, '\n');
-        add_comment_line(out, line, end == NULL ? strlen(line) : (size_t)(end - line));
-        line = end == NULL ? NULL : end + 1;
-        if (line != NULL) {
-            text_add(out, "\n%s *%s", indent, *line == '\n' ? "" : " ");
-        }
+    const char *line = text;
+    for (const char *end = strchr(line, '\n'); end != NULL; end = strchr(line, '\n')) {
+        add_comment_line(out, line, (size_t)(end - line));
+        line = end + 1;
+        text_add(out, "\n%s *%s", indent, *line == '\n' ? "" : " ");
     }
+
+    add_comment_line(out, line, strlen(line));
     text_raw(out, " */\n");
 }
