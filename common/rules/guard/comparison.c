@@ -3,24 +3,81 @@
  * Speed is judged at three marks of the current version's calls. A call is slow if it takes longer than their 99th
  * percentile, or twice as long as their 90th percentile, or twice as long as their median. The target is worse if its
  * odds of a bad call are clearly larger, chance does not explain that, and the whole type has more bad calls than
- * usual. If the current version has too few calls now, its past calls are used, and the difference must be larger.
+ * usual. The control is the set of calls that the target is compared with: normally the current version's calls in the
+ * same time. If these are too few, its past calls are added, and the difference must be larger.
  *
- * With too little evidence, the target is not worse. An outage that is over is left out of the baseline. */
+ * With too little evidence, the target is not worse. An outage that is over is left out of the baseline.
+ * docs/internals/adr/guard-statistics.md explains the method. */
 #include "rules/guard/comparison.h"
 
 #include <math.h>
 
+#include "base/minmax.h"
+
+/* Larger counts in a report are capped, so that sums do not wrap around. */
 #define REPORTED_MAX (UINT64_C(1) << 40)
 
-/* How many times larger the target's odds of a bad call must be. The past had another load, so it takes a larger ratio. */
+/* ---- thresholds ---- */
+
+/* The tests named here are in comparison_test.c. A "world" is a scenario in verdict_worlds_test.c. */
+
+/* The target's odds of a bad call must be this many times the control's. Otherwise a million calls would turn any tiny
+ * difference into a finding.
+ * Test: a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it. */
 #define RATIO_MIN 1.5
+
+/* The past had another load, so a comparison with past calls needs this larger ratio.
+ * Test: without_calls_of_the_current_version_the_baseline_is_the_control. */
 #define RATIO_TO_PAST_MIN 3
 
-/* Calls count as harmed only if so much larger a share of them fails. */
+/* This is added to the bad and to the good calls, so that the odds are never 0 or infinite. */
+#define ODDS_CORRECTION 0.5
+
+/* The current version is a control if it has at least 1/CONTROL_PART of the target's calls. Otherwise a version with
+ * hardly any calls would let every target pass. */
+#define CONTROL_PART 10
+
+/* Calls count as harmed only if their share of failures has risen by more than this. So a rise that users hardly feel
+ * holds no step. */
 #define HARM_MIN 0.005
 
-/* Fewer calls of the current version prove nothing about speed. They may all be of one quick kind. */
+/* Fewer calls of the current version prove nothing about speed, because they may all be of one quick kind.
+ * Test: few_old_calls_prove_nothing_about_speed. */
 #define TIMED_MIN 20
+
+/* The tail above a percentile may be this many standard deviations too large. Otherwise chance would decide on which
+ * side of the 99th percentile a slow tail of exactly 1 % falls. */
+#define TAIL_DEVIATIONS 3
+
+/* A target with this many bad calls, and this share of them, is hopeless. It is stopped for failures even if there is
+ * nothing to compare it with. Test: without_calls_of_the_current_version_the_baseline_is_the_control. */
+#define HOPELESS_BAD_MIN (4 * COMPARISON_BAD_MIN)
+#define HOPELESS_SHARE_MIN 0.9
+
+/* If the current version has this share of bad calls, even a hopeless target hardly adds to their sum. Such a target is
+ * worse if it has this ratio of odds. World: "all bad, and 70 % of the current version". */
+#define OUTAGE_SHARE_MIN 0.2
+#define RATIO_IN_OUTAGE_MIN 50
+
+/* The next four say when the bad calls of the whole type have grown. They keep a good target from being blamed for
+ * actors that were broken before they moved to it. The target's "excess" is the number of its bad calls beyond the
+ * current version's rate. Test: actors_that_failed_before_they_moved_are_not_the_targets_fault. */
+
+/* The excess must be this part of the type's usual bad calls. A smaller one cannot be told from a drift of their rate.
+ * World: "equal, bad calls wander, 10 actors always bad". */
+#define EXCESS_TO_USUAL_MIN 0.25
+
+/* The type's bad calls must have grown by this part of the excess. A broken actor that moves makes an excess, but no
+ * growth. */
+#define GROWTH_TO_EXCESS_MIN 0.5
+
+/* The growth needs the test's log-likelihood ratio divided by this, so that growth by chance does not count. World:
+ * "equal, 50 types". */
+#define GROWTH_EVIDENCE_DIVISOR 3
+
+/* A missing or short baseline can prove no growth. The excess must then be this part of the current version's bad
+ * calls, so that a few of many broken actors do not count. World: "equal, no baseline". */
+#define EXCESS_TO_CURRENT_MIN 0.25
 
 /* ---- sums ---- */
 
@@ -92,6 +149,7 @@ static struct comparison_calls drop_latencies(const struct comparison_calls *cal
     if (surplus > 0) {
         out.pinned_timed = (uint64_t)llround((double)calls->pinned_timed * (double)kept / (double)(kept + surplus));
     }
+
     for (size_t i = 0; surplus > 0 && i < COMPARISON_BUCKETS; i++) {
         const size_t bucket = drops_slowest ? COMPARISON_BUCKETS - 1 - i : i;
         out.buckets[bucket] = gain(calls->buckets[bucket], surplus);
@@ -102,10 +160,13 @@ static struct comparison_calls drop_latencies(const struct comparison_calls *cal
 
 struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target)
 {
-    return calls->failed == 0 ? *calls : drop_latencies(calls, calls->ok, is_target);
+    if (calls->failed == 0) {
+        return *calls;
+    }
+    return drop_latencies(calls, calls->ok, is_target);
 }
 
-/* A sum above the number of calls shows that they are counted in all later buckets too. */
+/* If the buckets add up to more than the number of calls, each call is counted in all later buckets too. */
 static bool is_cumulative(uint64_t calls, const uint64_t *buckets, size_t bucket_count)
 {
     uint64_t counted = 0;
@@ -115,22 +176,25 @@ static bool is_cumulative(uint64_t calls, const uint64_t *buckets, size_t bucket
     return counted > calls;
 }
 
-static uint64_t cut(uint64_t reported)
+static uint64_t cap_reported(uint64_t reported)
 {
-    return reported < REPORTED_MAX ? reported : REPORTED_MAX;
+    return min_u64(reported, REPORTED_MAX);
 }
 
 void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
                     size_t bucket_count)
 {
-    bool cumulative = is_cumulative(cut(ok) + cut(failed), buckets, bucket_count);
+    bool cumulative = is_cumulative(cap_reported(ok) + cap_reported(failed), buckets, bucket_count);
     uint64_t before = 0;
-    calls->ok += cut(ok);
-    calls->failed += cut(failed);
+    calls->ok += cap_reported(ok);
+    calls->failed += cap_reported(failed);
+
     for (size_t i = 0; i < bucket_count; i++) {
-        size_t bucket = i < COMPARISON_BUCKETS ? i : COMPARISON_BUCKETS - 1;
-        calls->buckets[bucket] += gain(cut(buckets[i]), before);
-        before = cumulative && buckets[i] > before ? buckets[i] : before;
+        size_t bucket = min_size(i, COMPARISON_BUCKETS - 1);
+        calls->buckets[bucket] += gain(cap_reported(buckets[i]), before);
+        if (cumulative) {
+            before = max_u64(buckets[i], before);
+        }
     }
 }
 
@@ -153,7 +217,14 @@ struct mark {
     unsigned doublings; /* a call is slow if it takes so many doublings longer */
 };
 
-static const struct mark MARKS[] = {{0.01, 0}, {0.1, 1}, {0.5, 1}};
+/* The 99th percentile alone would miss a target that is slower only below a slow tail. The doubling at the other marks
+ * keeps a shift into the next bucket from counting.
+ * Test: a_version_is_slower_if_more_calls_take_twice_the_median_or_the_90th_percentile. */
+static const struct mark MARKS[] = {
+    {.above = 0.01, .doublings = 0}, /* the 99th percentile */
+    {.above = 0.1, .doublings = 1},  /* the 90th percentile */
+    {.above = 0.5, .doublings = 1},  /* the median */
+};
 
 /* Failures have no marks, so they are judged once. */
 static size_t count_marks(const struct comparison_test *test)
@@ -161,12 +232,12 @@ static size_t count_marks(const struct comparison_test *test)
     return test->kind == COMPARISON_SLOWER && !test->is_tail_only ? sizeof MARKS / sizeof MARKS[0] : 1;
 }
 
-/* The first bucket of slow calls; 0: no latency is known. A tail of exactly the mark's share must not fall on either side by
- * chance, so it may be three standard deviations larger. */
+/* Returns the first bucket of slow calls, or 0 if no latency is known. */
 static size_t find_first_slow(const struct comparison_calls *calls, struct mark mark)
 {
     double timed = (double)comparison_count_timed(calls), above = timed * mark.above;
-    double most = above < 1 ? 0 : fmin(above + 3 * sqrt(above), timed - 1);
+    double most = above < 1 ? 0 : fmin(above + TAIL_DEVIATIONS * sqrt(above), timed - 1);
+
     size_t first = COMPARISON_BUCKETS;
     uint64_t slow = 0;
     while (first > 0 && (double)(slow + calls->buckets[first - 1]) <= most) {
@@ -183,7 +254,11 @@ static uint64_t least_ms_of(size_t bucket)
 static struct measure measure_by(const struct comparison_calls *control, const struct comparison_test *test,
                                  size_t mark)
 {
-    size_t first = test->kind == COMPARISON_SLOWER ? find_first_slow(control, MARKS[mark]) : 0;
+    if (test->kind != COMPARISON_SLOWER) {
+        return (struct measure){test->kind, 0};
+    }
+
+    size_t first = find_first_slow(control, MARKS[mark]);
     while (first > 0 && first < COMPARISON_BUCKETS && least_ms_of(first) < test->tolerance.latency_ms) {
         first++;
     }
@@ -208,12 +283,14 @@ double comparison_surprise(double seen, double expected)
     return seen > 0 ? seen * log(seen / expected) : 0;
 }
 
-/* The log-likelihood ratio of two shares against one. It is 0 unless the first share is the larger one. */
+/* The log-likelihood ratio of "each side has its own rate" against "both have the same rate". It is 0 unless the first
+ * share is the larger one. */
 static double evidence(struct share a, struct share b)
 {
     if (a.bad * b.all <= b.bad * a.all) {
         return 0;
     }
+
     double pooled = (a.bad + b.bad) / (a.all + b.all);
     return comparison_surprise(a.bad, a.all * pooled) + comparison_surprise(a.all - a.bad, a.all * (1 - pooled)) +
            comparison_surprise(b.bad, b.all * pooled) + comparison_surprise(b.all - b.bad, b.all * (1 - pooled));
@@ -226,7 +303,7 @@ double comparison_evidence(double bad, double all, double other_bad, double othe
 
 static double odds(struct share share)
 {
-    return (share.bad + 0.5) / (share.all - share.bad + 0.5);
+    return (share.bad + ODDS_CORRECTION) / (share.all - share.bad + ODDS_CORRECTION);
 }
 
 static bool is_larger(struct share a, struct share b, double ratio, double needed)
@@ -236,18 +313,21 @@ static bool is_larger(struct share a, struct share b, double ratio, double neede
 
 static bool is_hopeless(struct share target)
 {
-    return target.bad >= 4 * COMPARISON_BAD_MIN && target.bad >= 0.9 * target.all;
+    return target.bad >= HOPELESS_BAD_MIN && target.bad >= HOPELESS_SHARE_MIN * target.all;
 }
 
 /* ---- pins ---- */
 
-/* How many of `all` calls remain if each newcomer has at most as many pinned calls as in the judged calls. It counts one
- * newcomer more, so that some calls remain if there was none. */
+/* How many of `all` calls remain if each newcomer has at most as many pinned calls as in the judged calls. It counts
+ * one newcomer more, so that some calls remain if there was none. */
 static uint64_t count_matching(uint64_t all, uint64_t pinned, uint64_t judged, uint64_t judged_pinned)
 {
     const double placed = (double)gain(all, pinned), judged_placed = (double)gain(judged, judged_pinned);
-    const double most =
-        judged_placed == 0 ? (double)all : placed + (placed + 1) * (double)judged_pinned / judged_placed;
+    if (judged_placed == 0) {
+        return all;
+    }
+
+    const double most = placed + (placed + 1) * (double)judged_pinned / judged_placed;
     return most < (double)all ? (uint64_t)most : all;
 }
 
@@ -259,10 +339,12 @@ static struct comparison_calls match_newcomers(const struct comparison_calls *co
     if (control->pinned == 0 || is_hopeless(share_of(judged, (struct measure){.kind = COMPARISON_FAILS_MORE}))) {
         return *control;
     }
+
     const uint64_t all =
         count_matching(comparison_count(control), control->pinned, comparison_count(judged), judged->pinned);
     const uint64_t timed = count_matching(comparison_count_timed(control), control->pinned_timed,
                                           comparison_count_timed(judged), judged->pinned_timed);
+
     struct comparison_calls out = drop_latencies(control, timed, false);
     out.ok = gain(all, out.failed);
     out.failed = all - out.ok;
@@ -287,7 +369,8 @@ static struct comparison count_bad_calls(const struct comparison_calls *target, 
     };
 }
 
-/* The result counts slow calls at the first mark where the target has clearly more of them. If no mark shows that, it uses the first one. */
+/* The result counts slow calls at the first mark where the target has clearly more of them. If no mark shows that, it
+ * uses the first one. */
 struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current)
 {
     const struct comparison_test test = {.kind = COMPARISON_SLOWER};
@@ -299,9 +382,6 @@ struct comparison comparison_make(const struct comparison_calls *target, const s
     }
     return count_bad_calls(target, current, find_first_slow(current, MARKS[0]));
 }
-
-/* The current version is a control if it has at least this part of the target's calls. */
-#define CONTROL_PART 10
 
 bool comparison_has_control(const struct comparison_sides *sides)
 {
@@ -347,8 +427,8 @@ static struct share whole_type(const struct comparison_sides *sides, struct meas
     return both(share_of(&sides->target, measure), share_of(&sides->current, measure));
 }
 
-/* Whether the baseline has an outage that is over. Such a baseline would excuse a bad version. It shows in that the whole type has
- * had fewer bad calls since: in the earlier steps, or in the first step itself. */
+/* Whether the baseline has an outage that is over. Such a baseline would excuse a bad version. The sign is that the
+ * whole type has had fewer bad calls since: in the earlier steps, or in the first step itself. */
 static bool is_baseline_spoiled(const struct comparison_sides *sides, const struct comparison_past *past,
                                 const struct comparison_test *test, size_t mark)
 {
@@ -360,19 +440,23 @@ static bool is_baseline_spoiled(const struct comparison_sides *sides, const stru
                      is_first ? RATIO_MIN : RATIO_TO_PAST_MIN, test->needed);
 }
 
-/* Actors that had bad calls before they moved are not the target's fault. So the bad calls of the whole type must have grown. */
+/* Actors that had bad calls before they moved are not the target's fault. So the bad calls of the whole type must have
+ * grown. */
 static bool adds_bad_calls(struct share target, struct share current, struct share usual, double needed)
 {
     struct share whole = both(target, current);
     double excess = target.bad - target.all * current.bad / current.all;
-    bool outweighs_current = excess >= 0.25 * current.bad;
+    bool outweighs_current = excess >= EXCESS_TO_CURRENT_MIN * current.bad;
     if (usual.all == 0) {
         return outweighs_current;
     }
+
     double expected = whole.all * usual.bad / usual.all;
     /* A short past can prove no growth, however many calls follow it. */
-    bool is_certain = evidence(whole, usual) >= needed / 3 || (usual.all < whole.all && outweighs_current);
-    return excess >= 0.25 * expected && whole.bad - expected >= 0.5 * excess && is_certain;
+    bool is_certain =
+        evidence(whole, usual) >= needed / GROWTH_EVIDENCE_DIVISOR || (usual.all < whole.all && outweighs_current);
+    return excess >= EXCESS_TO_USUAL_MIN * expected && whole.bad - expected >= GROWTH_TO_EXCESS_MIN * excess &&
+           is_certain;
 }
 
 static double rate_of(struct share share)
@@ -387,13 +471,16 @@ static bool is_worse_than(const struct comparison_sides *sides, struct share cur
     if (test->kind == COMPARISON_FAILS_MORE && rate_of(target) - rate_of(current) <= test->tolerance.failures) {
         return false;
     }
+
     if (current.all == 0) {
         return test->kind == COMPARISON_FAILS_MORE && is_hopeless(target);
     }
     if (!uses_control(sides, test)) {
         return is_larger(target, current, RATIO_TO_PAST_MIN, test->needed);
     }
-    if (is_hopeless(target) && current.bad >= 0.2 * current.all && is_larger(target, current, 50, test->needed)) {
+
+    if (is_hopeless(target) && current.bad >= OUTAGE_SHARE_MIN * current.all &&
+        is_larger(target, current, RATIO_IN_OUTAGE_MIN, test->needed)) {
         return true; /* the current version has so many bad calls that their sum hardly grows */
     }
     return is_larger(target, current, RATIO_MIN, test->needed) && adds_bad_calls(target, current, usual, test->needed);
@@ -413,26 +500,40 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
                          const struct comparison_test *test, struct comparison *out)
 {
     bool is_speed = test->kind == COMPARISON_SLOWER;
+
     if ((is_speed ? comparison_count_timed(&sides->target) : sides->target.failed) < COMPARISON_BAD_MIN) {
         return false;
     }
+
     for (size_t mark = 0; mark < count_marks(test); mark++) {
         bool is_spoiled = is_baseline_spoiled(sides, past, test, mark);
         const struct comparison_calls control = find_control(sides, past, test, !is_spoiled);
         const struct comparison_calls matched = match_newcomers(&control, &sides->target);
         struct measure measure = measure_by(&matched, test, mark);
-        struct share usual = is_spoiled ? whole_type(&past->steps, measure) : share_of(&past->baseline, measure);
+
+        struct share usual;
         if (past->baseline.pinned > comparison_count_placed(&past->baseline)) {
             usual = (struct share){0, 0}; /* pinned users do not move, so their bad calls excuse nothing */
+        } else if (is_spoiled) {
+            usual = whole_type(&past->steps, measure);
+        } else {
+            usual = share_of(&past->baseline, measure);
         }
-        if (is_worse_than(sides, share_of(&matched, measure), usual, test, measure) &&
-            (!is_speed || comparison_count_timed(&control) >= TIMED_MIN ||
-             is_slower_than_past(sides, past, test, mark))) {
-            *out = is_speed ? count_bad_calls(&sides->target, &control, measure.first_slow)
-                            : comparison_make(&sides->target, &control);
-            out->verdict = test->kind;
-            return true;
+
+        if (!is_worse_than(sides, share_of(&matched, measure), usual, test, measure)) {
+            continue;
         }
+        if (is_speed && comparison_count_timed(&control) < TIMED_MIN && !is_slower_than_past(sides, past, test, mark)) {
+            continue;
+        }
+
+        if (is_speed) {
+            *out = count_bad_calls(&sides->target, &control, measure.first_slow);
+        } else {
+            *out = comparison_make(&sides->target, &control);
+        }
+        out->verdict = test->kind;
+        return true;
     }
     return false;
 }
@@ -486,9 +587,12 @@ struct comparison_calls comparison_sum_usual(const struct comparison_calls *cons
     for (size_t i = 0; i < count; i++) {
         comparison_join(&sum, parts[i]);
     }
+
+    /* An outage that still goes on stays in the baseline. */
     if (count == 0 || is_outage(parts[count - 1], &sum)) {
         return sum;
     }
+
     for (size_t i = 0; i < count; i++) {
         if (!is_outage(parts[i], &sum)) {
             comparison_join(&usual, parts[i]);

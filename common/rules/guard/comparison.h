@@ -8,16 +8,21 @@
 
 #include "quark/version/v1/upgrade.fields.h"
 
-/* Bucket i counts the calls that took at least 2^(i-1) ms and less than 2^i ms. The last one also counts all longer calls. */
+/* Bucket i counts the calls that took at least 2^(i-1) ms and less than 2^i ms. The last one also counts all longer
+ * calls. */
 enum { COMPARISON_BUCKETS = 24 };
 
-/* With so many calls of both versions, the versions count as compared. A finding may need fewer. */
+/* With this many calls of each version, the versions count as compared. So a handful of good calls does not pass for a
+ * comparison. A finding may need fewer. Test: a_finding_needs_five_bad_calls_and_a_comparison_200_calls. */
 #define COMPARISON_CALLS_MIN 200u
 
-/* No finding rests on fewer bad calls. */
+/* A finding needs this many bad calls or votes, so that a few stray failures stop no rollout.
+ * Test: a_finding_needs_five_bad_calls_and_a_comparison_200_calls. */
 #define COMPARISON_BAD_MIN 5u
 
-/* Chance hardly explains a difference with this log-likelihood ratio. */
+/* The log-likelihood ratio from which chance hardly explains a difference. It keeps 15 against 10 failures in 1,000
+ * calls from stopping a rollout.
+ * Test: a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it. */
 #define COMPARISON_EVIDENCE 9
 
 /* The calls of one version. A call of unknown latency is in no bucket. */
@@ -26,8 +31,8 @@ struct comparison_calls {
     uint64_t failed;
     uint64_t buckets[COMPARISON_BUCKETS];
     uint64_t pinned;       /* how many of the calls came with a proxy's pin */
-    uint64_t pinned_timed; /* the same for the calls in the buckets */
-    uint64_t left_out;     /* further calls, which are not compared: of earlier users, testers and broken pins */
+    uint64_t pinned_timed; /* how many of the calls in the buckets came with a pin */
+    uint64_t left_out;     /* further calls that are not compared: those of earlier users, testers and broken pins */
 };
 
 static inline size_t comparison_bucket_of(uint64_t ms)
@@ -47,9 +52,9 @@ struct comparison_sides {
 
 /* The calls before those that are compared. */
 struct comparison_past {
-    struct comparison_calls baseline; /* of the current version, before the rollout */
-    struct comparison_sides steps;    /* in the earlier steps */
-    struct comparison_calls lately;   /* of the current version, earlier in this step */
+    struct comparison_calls baseline; /* the current version's calls before the rollout */
+    struct comparison_sides steps;    /* the calls in the earlier steps */
+    struct comparison_calls lately;   /* the current version's calls earlier in this step */
 };
 
 /* The contract's Verdict. Its UNSPECIFIED has a meaning here, which the name says. */
@@ -77,7 +82,7 @@ struct comparison {
 
 /* What is not worth a stop: the contract's Tolerance. All zero: nothing is tolerated. */
 struct comparison_tolerance {
-    double failures;     /* the target may fail so much larger a share of its calls */
+    double failures;     /* the target's share of failed calls may be larger by this much */
     uint64_t latency_ms; /* a faster call is never slow */
 };
 
@@ -101,7 +106,8 @@ bool comparison_has_control(const struct comparison_sides *sides);
 bool comparison_is_worse(const struct comparison_sides *sides, const struct comparison_past *past,
                          const struct comparison_test *test, struct comparison *out);
 
-/* Whether the current version has far more bad calls than in the past. Something that both versions use is then in trouble. */
+/* Whether the current version has far more bad calls than in the past. Something that both versions use is then in
+ * trouble. */
 bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
                             const struct comparison_test *test);
 
@@ -115,12 +121,13 @@ bool comparison_fails_more(const struct comparison_calls *calls, const struct co
 /* From 0 to 1; 0 without calls. */
 double comparison_share_failed(const struct comparison_calls *calls);
 
-/* Returns the calls with at most as many latencies as calls have succeeded. Reports do not say which latencies belong to
- * failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never make
- * the target look slower. */
+/* Returns the calls with at most as many latencies as calls have succeeded. Reports do not say which latencies belong
+ * to failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never
+ * make the target look slower. */
 struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target);
 
-/* The log-likelihood ratio of "bad of all" against the other share. It is 0 unless the first share is the larger one. */
+/* The log-likelihood ratio of "bad of all" against the other share. It is 0 unless the first share is the larger
+ * one. */
 double comparison_evidence(double bad, double all, double other_bad, double other_all);
 
 /* One term of a log-likelihood ratio: for something that was seen so often, and expected so often. */
@@ -145,8 +152,8 @@ struct comparison_calls comparison_calls_since(const struct comparison_calls *su
                                                const struct comparison_calls *before);
 struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before);
 
-/* Adds calls that a silo reported by the contract's CallCount. Each call is in one bucket, or in its bucket and all later
- * ones. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
+/* Adds calls that a silo reported by the contract's CallCount. Each call is in one bucket, or in its bucket and all
+ * later ones. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
 void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
                     size_t bucket_count);
 

@@ -1,38 +1,51 @@
 #include "rules/guard/crashes.h"
 
+#include "base/minmax.h"
 #include "rules/guard/comparison.h"
 
-/* A process that crashes sooner may be in a crash loop. */
+/* Only a process that crashes sooner after its start counts for a crash loop. So rare crashes in a long rollout do not
+ * add up to one. Test: a_crash_is_late_after_two_minutes_without_the_lease. */
 #define EARLY_US INT64_C(120000000)
 
-/* Crashes are few, and the tracker looks at them less often than at calls. So a lower log-likelihood ratio rules out chance. */
+/* For each crash of the current version, a crash loop needs this many more. So a cause that hits both versions is not
+ * blamed on the target. Test: a_crash_loop_stops_at_its_third_crash_unless_the_current_version_crashes_too. */
+#define LOOP_CRASHES_PER_CURRENT_CRASH 2
+
+/* Crashes are few, and the tracker looks at them less often than at calls. So a lower log-likelihood ratio rules out
+ * chance. Test: later_crashes_stop_if_the_time_of_the_silos_does_not_explain_them. */
 #define EVIDENCE (COMPARISON_EVIDENCE / 2.0)
 
 void crashes_add(struct crashes *crashes, struct crash crash)
 {
-    bool is_same_crash = crash.lease_us > 0 && crash.now_us < crashes->same_until_us;
     crashes->processes++;
-    crashes->silos = crash.silos > crashes->silos ? crash.silos : crashes->silos;
-    if (!is_same_crash) {
-        crashes->count++;
-        crashes->late += crash.lived_us - crash.lease_us >= EARLY_US;
-        crashes->same_until_us = crash.lease_us > 0 ? crash.now_us + crash.lease_us : crashes->same_until_us;
+    crashes->silos = max_u32(crash.silos, crashes->silos);
+
+    /* Leases that expire within one lease time are one crash, because one machine may have died. */
+    if (crash.lease_us > 0 && crash.now_us < crashes->same_until_us) {
+        return;
+    }
+
+    crashes->count++;
+    crashes->late += crash.lived_us - crash.lease_us >= EARLY_US;
+    if (crash.lease_us > 0) {
+        crashes->same_until_us = crash.now_us + crash.lease_us;
     }
 }
 
 /* Healthy processes hardly ever crash right after their start. Crashes of the current version show that they might. */
 static bool is_loop(const struct crashes *target, const struct crashes *current)
 {
-    return target->count >= CRASHES_TO_STOP + target->late + 2 * (uint64_t)current->count;
+    return target->count >= CRASHES_TO_STOP + target->late + LOOP_CRASHES_PER_CURRENT_CRASH * (uint64_t)current->count;
 }
 
-/* If both versions crashed equally often, each would have a part of all crashes that is as large as its part of the time.
- * If one of the times is missing, nothing excuses the target. */
+/* If both versions crashed equally often, each would have a part of all crashes that is as large as its part of the
+ * time. If one of the times is missing, nothing excuses the target. */
 static bool is_beyond_chance(const struct crashes *target, const struct crashes *current)
 {
     if (target->run_us <= 0 || current->run_us <= 0) {
         return true;
     }
+
     double rate = ((double)target->count + current->count) / ((double)target->run_us + (double)current->run_us);
     double expected = rate * (double)target->run_us;
     double evidence = comparison_surprise(target->count, expected) +

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Fewer crashes stop no rollout, so that the loss of one machine does not.
+ * Test: a_crash_loop_stops_at_its_third_crash_unless_the_current_version_crashes_too. */
 #define CRASHES_TO_STOP 3u
 
 /* The crashes of one version in a rollout: the contract's Crashes. Start from all zero. */
@@ -20,7 +22,7 @@ struct crashes {
 
 /* One process that has crashed. */
 struct crash {
-    uint32_t silos;   /* how many the version had with this one */
+    uint32_t silos;   /* how many silos the version had, including this one */
     int64_t lease_us; /* its lease time if the lease expired; 0 if the tracker learned of the crash in another way */
     int64_t lived_us; /* from its registration until the tracker learned that it had ended */
     int64_t now_us;
@@ -28,8 +30,8 @@ struct crash {
 
 void crashes_add(struct crashes *crashes, struct crash crash);
 
-/* Whether the crashes of the target stop the rollout: they are a crash loop, or chance hardly explains them. They do not stop it
- * if the current version crashed as often, silo for silo. */
+/* Whether the crashes of the target stop the rollout: they are a crash loop, or chance hardly explains them. They do
+ * not stop it if the current version crashed as often, silo for silo. */
 bool crashes_are_too_many(const struct crashes *target, const struct crashes *current);
 
 #endif

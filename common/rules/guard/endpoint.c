@@ -12,7 +12,16 @@
 
 /* ---- names ---- */
 
-enum { METHOD_MAX = 16, SEGMENT_MAX = 60, WORD_MAX = 20, CAPITALS_MAX = 5 };
+enum { METHOD_MAX = 16 };
+
+/* A segment of a path counts as an id beyond these limits. Otherwise each token without digits would become an endpoint
+ * of its own. Test: requests_fold_without_ids_tokens_and_queries. */
+enum {
+    SEGMENT_MAX = 60, /* bytes */
+    WORD_MAX = 20,    /* small letters in a row */
+    CAPITALS_MAX = 5, /* capitals, if they are also more than 1/CAPITALS_PART of the segment */
+    CAPITALS_PART = 4
+};
 
 static bool is_between(uint8_t byte, char first, char last)
 {
@@ -39,7 +48,8 @@ static bool is_id(qvt_slice segment)
             return true;
         }
     }
-    return segment.len > SEGMENT_MAX || (capitals > CAPITALS_MAX && 4 * capitals > segment.len);
+
+    return segment.len > SEGMENT_MAX || (capitals > CAPITALS_MAX && CAPITALS_PART * capitals > segment.len);
 }
 
 /* Returns NULL unless the path is that of a static file. A script such as "pay.php" is an endpoint of its own. */
@@ -48,10 +58,12 @@ static const char *find_file_ending(qvt_slice path)
     static const char *const ENDINGS[] = {".js",   ".mjs",  ".css", ".map", ".wasm", ".html", ".htm",   ".png", ".jpg",
                                           ".jpeg", ".gif",  ".svg", ".ico", ".webp", ".avif", ".woff2", ".ttf", ".woff",
                                           ".otf",  ".webm", ".mp4", ".mp3", ".pdf",  ".txt",  ".zip",   ".gz"};
+
     size_t len = 1;
     while (len <= path.len && path.data[path.len - len] != '.') {
         len++;
     }
+
     for (size_t i = 0; len <= path.len && i < sizeof ENDINGS / sizeof ENDINGS[0]; i++) {
         if (len == strlen(ENDINGS[i]) && strncasecmp((const char *)path.data + path.len - len, ENDINGS[i], len) == 0) {
             return ENDINGS[i];
@@ -63,7 +75,11 @@ static const char *find_file_ending(qvt_slice path)
 /* The text before the first such byte, or all of it. */
 static qvt_slice before(qvt_slice text, char byte)
 {
-    const uint8_t *end = text.len == 0 ? NULL : memchr(text.data, byte, text.len);
+    if (text.len == 0) {
+        return text;
+    }
+
+    const uint8_t *end = memchr(text.data, byte, text.len);
     return end == NULL ? text : qvt_slice_make(text.data, (size_t)(end - text.data));
 }
 
@@ -93,11 +109,13 @@ void endpoint_fold(struct endpoint_name *out, qvt_slice method, qvt_slice path)
     const qvt_slice star = qvt_slice_text("*"), slash = qvt_slice_text("/");
     path = before(before(before(path, '?'), '#'), ';');
     const char *ending = find_file_ending(path);
+
     size_t len = append(out, append(out, 0, is_http_method(method) ? method : star), qvt_slice_text(" "));
     if (!qvt_slice_starts_with(path, slash)) {
         append(out, len, star);
         return;
     }
+
     for (size_t at = 1; at <= path.len;) {
         const qvt_slice segment = before(qvt_slice_make(path.data + at, path.len - at), '/');
         len = append(out, len, slash);
@@ -146,6 +164,7 @@ static bool is_named_by(const char *name, const char *entry)
     if (path == NULL || (path != entry && path[-1] != ' ')) {
         return ends_with(name, '.', entry);
     }
+
     struct endpoint_name folded;
     endpoint_fold(&folded, before(qvt_slice_text(path == entry ? name : entry), ' '), qvt_slice_text(path));
     return strcmp(name, folded.text) == 0;
@@ -163,7 +182,15 @@ bool endpoint_is_listed(struct endpoint_list list, const char *name)
 
 /* ---- places ---- */
 
+/* All weights are halved after this many uses, so that names which are no longer used lose their places. */
 enum { HALVE_AFTER = 16384 };
+
+/* A name that takes a place ends the votes of another one. So it needs more than this many times that name's weight.
+ * Test: a_busy_name_takes_the_place_of_a_rare_one. */
+enum { EVICTION_RATIO = 2 };
+
+/* The two slots in endpoint_use can prove no more different users than this. */
+enum { USERS_COUNTED_MAX = 3 };
 
 /* Never 0, which marks a free place. */
 static uint64_t hash_of(const char *name)
@@ -180,7 +207,6 @@ static size_t find_hash(const struct endpoint_table *table, uint64_t hash)
     return index;
 }
 
-/* Lets names that are no longer used lose their places. */
 static void halve_weights(struct endpoint_table *table)
 {
     for (size_t i = 0; i < ENDPOINT_PLACES; i++) {
@@ -197,12 +223,14 @@ static void count_use(struct endpoint_table *table, struct endpoint_use *use, ui
     if (slot == use->slots[0]) {
         return;
     }
-    if (use->users < 3 && slot != use->slots[1]) {
+
+    if (use->users < USERS_COUNTED_MAX && slot != use->slots[1]) {
         use->users++;
     }
     use->slots[1] = use->slots[0];
     use->slots[0] = slot;
     use->weight++;
+
     if (++table->gained == HALVE_AFTER) {
         halve_weights(table);
     }
@@ -212,7 +240,9 @@ static size_t find_lightest(const struct endpoint_table *table)
 {
     size_t lightest = 0;
     for (size_t i = 1; i < ENDPOINT_PLACES; i++) {
-        lightest = table->uses[i].weight < table->uses[lightest].weight ? i : lightest;
+        if (table->uses[i].weight < table->uses[lightest].weight) {
+            lightest = i;
+        }
     }
     return lightest;
 }
@@ -226,15 +256,19 @@ size_t endpoint_table_next_place(const struct endpoint_table *table)
     return find_lightest(table);
 }
 
-/* A name that takes a place ends the votes of another one, so it must have more than twice that name's weight. */
 size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
                           bool *is_new)
 {
     const uint64_t hash = hash_of(name);
     size_t index = find_hash(table, hash);
-    struct endpoint_use *use =
-        index == ENDPOINT_OTHER ? &table->candidates[hash % ENDPOINT_CANDIDATES] : &table->uses[index];
+    struct endpoint_use *use;
+    if (index == ENDPOINT_OTHER) {
+        use = &table->candidates[hash % ENDPOINT_CANDIDATES];
+    } else {
+        use = &table->uses[index];
+    }
     *is_new = false;
+
     if (use->hash != hash) {
         *use = (struct endpoint_use){.hash = hash, .weight = 1, .slots = {slot, slot}, .users = 1};
     }
@@ -242,10 +276,12 @@ size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16
     if (index != ENDPOINT_OTHER || use->users < users_min || strcmp(name, ENDPOINT_OTHER_NAME) == 0) {
         return index;
     }
+
     index = endpoint_table_next_place(table);
-    if (table->uses[index].hash != 0 && use->weight <= 2 * (table->uses[index].weight + 1)) {
+    if (table->uses[index].hash != 0 && use->weight <= EVICTION_RATIO * (table->uses[index].weight + 1)) {
         return ENDPOINT_OTHER;
     }
+
     append(&table->names[index], 0, qvt_slice_text(name));
     table->uses[index] = *use;
     use->hash = 0;

@@ -27,7 +27,7 @@ void endpoint_fold(struct endpoint_name *out, qvt_slice method, qvt_slice path);
 /* "Type.Method". A name that is too long loses its start. */
 void endpoint_name_method(struct endpoint_name *out, qvt_slice actor_type, qvt_slice method);
 
-/* Whether it is 1 to ENDPOINT_NAME_MAX bytes of UTF-8, without control characters. */
+/* Whether the name is 1 to ENDPOINT_NAME_MAX bytes of UTF-8, without control characters. */
 bool endpoint_is_valid(const char *name);
 
 /* The contract's Tolerance.endpoints. */
@@ -43,8 +43,8 @@ bool endpoint_is_listed(struct endpoint_list list, const char *name);
 struct endpoint_use {
     uint64_t hash;
     uint16_t weight;   /* how often another slot than the last one has asked for it */
-    uint16_t slots[2]; /* the last two different ones */
-    uint16_t users;    /* how many different ones, up to 3 */
+    uint16_t slots[2]; /* the last two different slots that asked */
+    uint16_t users;    /* how many different slots have asked, up to 3 */
 };
 
 /* The names that are used most. Private; start from all zero. */
@@ -52,11 +52,11 @@ struct endpoint_table {
     struct endpoint_name names[ENDPOINT_PLACES];
     struct endpoint_use uses[ENDPOINT_PLACES];
     struct endpoint_use candidates[ENDPOINT_CANDIDATES];
-    uint32_t gained; /* by all weights, since they were last halved */
+    uint32_t gained; /* what all weights have gained since they were last halved */
 };
 
-/* Notes that the slot has asked for the name, and returns the name's index. A name takes a free place once `users_min`
- * slots (1 to 3) have asked for it. *is_new: it has just got the place, which another name may have had. */
+/* Records that the slot has asked for the name, and returns the name's index. A name gets a free place once `users_min`
+ * slots (1 to 3) have asked for it. *is_new: the name has just got its place, which another name may have had. */
 size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
                           bool *is_new);
 

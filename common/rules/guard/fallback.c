@@ -2,12 +2,14 @@
 
 #include <math.h>
 
-/* A healthy build may have a few broken actors. So its share of failed calls must exceed the target's by this
- * difference and by this ratio. */
+/* A healthy fallback may have a few broken actors, which must not protect a bad target. So its share of failed calls
+ * must exceed the target's by this difference and by this ratio. Test: small_difference_is_no_outage. */
 #define DIFFERENCE_MIN 0.04
 #define RATIO_MIN 1.25
 
-/* A finding needs more evidence, so it cannot come first. */
+/* A handful of good calls must not protect the target. But this is less evidence than a finding needs. So the guard
+ * sees that the fallback is worse before a finding can roll a fix back.
+ * Test: target_needs_calls_that_show_the_difference. */
 #define EVIDENCE (COMPARISON_EVIDENCE / 3.0)
 
 static bool is_clearly_above(const struct comparison_calls *calls, const struct comparison_calls *other)
@@ -21,12 +23,14 @@ void fallback_add(struct fallback_sum *sum, const struct fallback_type *type)
     if (comparison_count(&type->target) == 0) {
         return;
     }
+
     /* A known difference needs no new evidence. Otherwise a quiet moment would let a finding through. */
     const double needed = sum->has_failed_more ? 0 : EVIDENCE + log((double)sum->types);
     const bool was_outage_shared = comparison_count(&type->target_then) >= FALLBACK_CALLS_MIN &&
                                    !is_clearly_above(&type->fallback, &type->target_then);
     sum->has_worse_type |= !was_outage_shared && is_clearly_above(&type->fallback, &type->target) &&
                            comparison_fails_more(&type->fallback, &type->target, needed);
+
     sum->fallback_failed += type->weight * comparison_share_failed(&type->fallback);
     sum->target_failed += type->weight * comparison_share_failed(&type->target);
 }

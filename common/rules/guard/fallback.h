@@ -5,13 +5,13 @@
 
 #include "rules/guard/comparison.h"
 
-/* Fewer calls say too little about a build. */
+/* Fewer calls say too little about a build, so the guard then looks at older calls. */
 #define FALLBACK_CALLS_MIN 20u
 
 /* The calls of one actor type. Their latencies are ignored. */
 struct fallback_type {
-    struct comparison_calls fallback;    /* its newest calls. They are old if it has no actors now */
-    struct comparison_calls target;      /* its newest calls */
+    struct comparison_calls fallback;    /* the fallback's newest calls; old ones if it has no actors now */
+    struct comparison_calls target;      /* the target's newest calls */
     struct comparison_calls target_then; /* the target's calls in the time of `fallback` */
     double weight;                       /* how busy the type is, compared with the others */
 };

@@ -31,7 +31,10 @@ bool finding_counts_calls(const struct finding_kind *kind)
 
 uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uint64_t slow)
 {
-    return kind->basis == FINDING_BY_FAILED_CALLS ? failed : kind->basis == FINDING_BY_SLOW_CALLS ? slow : 0;
+    if (kind->basis == FINDING_BY_FAILED_CALLS) {
+        return failed;
+    }
+    return kind->basis == FINDING_BY_SLOW_CALLS ? slow : 0;
 }
 
 const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version__V1__Rollout *rollout)
@@ -56,6 +59,8 @@ bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison)
 
 struct finding_words finding_words(const Quark__Version__V1__Rollout *rollout)
 {
-    return rollout != NULL && rollout->proxied ? (struct finding_words){"user", "users", "requests"}
-                                               : (struct finding_words){"actor", "actors", "calls"};
+    if (rollout != NULL && rollout->proxied) {
+        return (struct finding_words){"user", "users", "requests"};
+    }
+    return (struct finding_words){"actor", "actors", "calls"};
 }

@@ -1,4 +1,4 @@
-/* The kinds of findings that stop a rollout, and how programs tell of them. Pure. */
+/* The kinds of findings that stop a rollout, and the words that programs use for them. Pure. */
 #ifndef QVT_RULES_GUARD_FINDING_H
 #define QVT_RULES_GUARD_FINDING_H
 

@@ -1,28 +1,63 @@
 /* Counts the votes of each endpoint, and of all endpoints together, and looks for a finding.
  *
- * A finding needs 5 bad votes of one kind, 25 points more than the current build, and a log-likelihood ratio of
- * 9 + ln(endpoints). The running step alone must show half of that ratio. In that second test, a slot of the current
- * build counts as bad if any of its answers was. So an outage of both builds is no finding, whichever build votes first. */
+ * A finding needs 5 bad votes of one kind, 25 points more than the current build, and a log-likelihood ratio of 9 +
+ * ln(endpoints). The running step alone must show half of that ratio. In that second test, a slot of the current build
+ * counts as bad if any of its answers was. So an outage of both builds is no finding, whichever build votes first. */
 #include "rules/guard/tally.h"
 
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "base/text_hash.h"
 #include "base/utf8.h"
 
+/* ---- thresholds; their tests are in tally_test.c ---- */
+
+/* The target's share of bad votes must be larger by this much. So a fault that only a few of many users have is no
+ * finding. */
 #define MORE_MIN 0.25
-#define BROAD_MORE_MIN 0.5 /* harm to all endpoints shows so clearly also without the worst one */
-#define EXPLAINS_MIN 2     /* the log-likelihood ratio of an endpoint that explains the sums */
+
+/* The running step alone needs MORE_MIN too, and the log-likelihood ratio divided by this. So good votes of the current
+ * build from before an outage do not count against the target.
+ * Test: an_outage_is_no_finding_although_the_current_build_voted_before_it. */
+#define STEP_EVIDENCE_DIVISOR 2
+
+/* Harm counts as broad if this many bad votes, and this difference of shares, remain without the worst endpoint. So one
+ * busy endpoint that changes on purpose rolls nothing back. Test: harm_to_all_endpoints_is_no_question. */
+#define BROAD_BAD_MIN 2
+#define BROAD_MORE_MIN 0.5
+
+/* A build that refuses everything shows that first at its busiest endpoint, and would only be frozen. So a question
+ * waits for other endpoints, at most until its own has this many calls of the target.
+ * Test: a_question_waits_a_little_for_the_other_endpoints. */
+#define QUESTION_CALLS 30
+
+/* A vote is slow from twice the current build's median on, but it must be at least this much above the median. So a few
+ * milliseconds more at a quick endpoint are no finding. */
+#define SLOWER_BY_MIN_MS 10
+
+/* The current build's times are multiplied by this, so that a small change across the mark proves nothing. */
+#define CURRENT_TIME_FACTOR 1.5
+
+/* A second mark is this many times as high. It shows a far slower target even if many votes of the current build are
+ * above the first mark. */
+#define VERY_SLOW_TIMES 4
+
+/* An endpoint is named as the cause of bad sums only above this log-likelihood ratio. This changes no verdict. */
+#define EXPLAINS_MIN 2
+
+/* An endpoint can be unseen only if it has this share of the current build's calls. So no step waits for the votes of a
+ * rare endpoint. */
 #define BUSY_SHARE 0.01
-#define QUESTION_CALLS 30 /* a question waits at most until its endpoint has so many calls of the target */
+
+/* ---- types ---- */
 
 /* What is true of a slot's vote. The numbers between VOTED and VERY_SLOW are the contract's VoteKind. */
 enum { VOTED, SLOW = VOTE_KIND_SLOW, VERY_SLOW, TIMED, FACTS };
 
 #define SPEED_FACTS (1u << SLOW | 1u << VERY_SLOW | 1u << TIMED)
-#define VERY_SLOW_TIMES 4
 
 /* The ways in which slots are counted. */
 enum view {
@@ -57,27 +92,47 @@ static unsigned speed_facts(const struct group *group, uint8_t time, double fact
     if (time == 0 || group->slow_ms == 0) {
         return 0;
     }
-    return 1u << TIMED | (ms >= slow_ms ? 1u << SLOW : 0) | (ms >= VERY_SLOW_TIMES * slow_ms ? 1u << VERY_SLOW : 0);
+
+    unsigned facts = 1u << TIMED;
+    if (ms >= slow_ms) {
+        facts |= 1u << SLOW;
+    }
+    if (ms >= VERY_SLOW_TIMES * slow_ms) {
+        facts |= 1u << VERY_SLOW;
+    }
+    return facts;
 }
 
 /* A new endpoint may redirect or be empty on purpose. */
 static unsigned target_facts(const struct group *group, struct votes_slot slot, enum view view)
 {
-    const unsigned kinds = 1u << slot.kind & (view == STEP ? slot.kinds : ~0u);
-    return (group->is_new ? kinds & ~VOTES_SERVED : kinds) | speed_facts(group, slot.time, 1);
+    unsigned kinds = 1u << slot.kind;
+    if (view == STEP) {
+        kinds &= slot.kinds;
+    }
+    if (group->is_new) {
+        kinds &= ~VOTES_SERVED;
+    }
+    return kinds | speed_facts(group, slot.time, 1);
 }
 
-/* No answer is worse than a failure, and a redirect or an empty answer is not worse than a refusal. Times count 1.5
- * times, so that a small change across the mark proves nothing. */
 static unsigned current_facts(const struct group *group, struct votes_slot slot, enum view view)
 {
-    const unsigned milder = slot.kind == VOTE_KIND_FAILED    ? ~SPEED_FACTS
-                            : slot.kind == VOTE_KIND_REFUSED ? VOTES_SERVED
-                                                             : 0;
-    /* After a failure, a slot's times may all be from before the trouble. */
-    const uint8_t slowest = (slot.kinds & 1u << VOTE_KIND_FAILED) != 0 ? 0 : slot.slowest;
-    return view == STEP ? slot.kinds | speed_facts(group, slowest, 1.5)
-                        : 1u << slot.kind | milder | speed_facts(group, slot.time, 1.5);
+    if (view == STEP) {
+        /* After a failure, a slot's times may all be from before the trouble. */
+        const uint8_t slowest = (slot.kinds & 1u << VOTE_KIND_FAILED) != 0 ? 0 : slot.slowest;
+        return slot.kinds | speed_facts(group, slowest, CURRENT_TIME_FACTOR);
+    }
+
+    /* A bad vote of the current build also counts for each milder kind. Every answer is milder than a failure. A
+     * redirect or an empty answer is milder than a refusal. */
+    unsigned milder = 0;
+    if (slot.kind == VOTE_KIND_FAILED) {
+        milder = ~SPEED_FACTS;
+    } else if (slot.kind == VOTE_KIND_REFUSED) {
+        milder = VOTES_SERVED;
+    }
+    return 1u << slot.kind | milder | speed_facts(group, slot.time, CURRENT_TIME_FACTOR);
 }
 
 static void count_slot(struct group *sum, const struct group *group, bool is_target, struct votes_slot slot,
@@ -89,6 +144,7 @@ static void count_slot(struct group *sum, const struct group *group, bool is_tar
                                    [TESTED] = 1u << VOTED | tested(group, slot, TESTED),
                                    [STEP] = slot.step == step ? 1u << VOTED | tested(group, slot, STEP) : 0,
                                    [EVER] = 1u << VOTED | slot.kinds | speed_facts(group, slot.slowest, 1)};
+
     for (size_t view = 0; view < VIEWS; view++) {
         for (unsigned fact = 0; fact < FACTS; fact++) {
             sum->counts[view][is_target][fact] += facts[view] >> fact & 1;
@@ -103,6 +159,7 @@ static uint32_t find_median_ms(const struct votes_side *side, unsigned least)
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
         of_time[side->slots[i].time]++;
     }
+
     const unsigned timed = VOTES_SLOTS - of_time[0];
     uint8_t time = 0;
     while (timed >= least && 2 * below <= timed) {
@@ -114,9 +171,13 @@ static uint32_t find_median_ms(const struct votes_side *side, unsigned least)
 static uint64_t find_slow_ms(const struct votes_side *current, uint64_t tolerated_ms)
 {
     const uint64_t median_ms = find_median_ms(current, COMPARISON_BAD_MIN);
-    const uint64_t slow_ms = median_ms + (median_ms > 10 ? median_ms : 10);
+    if (median_ms == 0) {
+        return 0;
+    }
+
+    const uint64_t slow_ms = median_ms + max_u64(median_ms, SLOWER_BY_MIN_MS);
     const uint64_t least_ms = tolerated_ms == 0 ? 0 : UINT64_C(1) << comparison_bucket_of(tolerated_ms - 1);
-    return median_ms == 0 ? 0 : slow_ms > least_ms ? slow_ms : least_ms;
+    return max_u64(slow_ms, least_ms);
 }
 
 static enum proto_vote_kind kind_of(unsigned fact)
@@ -130,7 +191,9 @@ static unsigned find_accepted(const struct tally_question *question, const char 
     unsigned kinds = 0;
     for (size_t i = 0; i < question->accepted_count; i++) {
         const unsigned kind = (unsigned)question->accepted[i]->kind;
-        kinds |= kind < VOTE_KIND_ARRAY_SIZE && strcmp(question->accepted[i]->endpoint, name) == 0 ? 1u << kind : 0;
+        if (kind < VOTE_KIND_ARRAY_SIZE && strcmp(question->accepted[i]->endpoint, name) == 0) {
+            kinds |= 1u << kind;
+        }
     }
     return kinds;
 }
@@ -144,10 +207,14 @@ static void count_endpoint(struct count *count, const struct votes *votes, size_
     if (group->name[0] == '\0') {
         return;
     }
-    group->slow_ms = index == ENDPOINT_OTHER ? 0 : find_slow_ms(&sides[false], question->tolerance.latency_ms);
+
+    if (index != ENDPOINT_OTHER) {
+        group->slow_ms = find_slow_ms(&sides[false], question->tolerance.latency_ms);
+    }
     group->is_new = votes_count_served(&sides[false]) == 0;
     group->is_in_all =
         !endpoint_is_listed(question->tolerated, group->name) && find_accepted(question, group->name) == 0;
+
     for (size_t side = 0; side < 2; side++) {
         for (size_t i = 0; i < VOTES_SLOTS; i++) {
             if (sides[side].slots[i].kind != 0) {
@@ -155,7 +222,10 @@ static void count_endpoint(struct count *count, const struct votes *votes, size_
             }
         }
     }
-    count->len += group->counts[SHOWN][false][VOTED] + group->counts[SHOWN][true][VOTED] > 0;
+
+    if (group->counts[SHOWN][false][VOTED] + group->counts[SHOWN][true][VOTED] > 0) {
+        count->len++;
+    }
 }
 
 /* A hash chooses which of a slot's newest votes counts for all endpoints. Its first answer would nearly always be that
@@ -172,6 +242,7 @@ static const struct group *choose_vote(const struct count *count, const struct g
             (is_speed && speed_facts(group, vote->time, 1) == 0)) {
             continue;
         }
+
         const uint64_t rank = (uint64_t)vote->step << 32 | (uint32_t)text_mix(text_mix(slot + 1, i << 16), 0);
         if (rank >= highest) {
             chosen = group;
@@ -207,8 +278,10 @@ static struct tally_share share_of(const struct group *group, enum view view, bo
 static double excess_of(const struct group *group, enum view view, unsigned fact)
 {
     const struct tally_share target = share_of(group, view, true, fact), current = share_of(group, view, false, fact);
-    return target.all == 0 || current.all == 0 ? 0
-                                               : (double)target.bad / target.all - (double)current.bad / current.all;
+    if (target.all == 0 || current.all == 0) {
+        return 0;
+    }
+    return (double)target.bad / target.all - (double)current.bad / current.all;
 }
 
 /* If the current build has no votes, this assumes as many good ones as the target has votes. */
@@ -230,7 +303,7 @@ static bool is_finding(const struct count *count, const struct group *group, uns
     return group->counts[TESTED][true][fact] >= COMPARISON_BAD_MIN && excess >= MORE_MIN &&
            (fact >= SLOW || excess > count->question->tolerance.failures) &&
            evidence_of(group, TESTED, fact) >= needed && excess_of(group, STEP, fact) >= MORE_MIN &&
-           evidence_of(group, STEP, fact) >= needed / 2 && is_judged(count, group, fact);
+           evidence_of(group, STEP, fact) >= needed / STEP_EVIDENCE_DIVISOR && is_judged(count, group, fact);
 }
 
 /* ---- findings ---- */
@@ -248,6 +321,7 @@ static void append_fault(struct tally_finding *out, unsigned status)
                                                              [VOTE_KIND_REDIRECTED] = "redirected",
                                                              [VOTE_KIND_EMPTY] = "answered 200 with an empty body",
                                                              [VOTE_KIND_SLOW] = "took at least twice the usual time"};
+
     if (out->slow_above_ms > 0) {
         utf8_append(out->text, sizeof out->text, " took %" PRIu32 " ms or more", out->slow_above_ms);
     } else if (status >= 300 && vote_kind_of(status, false) == out->kind) {
@@ -257,27 +331,39 @@ static void append_fault(struct tally_finding *out, unsigned status)
     }
 }
 
+static enum comparison_verdict verdict_of(unsigned fact)
+{
+    if (fact >= SLOW) {
+        return COMPARISON_SLOWER;
+    }
+    return may_be_meant(fact) ? COMPARISON_ANSWERS_DIFFER : COMPARISON_FAILS_MORE;
+}
+
 /* `worst` is the group itself, unless that is all endpoints together. */
 static void describe(struct tally_finding *out, const struct group *group, const struct group *worst, enum view view,
                      unsigned fact)
 {
     const struct tally_share target = share_of(group, view, true, fact), current = share_of(group, view, false, fact);
     const bool is_method = worst->votes->is_method, is_other = strcmp(worst->name, ENDPOINT_OTHER_NAME) == 0;
-    *out = (struct tally_finding){
-        .verdict = fact >= SLOW         ? COMPARISON_SLOWER
-                   : may_be_meant(fact) ? COMPARISON_ANSWERS_DIFFER
-                                        : COMPARISON_FAILS_MORE,
-        .kind = kind_of(fact),
-        .type = worst->votes->type,
-        .is_method = is_method,
-        .sides = {current, target},
-        .slow_above_ms = fact < SLOW ? 0 : (uint32_t)group->slow_ms * (fact == SLOW ? 1 : VERY_SLOW_TIMES)};
+
+    *out = (struct tally_finding){.verdict = verdict_of(fact),
+                                  .kind = kind_of(fact),
+                                  .type = worst->votes->type,
+                                  .is_method = is_method,
+                                  .sides = {current, target}};
+    if (fact >= SLOW) {
+        out->slow_above_ms = (uint32_t)group->slow_ms * (fact == SLOW ? 1 : VERY_SLOW_TIMES);
+    }
     utf8_format(out->endpoint.text, sizeof out->endpoint.text, "%s", group->name);
-    utf8_format(out->text, sizeof out->text, "%s",
-                group != worst ? "The service"
-                : !is_other    ? group->name
-                : is_method    ? "Other methods"
-                               : "Other paths");
+
+    const char *subject = group->name;
+    if (group != worst) {
+        subject = "The service";
+    } else if (is_other) {
+        subject = is_method ? "Other methods" : "Other paths";
+    }
+
+    utf8_format(out->text, sizeof out->text, "%s", subject);
     append_fault(out, worst->votes->statuses[out->kind]);
     utf8_append(out->text, sizeof out->text, " for %" PRIu32 " of %" PRIu32 " %s", target.bad, target.all,
                 is_method ? "actors" : "users");
@@ -289,7 +375,7 @@ static void describe(struct tally_finding *out, const struct group *group, const
     }
 }
 
-/* Of several findings, the one with the highest rank is told. */
+/* If there are several findings, the one with the highest rank is reported. */
 enum rank { RANK_NONE, RANK_QUESTION_OF_ALL, RANK_QUESTION, RANK_ALL, RANK_ENDPOINT, RANK_BROAD };
 
 struct choice {
@@ -328,7 +414,7 @@ static const struct group *find_worst(const struct count *count, enum view view,
 static enum rank rank_all(const struct count *count, const struct group *worst, unsigned fact)
 {
     const struct group rest = count_all(count, worst, fact >= SLOW);
-    if (rest.counts[TESTED][true][fact] > 1 && excess_of(&rest, TESTED, fact) >= BROAD_MORE_MIN) {
+    if (rest.counts[TESTED][true][fact] >= BROAD_BAD_MIN && excess_of(&rest, TESTED, fact) >= BROAD_MORE_MIN) {
         return RANK_BROAD;
     }
     return may_be_meant(fact) && count->len > 1 ? RANK_QUESTION_OF_ALL : RANK_ALL;
@@ -349,18 +435,23 @@ static void judge(struct tally_finding *out, const struct count *count)
 {
     const struct group answers = count_all(count, NULL, false), times = count_all(count, NULL, true);
     struct choice choice = {.finding = out};
+
     for (unsigned fact = VOTE_KIND_FAILED; fact <= VERY_SLOW; fact++) {
         const struct group *all = fact >= SLOW ? &times : &answers;
-        const struct group *worst = is_finding(count, all, fact) ? find_worst(count, TESTED, fact, 0) : NULL;
-        if (worst != NULL) {
-            offer(&choice, rank_all(count, worst, fact), all, worst, fact);
+        if (is_finding(count, all, fact)) {
+            const struct group *worst = find_worst(count, TESTED, fact, 0);
+            if (worst != NULL) {
+                offer(&choice, rank_all(count, worst, fact), all, worst, fact);
+            }
         }
+
         for (const struct group *group = count->groups; group < count->groups + count->len; group++) {
             if (is_finding(count, group, fact)) {
                 offer(&choice, may_be_meant(fact) ? RANK_QUESTION : RANK_ENDPOINT, group, group, fact);
             }
         }
     }
+
     out->is_early = out->is_question && is_too_early_to_ask(count, out);
 }
 
@@ -390,9 +481,11 @@ static struct tally_row make_row(const struct count *count, const struct group *
                             .slow_above_ms = (uint32_t)group->slow_ms,
                             .is_tolerated = endpoint_is_listed(count->question->tolerated, group->name)};
     utf8_format(row.endpoint.text, sizeof row.endpoint.text, "%s", group->name);
+
     const bool is_busy = (double)group->votes->sides[false].calls >= BUSY_SHARE * current_calls &&
                          row.sides[false].votes >= COMPARISON_BAD_MIN && strcmp(group->name, ENDPOINT_OTHER_NAME) != 0;
     row.is_unseen = is_busy && !row.is_tolerated && row.sides[true].votes < VOTES_ENOUGH;
+
     for (unsigned fact = VOTE_KIND_FAILED; fact <= VERY_SLOW; fact++) {
         row.evidence = fmax(row.evidence, evidence_of(group, TESTED, fact));
     }
@@ -416,16 +509,19 @@ void tally_make(struct tally *out, const struct votes *votes, const struct tally
     struct count count = {.question = question};
     double current_calls[2] = {0}; /* by is_method, because one request may cause many calls */
     memset(out, 0, sizeof *out);
+
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
         count_endpoint(&count, votes, i);
         current_calls[votes->endpoints[i].is_method] += (double)votes->endpoints[i].sides[false].calls;
     }
+
     for (; out->count < count.len; out->count++) {
         const struct group *group = &count.groups[out->count];
         out->rows[out->count] = make_row(&count, group, current_calls[group->votes->is_method]);
         out->unseen += out->rows[out->count].is_unseen;
     }
     qsort(out->rows, out->count, sizeof out->rows[0], compare_rows);
+
     judge(&out->finding, &count);
     explain(&out->most_failed, &count, VOTE_KIND_FAILED);
     explain(&out->most_slowed, &count, SLOW);

@@ -9,7 +9,7 @@ struct tally_question {
     uint8_t step;
     struct comparison_tolerance tolerance;
     struct endpoint_list tolerated;
-    Quark__Version__V1__EndpointFinding *const *accepted; /* by an operator */
+    Quark__Version__V1__EndpointFinding *const *accepted; /* the findings that an operator has accepted */
     size_t accepted_count;
 };
 
@@ -41,8 +41,8 @@ struct tally_finding {
     enum comparison_verdict verdict; /* TOO_FEW: there is no finding */
     enum proto_vote_kind kind;
     struct endpoint_name endpoint;
-    uint32_t type;  /* as in votes_endpoint; for all endpoints together, that of the worst */
-    bool is_method; /* the same */
+    uint32_t type;  /* as in votes_endpoint; for all endpoints together, that of the worst endpoint */
+    bool is_method; /* comes from the same endpoint as `type` */
     bool is_question;
     bool is_early;               /* more votes may turn the question into a finding about all endpoints */
     struct tally_share sides[2]; /* by is_target */

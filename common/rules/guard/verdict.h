@@ -1,8 +1,8 @@
 /* The verdict on the calls of one actor type in one step of a rollout. Pure.
  *
- * Calls that speak against the target first raise a suspicion, which holds the step. Only fresh calls confirm it, because a short
- * trouble ends by itself. A confirmed suspicion is a finding, which stops the rollout. Times count only while the tracker counts
- * calls. */
+ * Calls that speak against the target first raise a suspicion, which holds the step. Only fresh calls confirm it,
+ * because a short trouble ends by itself. A confirmed suspicion is a finding, which stops the rollout. Times count only
+ * while the tracker counts calls. */
 #ifndef QVT_RULES_GUARD_VERDICT_H
 #define QVT_RULES_GUARD_VERDICT_H
 
@@ -28,15 +28,15 @@ struct verdict_report {
     bool is_target;
     int64_t began_us; /* the calls lie between these times */
     int64_t ended_us;
-    int64_t interval_us;    /* between the silo's reports; 0: not known */
+    int64_t interval_us;    /* the time between the silo's reports; 0: not known */
     int64_t first_calls_us; /* when the silo's process had its first calls */
     bool has_pins;
 };
 
 /* Calls are not judged for speed while caches are cold. */
 struct verdict_cold {
-    int64_t time_us;  /* they are cold for so long after the first calls of a process */
-    int64_t since_us; /* and for as long after this time, at which the versions got other actors */
+    int64_t time_us;  /* caches are cold for this long after the first calls of a process */
+    int64_t since_us; /* when the versions got other actors; caches are cold for time_us after that too */
 };
 
 /* suspected_us is when the suspicion began, or INT64_MAX if the target is not suspected. */
@@ -46,32 +46,35 @@ void verdict_count(struct verdict_counts *counts, const struct verdict_report *r
 /* For how long caches count as cold, in a step of this time. */
 int64_t verdict_cold_us(int64_t step_us);
 
-/* Adds a finished step to the past. A step with few calls counts for the next one too, so it is also added to `carried`. */
+/* Adds a finished step to the past. A step with few calls counts for the next one too, so it is also added to
+ * `carried`. */
 void verdict_add_step(struct comparison_past *past, struct comparison_sides *carried,
                       const struct comparison_sides *step);
 
 /* ---- judging ---- */
 
+/* Samples are 5 s apart, so these span the last 30 s. That window finds a late fault, which the good calls of a long
+ * step would hide. See "all bad after 50 good minutes" in verdict_worlds_test.c. */
 enum { VERDICT_SAMPLES = 7 };
 
 /* What a judge remembers from one verdict to the next. Private; start from all zero, and call verdict_begin_step. */
 struct verdict_memory {
-    struct comparison_sides carried;                  /* from steps with few calls */
+    struct comparison_sides carried;                  /* the calls of earlier steps that had few calls */
     struct comparison_sides cleared;                  /* the step's calls that a cleared suspicion was about */
     struct comparison_sides samples[VERDICT_SAMPLES]; /* the step's calls every 5 s, the oldest first */
     int64_t sampled_us;
     int64_t suspected_us;
     int64_t called_us; /* when the target last had a call under suspicion */
-    uint64_t called;   /* how many it had then */
+    uint64_t called;   /* how many calls the target had then */
     uint64_t seen;     /* the current version's calls without a pin at the last verdict */
     uint64_t served;   /* those of them that came while the target had silos */
     unsigned clearings;
     bool is_trouble_shared;          /* the current version has had the suspected trouble too */
-    bool has_failed_alike;           /* the same, but it had too few calls to prove that */
-    int64_t excused_us;              /* when that was last so */
+    bool has_failed_alike;           /* the current version has failed too, but in too few calls to prove a trouble */
+    int64_t excused_us;              /* when such failures last excused the target */
     struct comparison_calls current; /* the current version's calls at the last verdict */
     struct comparison_calls newest;  /* those of them that were reported last */
-    int64_t failed_us;               /* when it last reported a failed call */
+    int64_t failed_us;               /* when the current version last reported a failed call */
     struct comparison_sides harmed;  /* the step's calls when both versions were last seen harmed */
     int64_t harmed_us;               /* when that was */
     double harm;                     /* the share of the calls that failed then; 0: the harm is over */
@@ -79,15 +82,15 @@ struct verdict_memory {
 
 void verdict_begin_step(struct verdict_memory *memory, const struct comparison_sides *carried, int64_t now_us);
 
-/* For a judge that joins a step whose counts may be lost. `noted` are the calls that the rollout's record has for the step. A target
- * that was silent in them stays so until it answers. */
-void verdict_recall_silence(struct verdict_memory *memory, const struct comparison_sides *noted);
+/* A judge calls this when it joins a step whose counts may be lost. `recorded` has the step's calls from the rollout's
+ * record. A target that was silent in them stays silent until it answers. */
+void verdict_recall_silence(struct verdict_memory *memory, const struct comparison_sides *recorded);
 
 void verdict_begin_suspicion(struct verdict_memory *memory, int64_t now_us);
 void verdict_clear_suspicion(struct verdict_memory *memory, const struct verdict_counts *counts);
 
 struct verdict_question {
-    const struct verdict_counts *counts; /* of all trackers */
+    const struct verdict_counts *counts; /* the sums of all trackers */
     const struct comparison_past *past;  /* without `lately` */
     struct comparison suspicion;         /* the verdict TOO_FEW: there is none */
     unsigned accepted;                   /* 1 << verdict for each finding that an operator has accepted */
@@ -98,8 +101,8 @@ struct verdict_question {
     int64_t cold_us;   /* as verdict_cold.time_us */
 
     /* These are only for silence. */
-    bool has_silos;        /* the target has some */
-    bool is_alone;         /* the current version has none, so the target gets all calls, whatever its share */
+    bool has_silos;        /* the target has silos */
+    bool is_alone;         /* the current version has no silos, so the target gets all calls, whatever its share */
     uint32_t basis_points; /* the target's share, with that of a control */
     uint32_t actors;       /* how many actors of the type are called; 0: not known */
     int64_t baseline_us;   /* in how much time the baseline was counted */
@@ -111,7 +114,7 @@ enum verdict_move { VERDICT_STAYS, VERDICT_SUSPECTS, VERDICT_CLEARS, VERDICT_FIN
 struct verdict {
     enum verdict_move move;
     struct comparison reason; /* for SUSPECTS and FINDS */
-    struct comparison step;   /* of all calls of the step. Its verdict is never against the target */
+    struct comparison step;   /* compares all calls of the step; its verdict is never against the target */
     bool is_silent;           /* the target has answered no call, although many were to be expected */
     bool is_harmed;           /* both versions fail far more than the baseline */
     bool has_pins;            /* a proxy pins the users of the type */
@@ -119,8 +122,8 @@ struct verdict {
 
 struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_question *question);
 
-/* Changes the verdict for a rollout whose fallback fails clearly more (rules/guard/fallback.h). No suspicion begins, and none
- * is confirmed. If that `has_lasted` for some reports, suspicion and harm no longer hold the step. */
+/* Changes the verdict for a rollout whose fallback fails clearly more (rules/guard/fallback.h). No suspicion begins,
+ * and none is confirmed. If that `has_lasted` for some reports, suspicion and harm no longer hold the step. */
 void verdict_spare_target(struct verdict *verdict, bool is_suspected, bool has_lasted);
 
 #endif

@@ -7,15 +7,32 @@
 
 #include "base/text_hash.h"
 
-enum {
-    NAME_USERS_MIN = 3, /* a path of fewer users may hold a name or a secret, so it is not reported */
-    MANY_USERS = 50,    /* with fewer busy slots, each user counts in full */
-    BUSY_S = 600,
-    SPARE = 2, /* so many calls of a class count for each slot, however few the others have */
-    SPARE_OF_ALL = 20,
-    FAILURES = VOTER_CLASSES - 2,
-    ALL_CALLS
-};
+/* ---- thresholds; their tests are in endpoint_test.c ---- */
+
+/* A path of fewer users may hold a name or a secret, so it is not reported.
+ * Test: a_million_paths_of_single_users_get_no_place. */
+enum { NAME_USERS_MIN = 3 };
+
+/* Single users are limited only if MANY_USERS slots have had a request in the last BUSY_S seconds. On a smaller site,
+ * each user counts in full. Test: one_of_many_users_adds_few_failures. */
+enum { MANY_USERS = 50, BUSY_S = 600 };
+
+/* A slot may add MEAN_FACTOR times the mean of the other slots to a class, and SPARE calls more. So one user who
+ * repeats a failing or slow request stops no rollout. Test: one_of_many_users_adds_few_failures. */
+enum { MEAN_FACTOR = 3, SPARE = 2 };
+
+/* This replaces SPARE in the class of all calls, which limits a busy user's good calls too.
+ * Test: one_of_many_users_cannot_hide_an_outage_with_good_calls. */
+enum { SPARE_OF_ALL = 20 };
+
+/* If more counters are in use, a new endpoint would often share one with an old endpoint, and be timed. */
+enum { SERVED_PATHS_MAX = VOTER_PATHS / 16 };
+
+/* Each of the first classes has the calls of this many latency buckets. Two more classes follow them. */
+enum { BUCKETS_PER_CLASS = 2 };
+enum { FAILURES = VOTER_CLASSES - 2, ALL_CALLS };
+
+/* ---- votes ---- */
 
 void voter_clear_batches(struct voter *voter)
 {
@@ -32,11 +49,13 @@ void voter_follow(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
         memset(voter->classes, 0, sizeof voter->classes);
         voter_clear_batches(voter);
     }
+
     size_t busy = 0;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
         busy += voter->busy_until_s[i] > now_s;
     }
     voter->has_many_users = busy >= MANY_USERS;
+
     voter->rollout = rollout;
     voter->basis_points = basis_points;
     voter->now_s = now_s;
@@ -51,18 +70,19 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
     if (is_new) {
         memset(voter->batches[index], 0, sizeof voter->batches[index]);
     }
+
     struct voter_batch *batch = &voter->batches[index][request->is_target];
     batch->calls++;
     if (batch->count < VOTES_REPORTED_MAX && (batch->voted[slot / 8] & bit) == 0) {
         batch->voted[slot / 8] |= bit;
         batch->votes[batch->count++] = request->vote;
     }
+
     voter->busy_until_s[slot] = voter->now_s + BUSY_S;
 }
 
 /* ---- endpoints of one build ---- */
 
-/* If many numbers are in use, a new endpoint would often share one. So the rare paths are then forgotten. */
 static void count_served(struct voter *voter, size_t path, bool is_target)
 {
     uint8_t *served = voter->served[is_target];
@@ -70,7 +90,9 @@ static void count_served(struct voter *voter, size_t path, bool is_target)
     if (served[path] < UINT8_MAX) {
         served[path]++;
     }
-    if (voter->served_paths[is_target] > VOTER_PATHS / 16) {
+
+    /* Halving forgets the rare paths. */
+    if (voter->served_paths[is_target] > SERVED_PATHS_MAX) {
         for (size_t i = 0; i < VOTER_PATHS; i++) {
             voter->served_paths[is_target] -= served[i] == 1;
             served[i] /= 2;
@@ -86,16 +108,19 @@ static bool is_one_sided(const struct voter *voter, size_t path, bool is_target)
 
 /* ---- single users ---- */
 
-/* Whether the slot has added more than `spare` calls beyond three times the mean of the others. */
+/* Whether the slot has added more than `spare` calls beyond MEAN_FACTOR times the mean of the others. */
 static bool stands_out(const struct voter_class *class, uint16_t slot, uint64_t spare)
 {
     const uint64_t own = class->counts[slot];
-    return own > spare && (own - spare) * class->slots > 3 * (class->sum - own);
+    return own > spare && (own - spare) * class->slots > MEAN_FACTOR * (class->sum - own);
 }
 
 static void add_to_class(struct voter_class *class, uint16_t slot)
 {
-    class->slots += class->counts[slot]++ == 0;
+    if (class->counts[slot] == 0) {
+        class->slots++;
+    }
+    class->counts[slot]++;
     class->sum++;
 }
 
@@ -110,14 +135,16 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
         stands_out(&classes[ALL_CALLS], vote->slot, SPARE_OF_ALL)) {
         return VOTER_EXCUSED;
     }
+
     add_to_class(&classes[ALL_CALLS], vote->slot);
     if (vote->kind == VOTE_KIND_FAILED) {
         add_to_class(&classes[FAILURES], vote->slot);
     }
+
     if (use == VOTER_UNTIMED || stands_out(&classes[*last_class], vote->slot, SPARE)) {
         return VOTER_UNTIMED;
     }
-    *last_class = (uint8_t)(comparison_bucket_of(vote->time_ms) / 2);
+    *last_class = (uint8_t)(comparison_bucket_of(vote->time_ms) / BUCKETS_PER_CLASS);
     add_to_class(&classes[*last_class], vote->slot);
     return VOTER_TIMED;
 }
@@ -127,16 +154,22 @@ enum voter_use voter_note(struct voter *voter, const struct voter_request *reque
     struct endpoint_name name;
     endpoint_fold(&name, request->method, request->path);
     const size_t path = text_hash(name.text, strlen(name.text)) % VOTER_PATHS;
+
     if (request->has_id) {
         cast_vote(voter, name.text, request);
     }
     if (vote_is_served(request->vote.kind)) {
         count_served(voter, path, request->is_target);
     }
+
     if (voter->rollout != 0 && endpoint_is_listed(voter->tolerated, name.text)) {
         return VOTER_EXCUSED;
     }
+
     const bool has_time = request->vote.time_ms > 0 && request->vote.kind != VOTE_KIND_FAILED;
     const enum voter_use use = has_time && !is_one_sided(voter, path, request->is_target) ? VOTER_TIMED : VOTER_UNTIMED;
-    return voter->rollout != 0 && voter->has_many_users && request->has_id ? limit_user(voter, request, use) : use;
+    if (voter->rollout != 0 && voter->has_many_users && request->has_id) {
+        return limit_user(voter, request, use);
+    }
+    return use;
 }

@@ -18,7 +18,7 @@ struct voter_batch {
 /* How many calls of one class each slot has added to a build's sums. Private. */
 struct voter_class {
     uint64_t sum;
-    uint32_t slots; /* that have added any */
+    uint32_t slots; /* how many slots have added a call */
     uint32_t counts[VOTES_SLOTS];
 };
 

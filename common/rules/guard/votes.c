@@ -1,10 +1,14 @@
 #include "rules/guard/votes.h"
 
+#include "base/minmax.h"
+
 enum proto_vote_kind vote_kind_of(unsigned status, bool is_empty)
 {
     if (status >= 500) {
         return VOTE_KIND_FAILED;
     }
+
+    /* 304 (Not Modified) is a success. With 410 (Gone), a build says that it has removed the endpoint on purpose. */
     if (status >= 300 && status != 304 && status != 410) {
         return status >= 400 ? VOTE_KIND_REFUSED : VOTE_KIND_REDIRECTED;
     }
@@ -40,9 +44,13 @@ static void join_slot(struct votes_slot *slot, struct votes_slot more)
     if (slot->kind == 0 || more.step > slot->step) {
         *slot = more;
     } else if (more.step == slot->step) {
-        slot->time = slot->time != 0 ? slot->time : more.time;
+        if (slot->time == 0) {
+            slot->time = more.time;
+        }
         slot->kinds |= more.kinds;
-        slot->slowest = more.slowest > slot->slowest ? more.slowest : slot->slowest;
+        if (more.slowest > slot->slowest) {
+            slot->slowest = more.slowest;
+        }
     }
 }
 
@@ -75,10 +83,12 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     for (size_t i = 0; i < report->count; i++) {
         use_name(votes, report->endpoint, report->votes[i].slot);
     }
+
     struct votes_endpoint *endpoint = &votes->endpoints[endpoint_table_find(&votes->table, report->endpoint)];
     endpoint->type = report->type;
     endpoint->is_method = report->is_method;
-    endpoint->sides[report->is_target].calls += report->calls < UINT32_MAX ? report->calls : UINT32_MAX;
+    endpoint->sides[report->is_target].calls += min_u64(report->calls, UINT32_MAX);
+
     for (size_t i = 0; i < report->count; i++) {
         if (report->votes[i].slot < VOTES_SLOTS && is_answer(report->votes[i].kind)) {
             add_vote(endpoint, report, &report->votes[i]);
@@ -87,12 +97,12 @@ void votes_add(struct votes *votes, const struct votes_report *report)
 }
 
 /* The calls only say how busy an endpoint is beside the others, so the larger number is enough. */
-static void merge_side(struct votes_side *side, const struct votes_side *told)
+static void merge_side(struct votes_side *side, const struct votes_side *remote)
 {
-    side->calls = told->calls > side->calls ? told->calls : side->calls;
+    side->calls = max_u64(remote->calls, side->calls);
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        if (is_answer(told->slots[i].kind)) {
-            join_slot(&side->slots[i], told->slots[i]);
+        if (is_answer(remote->slots[i].kind)) {
+            join_slot(&side->slots[i], remote->slots[i]);
         }
     }
 }
@@ -116,16 +126,17 @@ static bool has_place(const struct votes *votes, const char *name)
     return strcmp(name, endpoint_table_name(&votes->table, endpoint_table_find(&votes->table, name))) == 0;
 }
 
-void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *told)
+void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *remote)
 {
-    /* A told name may only replace one with fewer voters. Otherwise two trackers could swap their names without end. */
+    /* A remote name may only replace one with fewer voters. Otherwise two trackers could swap their names without
+     * end. */
     const struct votes_endpoint *replaced = &votes->endpoints[endpoint_table_next_place(&votes->table)];
-    if (!has_place(votes, name) && count_voters(told) <= count_voters(replaced)) {
+    if (!has_place(votes, name) && count_voters(remote) <= count_voters(replaced)) {
         return;
     }
 
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        if (has_voted(told, i)) {
+        if (has_voted(remote, i)) {
             use_name(votes, name, (uint16_t)i);
         }
     }
@@ -135,13 +146,15 @@ void votes_merge(struct votes *votes, const char *name, const struct votes_endpo
 
     const size_t index = endpoint_table_find(&votes->table, name);
     struct votes_endpoint *endpoint = &votes->endpoints[index];
-    endpoint->type = told->type;
-    endpoint->is_method = told->is_method;
+    endpoint->type = remote->type;
+    endpoint->is_method = remote->is_method;
     for (size_t i = 0; i < VOTE_KIND_ARRAY_SIZE; i++) {
-        endpoint->statuses[i] = endpoint->statuses[i] != 0 ? endpoint->statuses[i] : told->statuses[i];
+        if (endpoint->statuses[i] == 0) {
+            endpoint->statuses[i] = remote->statuses[i];
+        }
     }
-    merge_side(&endpoint->sides[false], &told->sides[false]);
-    merge_side(&endpoint->sides[true], &told->sides[true]);
+    merge_side(&endpoint->sides[false], &remote->sides[false]);
+    merge_side(&endpoint->sides[true], &remote->sides[true]);
 }
 
 size_t votes_count_served(const struct votes_side *side)
@@ -161,6 +174,7 @@ bool votes_is_one_sided(const struct votes *votes, const char *name, bool is_tar
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
         has_other_calls |= votes->endpoints[i].sides[!is_target].calls > 0;
     }
+
     return has_other_calls && index != ENDPOINT_OTHER && sides[is_target].calls >= votes_one_sided_min(is_target) &&
            votes_count_served(&sides[!is_target]) == 0;
 }

@@ -8,11 +8,14 @@
 
 enum {
     VOTES_SLOTS = 1024,
-    VOTES_REPORTED_MAX = 128, /* for one endpoint and build, in one report */
-    VOTES_ENOUGH = 15         /* a busy endpoint with fewer votes of the target is unseen */
+    VOTES_REPORTED_MAX = 128 /* for one endpoint and build, in one report */
 };
 
-/* With requireComparison, the last step below 100 % waits at most so long for unseen endpoints. */
+/* A busy endpoint with fewer votes of the target is unseen, because a fault may need this many to make a finding. */
+enum { VOTES_ENOUGH = 15 };
+
+/* With requireComparison, the last step below 100 % waits at most this long for unseen endpoints. So an endpoint that
+ * gets no more users does not hold the rollout for ever. */
 #define VOTES_WAIT_MAX_US INT64_C(1800000000)
 
 /* The contract's Vote. */
@@ -37,7 +40,7 @@ static inline bool vote_is_served(enum proto_vote_kind kind)
 /* The answers of one slot. The layout is that of CountedVotes in exchange.proto. All zero: the slot has no vote. */
 struct votes_slot {
     uint8_t step;
-    uint8_t kind;    /* of its first answer in that step: the vote */
+    uint8_t kind;    /* the vote: the kind of the slot's first answer in that step */
     uint8_t time;    /* the class of its first time; 0: it has none */
     uint8_t kinds;   /* 1 << kind for each of its answers in that step */
     uint8_t slowest; /* the class of its longest time */
@@ -52,10 +55,11 @@ struct votes_side {
 };
 
 struct votes_endpoint {
-    uint32_t type;                           /* the index among the rollout's types */
-    bool is_method;                          /* silos vote for it, and no proxy */
-    uint16_t statuses[VOTE_KIND_ARRAY_SIZE]; /* of the target's last answer of each kind that changed a slot */
-    struct votes_side sides[2];              /* by is_target */
+    uint32_t type;  /* the index among the rollout's types */
+    bool is_method; /* silos vote for it, and no proxy */
+    /* for each kind, the HTTP status of the target's last answer that changed a slot */
+    uint16_t statuses[VOTE_KIND_ARRAY_SIZE];
+    struct votes_side sides[2]; /* by is_target */
 };
 
 /* Start from all zero. */
@@ -81,20 +85,24 @@ struct votes_report {
 /* A slot's first answer in a step replaces its vote from earlier steps. */
 void votes_add(struct votes *votes, const struct votes_report *report);
 
-/* Takes what another tracker knows of an endpoint. Doing so twice changes no vote. `told` may have any content. */
-void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *told);
+/* Merges what another tracker knows of an endpoint. Doing so twice changes no vote. `remote` may have any content. */
+void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *remote);
 
 /* How many slots have got an answer of the kinds VOTES_SERVED. */
 size_t votes_count_served(const struct votes_side *side);
 
-/* After so many calls, an endpoint that the other build has never served counts as one of this build alone. The current
- * build needs more, because a target with a small share may get its first call of an endpoint late. */
+/* After this many calls, an endpoint that the other build has never served counts as one of this build alone. So a new,
+ * slow endpoint does not make the target slower. The current build needs more calls, because a target with a small
+ * share may get its first call of an endpoint late. Test: only_endpoints_that_both_builds_serve_are_timed. */
+enum { VOTES_ONE_SIDED_TARGET_MIN = 3, VOTES_ONE_SIDED_CURRENT_MIN = 200 };
+
 static inline unsigned votes_one_sided_min(bool is_target)
 {
-    return is_target ? 3 : 200;
+    return is_target ? VOTES_ONE_SIDED_TARGET_MIN : VOTES_ONE_SIDED_CURRENT_MIN;
 }
 
-/* Whether the other build has votes, but only this one serves the endpoint. The sums of calls then leave its times out. */
+/* Whether the other build has votes, but only this one serves the endpoint. The sums of calls then leave its times
+ * out. */
 bool votes_is_one_sided(const struct votes *votes, const char *name, bool is_target);
 
 #endif

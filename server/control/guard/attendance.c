@@ -13,14 +13,22 @@ void attendance_note(struct attendance *attendance, uint64_t proxy_id, const cha
             each->may_have_left = leaves;
             return;
         }
-        oldest = each->last_us < oldest->last_us ? each : oldest;
+        if (each->last_us < oldest->last_us) {
+            oldest = each;
+        }
     }
+
     char *copy = strdup(actor_type);
-    if (copy != NULL) {
-        struct attendee *place = attendance->count < PROXIES_MAX ? &attendance->list[attendance->count++] : oldest;
-        free(place->actor_type);
-        *place = (struct attendee){proxy_id, copy, at_us, at_us, leaves};
+    if (copy == NULL) {
+        return;
     }
+
+    struct attendee *place = oldest;
+    if (attendance->count < PROXIES_MAX) {
+        place = &attendance->list[attendance->count++];
+    }
+    free(place->actor_type);
+    *place = (struct attendee){proxy_id, copy, at_us, at_us, leaves};
 }
 
 void attendance_note_gap(struct attendance *attendance, int64_t since_us)
@@ -30,8 +38,8 @@ void attendance_note_gap(struct attendance *attendance, int64_t since_us)
     }
 }
 
-/* Takes the first successor that is free, so that later ones remain for proxies that fell silent later. */
-static bool take_successor(const struct attendance *attendance, const struct attendee *silent, bool *is_taken)
+/* Reserves the first successor that is free, so that later ones remain for proxies that fell silent later. */
+static bool reserve_successor(const struct attendance *attendance, const struct attendee *silent, bool *is_taken)
 {
     const struct attendee *first = NULL;
     for (size_t i = 0; i < attendance->count; i++) {
@@ -41,6 +49,7 @@ static bool take_successor(const struct attendance *attendance, const struct att
             first = each;
         }
     }
+
     if (first != NULL) {
         is_taken[first - attendance->list] = true;
     }
@@ -53,8 +62,10 @@ size_t attendance_missing(const struct attendance *attendance, int64_t now_us, c
     size_t count = 0;
     for (const struct attendee *each = attendance->list; each < attendance->list + attendance->count; each++) {
         const int64_t silent_us = now_us - each->last_us;
-        if (!each->may_have_left && silent_us >= PROXY_SILENT_US && silent_us < PROXY_MISSED_US &&
-            !take_successor(attendance, each, is_taken)) {
+        if (each->may_have_left || silent_us < PROXY_SILENT_US || silent_us >= PROXY_MISSED_US) {
+            continue;
+        }
+        if (!reserve_successor(attendance, each, is_taken)) {
             out[count++] = each;
         }
     }

@@ -7,8 +7,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PROXY_SILENT_US INT64_C(10000000)   /* after so long without a report, nobody waits for a proxy */
-#define PROXY_MISSED_US INT64_C(3600000000) /* after so long, it is not missing any more */
+/* After this long without a report, nobody waits for a proxy. So a dead proxy holds nothing up. */
+#define PROXY_SILENT_US INT64_C(10000000)
+
+/* After this long, a silent proxy is no longer listed as missing.
+ * Test: a_silent_proxy_is_missing_for_an_hour_or_until_it_reports. */
+#define PROXY_MISSED_US INT64_C(3600000000)
 
 enum { PROXIES_MAX = 256 };
 
@@ -17,18 +21,18 @@ struct attendance {
     struct attendee {
         uint64_t proxy_id;
         char *actor_type;
-        int64_t first_us, last_us; /* of its reports */
+        int64_t first_us, last_us; /* the times of the proxy's first and last report */
         bool may_have_left;
     } list[PROXIES_MAX];
     size_t count;
 };
 
-/* Notes a report. In a full list, a new proxy takes the place of the one that has been silent longest. Without memory,
- * it is not noted. */
+/* Records a report. In a full list, a new proxy replaces the one that has been silent longest. If memory is out, a new
+ * proxy is not recorded. */
 void attendance_note(struct attendance *attendance, uint64_t proxy_id, const char *actor_type, bool leaves,
                      int64_t at_us);
 
-/* The tracker could not hear reports after this time. So the proxies that still reported then may have left. */
+/* The tracker could not receive reports after this time. So the proxies that still reported then may have left. */
 void attendance_note_gap(struct attendance *attendance, int64_t since_us);
 
 /* Lists the proxies that are silent, have not left and are not replaced. Returns their number. */

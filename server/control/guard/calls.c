@@ -18,16 +18,24 @@
 
 /* ---- the reports of silos ---- */
 
-#define KEPT_US INT64_C(600000000)
+#define KEPT_US INT64_C(600000000) /* a process without a heartbeat is remembered for this long */
 #define SWEEP_EVERY_US INT64_C(60000000)
-#define TOLD_FOR_US INT64_C(60000000) /* a silo repeats a report sooner than this */
+#define PUBLISHED_FOR_US INT64_C(60000000) /* a silo repeats a report sooner than this */
+
+/* A tracker that has just begun to count waits for this many heartbeat intervals. So no step passes before the silos
+ * could report their calls. */
+#define AWAITED_HEARTBEATS 2
+
+/* If a process is older than this many intervals at its first heartbeat here, it has run without this tracker. Its
+ * first two heartbeats may come at once, and that short interval would let a suspicion be decided too soon. */
+#define CATCHING_UP_HEARTBEATS 2
 
 /* What one heartbeat means for its calls. */
 struct report_facts {
-    bool is_repeated; /* they were counted already */
-    int64_t began_us; /* they lie between these times */
+    bool is_repeated; /* the calls were counted already */
+    int64_t began_us; /* the calls lie between these times */
     int64_t ended_us;
-    int64_t interval_us;       /* between the silo's heartbeats; 0: not known */
+    int64_t interval_us;       /* the time between the silo's heartbeats; 0: not known */
     int64_t first_calls_us;    /* as in verdict_report, if the heartbeat has calls */
     struct reporter *reporter; /* NULL: there was no room */
 };
@@ -35,7 +43,7 @@ struct report_facts {
 /* One process of a silo. */
 struct reporter {
     uint64_t key;
-    uint64_t number;        /* of the last report that some tracker has counted */
+    uint64_t number;        /* the number of the last report that some tracker has counted */
     int64_t known_us;       /* when this or another tracker last heard of it */
     int64_t heard_us;       /* its last heartbeat to this tracker; INT64_MIN: none */
     int64_t before_us;      /* the one before that */
@@ -80,67 +88,80 @@ static void reports_deinit(struct reports *reports)
 }
 
 /* Finds the process, or adds it. NULL: there is no room. */
-static struct reporter *find_reporter(struct reports *reports, const struct registry *registry, uint64_t key,
-                                      int64_t now_us)
+static struct reporter *find_or_add_reporter(struct reports *reports, const struct registry *registry, uint64_t key,
+                                             int64_t now_us)
 {
     struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
     if (reporter != NULL) {
         return reporter;
     }
+
     if (now_us - reports->swept_us >= SWEEP_EVERY_US) {
         reports->swept_us = now_us;
         forget_before(reports, now_us - KEPT_US);
     }
+
     bool has_room = reports->reporters.count < 2 * (size_t)registry_limits(registry)->silos + 1000;
-    reporter = has_room && table_reserve(&reports->reporters, 1) == QVT_OK ? malloc(sizeof *reporter) : NULL;
-    if (reporter != NULL) {
-        *reporter = (struct reporter){
-            .key = key, .known_us = now_us, .heard_us = INT64_MIN, .before_us = INT64_MIN, .first_calls_us = INT64_MAX};
-        table_add(&reports->reporters, key, reporter);
+    if (!has_room || table_reserve(&reports->reporters, 1) != QVT_OK) {
+        return NULL;
     }
+    reporter = malloc(sizeof *reporter);
+    if (reporter == NULL) {
+        return NULL;
+    }
+
+    *reporter = (struct reporter){
+        .key = key, .known_us = now_us, .heard_us = INT64_MIN, .before_us = INT64_MIN, .first_calls_us = INT64_MAX};
+    table_add(&reports->reporters, key, reporter);
     return reporter;
 }
 
 static int64_t find_age_us(const struct reports *reports, const struct registry_silo *silo)
 {
     int64_t age_us = store_wall_us(reports->store) - silo->started_at_us;
-    return age_us < 0 ? 0 : age_us;
+    return longer_of(age_us, 0);
 }
 
-/* Notes an answered heartbeat, and returns what it means for its calls. If this tracker has not heard the process
- * before, its calls may date from its start. A lower number of the report is a repeat, unless the silo has no instance
- * id and may be a new process. The interval is the shorter of the last two, so that one late heartbeat does not stretch
- * it. */
-static struct report_facts reports_note(struct reports *reports, const struct registry *registry,
-                                        const struct registry_silo *silo,
-                                        const Quark__Version__V1__HeartbeatRequest *heartbeat)
+/* Records an answered heartbeat, and returns what it means for its calls. */
+static struct report_facts record_heartbeat(struct reports *reports, const struct registry *registry,
+                                            const struct registry_silo *silo,
+                                            const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
     uint64_t number = heartbeat->report;
     int64_t now_us = store_monotonic_us(reports->store);
-    struct reporter *reporter = find_reporter(reports, registry, key_of(silo), now_us);
+    struct reporter *reporter = find_or_add_reporter(reports, registry, key_of(silo), now_us);
+
+    /* If this tracker has had no heartbeat from the process, its calls may date from its start. */
     bool is_first = reporter == NULL || reporter->heard_us == INT64_MIN;
     int64_t before_us = is_first ? now_us - find_age_us(reports, silo) : reporter->heard_us;
-    struct report_facts facts = {.began_us =
-                                     is_first ? now_us - shorter_of(now_us - before_us, due_every_us(silo)) : before_us,
-                                 .ended_us = now_us,
-                                 .first_calls_us = before_us,
-                                 .reporter = reporter};
+    struct report_facts facts = {
+        .began_us = before_us, .ended_us = now_us, .first_calls_us = before_us, .reporter = reporter};
+    if (is_first) {
+        facts.began_us = now_us - shorter_of(now_us - before_us, due_every_us(silo));
+    }
     if (reporter == NULL) {
         return facts;
     }
+
     facts.first_calls_us = earlier_of(reporter->first_calls_us, before_us);
+    /* A lower number is a repeat too, unless the silo has no instance id and may be a new process. */
     facts.is_repeated =
         number != 0 && (number == reporter->number || (number < reporter->number && silo->instance_id.len > 0));
+
     if (is_first) {
-        reporter->is_catching_up = now_us - before_us > 2 * due_every_us(silo);
+        reporter->is_catching_up = now_us - before_us > CATCHING_UP_HEARTBEATS * due_every_us(silo);
     } else if (reporter->before_us != INT64_MIN) {
+        /* The shorter of the last two intervals counts, so that one late heartbeat does not stretch it. */
         int64_t gap_us = now_us - reporter->heard_us;
         facts.interval_us = reporter->is_catching_up ? 0 : shorter_of(gap_us, reporter->heard_us - reporter->before_us);
         reporter->is_catching_up = false;
     }
+
     reporter->known_us = now_us;
     if (!facts.is_repeated) {
-        reporter->number = number != 0 ? number : reporter->number;
+        if (number != 0) {
+            reporter->number = number;
+        }
         reporter->before_us = reporter->heard_us;
         reporter->heard_us = now_us;
     }
@@ -152,14 +173,14 @@ bool reports_are_in(const struct reports *reports, const struct registry_silo *s
     uint64_t key = key_of(silo);
     const struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
     return (reporter != NULL && reporter->before_us >= since_us) ||
-           store_monotonic_us(reports->store) - since_us >= 2 * due_every_us(silo);
+           store_monotonic_us(reports->store) - since_us >= AWAITED_HEARTBEATS * due_every_us(silo);
 }
 
-/* Appends a field for each process whose numbered report this tracker has just counted. A silo that gets no answer repeats its
- * report at another tracker, which must not count it again. */
-static void reports_tell(const struct reports *reports, uint32_t field, struct encoder *encoder)
+/* Appends a field for each process whose numbered report this tracker has just counted. A silo that gets no answer
+ * repeats its report at another tracker, which must not count it again. */
+static void encode_reports(const struct reports *reports, uint32_t field, struct encoder *encoder)
 {
-    int64_t since_us = store_monotonic_us(reports->store) - TOLD_FOR_US;
+    int64_t since_us = store_monotonic_us(reports->store) - PUBLISHED_FOR_US;
     const struct reporter *reporter;
     size_t cursor = 0;
     while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
@@ -172,14 +193,16 @@ static void reports_tell(const struct reports *reports, uint32_t field, struct e
     }
 }
 
-/* Takes the content of such a field from another tracker. */
-static void reports_hear(struct reports *reports, const struct registry *registry, qvt_slice told)
+/* Merges a CountedReport from another tracker. */
+static void merge_report(struct reports *reports, const struct registry *registry, qvt_slice message)
 {
     int64_t now_us = store_monotonic_us(reports->store);
     struct wire_field fields[COUNTED_REPORT_FIELD_NUMBER + 1];
-    struct reporter *reporter = wire_read_fields(told, fields, COUNTED_REPORT_FIELD_NUMBER + 1)
-                                    ? find_reporter(reports, registry, fields[COUNTED_REPORT_FIELD_KEY].value, now_us)
-                                    : NULL;
+    if (!wire_read_fields(message, fields, COUNTED_REPORT_FIELD_NUMBER + 1)) {
+        return;
+    }
+
+    struct reporter *reporter = find_or_add_reporter(reports, registry, fields[COUNTED_REPORT_FIELD_KEY].value, now_us);
     if (reporter != NULL && fields[COUNTED_REPORT_FIELD_NUMBER].value > reporter->number) {
         reporter->number = fields[COUNTED_REPORT_FIELD_NUMBER].value;
         reporter->known_us = now_us;
@@ -188,7 +211,7 @@ static void reports_hear(struct reports *reports, const struct registry *registr
 
 /* ---- the types that are counted ---- */
 
-#define TELL_EVERY_US INT64_C(1000000)
+#define PUBLISH_EVERY_US INT64_C(1000000)
 
 /* The counts of a tracker that has ended are used for so long. */
 #define CALLS_TTL_MS 600000
@@ -208,8 +231,12 @@ static bool has_name(const void *item, const void *key)
 
 static struct calls_of_type *find_type(const struct calls *calls, uint64_t rollout, qvt_slice actor_type)
 {
+    if (calls->types.count == 0) {
+        return NULL;
+    }
+
     const struct counted_name name = {rollout, actor_type};
-    return calls->types.count == 0 ? NULL : table_find(&calls->types, table_hash(actor_type, rollout), has_name, &name);
+    return table_find(&calls->types, table_hash(actor_type, rollout), has_name, &name);
 }
 
 void calls_add(struct calls *calls, struct calls_of_type *type)
@@ -227,7 +254,7 @@ static const struct registry *registry_of(const struct calls *calls)
     return replica_registry(calls->exchange.replica);
 }
 
-/* ---- what trackers tell each other ---- */
+/* ---- the exchange between trackers ---- */
 
 enum { TYPE_FIELDS = COUNTED_STEP_FIELD_PINS + 1 };
 
@@ -238,47 +265,47 @@ static uint32_t share_of(const struct calls *calls, const struct calls_of_type *
 }
 
 /* Writes the target's calls into `field`, and those of the current version into the next field. */
-static void tell_sides(struct encoder *encoder, uint32_t field, const struct comparison_sides *sides)
+static void encode_sides(struct encoder *encoder, uint32_t field, const struct comparison_sides *sides)
 {
     exchange_put_calls(encoder, field, &sides->target);
     exchange_put_calls(encoder, field + 1, &sides->current);
 }
 
-static void tell_type(const struct calls *calls, const struct calls_of_type *type, struct encoder *encoder)
+static void encode_type(const struct calls *calls, const struct calls_of_type *type, struct encoder *encoder)
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, COUNTED_STEP_FIELD_ACTOR_TYPE, type->actor_type);
     encode_uint(encoder, COUNTED_STEP_FIELD_ROLLOUT, type->step->rollout);
     encode_uint(encoder, COUNTED_STEP_FIELD_SHARE, share_of(calls, type));
-    tell_sides(encoder, COUNTED_STEP_FIELD_TARGET, &type->own.step);
+    encode_sides(encoder, COUNTED_STEP_FIELD_TARGET, &type->own.step);
     encode_uint(encoder, COUNTED_STEP_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us);
     encode_uint(encoder, COUNTED_STEP_FIELD_STEP, type->step->step);
     encode_uint(encoder, COUNTED_STEP_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us);
     encode_uint(encoder, COUNTED_STEP_FIELD_SUSPICION, type->suspicion);
-    tell_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted);
-    tell_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh);
+    encode_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted);
+    encode_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh);
     encode_uint(encoder, COUNTED_STEP_FIELD_PINS, type->own.has_pins);
     encode_end(encoder, CALLS_FIELD_TYPES, offset);
 }
 
-static void tell_calls(void *data, struct encoder *encoder)
+static void encode_calls(void *data, struct encoder *encoder)
 {
     const struct calls *calls = data;
     const struct calls_of_type *type;
     size_t cursor = 0;
     while ((type = table_next(&calls->types, &cursor)) != NULL) {
-        tell_type(calls, type, encoder);
+        encode_type(calls, type, encoder);
     }
-    reports_tell(&calls->reports, CALLS_FIELD_REPORTS, encoder);
+    encode_reports(&calls->reports, CALLS_FIELD_REPORTS, encoder);
 }
 
-static void hear_sides(struct comparison_sides *sum, const struct wire_field *target_and_current)
+static void merge_sides(struct comparison_sides *sum, const struct wire_field *target_and_current)
 {
     exchange_add_calls(&sum->target, target_and_current[0].bytes);
     exchange_add_calls(&sum->current, target_and_current[1].bytes);
 }
 
-/* Whether another tracker's counts are of this tracker's step. It may be a step ahead or behind. */
+/* Whether another tracker's counts belong to this tracker's step. The other tracker may be a step ahead or behind. */
 static bool is_same_step(const struct calls *calls, const struct calls_of_type *type, const struct wire_field *fields)
 {
     const struct calls_step *step = type->step;
@@ -290,28 +317,32 @@ static bool is_same_step(const struct calls *calls, const struct calls_of_type *
            fields[COUNTED_STEP_FIELD_STEP].value == step->step;
 }
 
-static void hear_type(struct calls *calls, qvt_slice message)
+static void merge_type(struct calls *calls, qvt_slice message)
 {
     struct wire_field fields[TYPE_FIELDS];
+    if (!wire_read_fields(message, fields, TYPE_FIELDS)) {
+        return;
+    }
+
     struct calls_of_type *type =
-        wire_read_fields(message, fields, TYPE_FIELDS)
-            ? find_type(calls, fields[COUNTED_STEP_FIELD_ROLLOUT].value, fields[COUNTED_STEP_FIELD_ACTOR_TYPE].bytes)
-            : NULL;
+        find_type(calls, fields[COUNTED_STEP_FIELD_ROLLOUT].value, fields[COUNTED_STEP_FIELD_ACTOR_TYPE].bytes);
     if (type == NULL || !is_same_step(calls, type, fields)) {
         return;
     }
-    hear_sides(&type->others.step, &fields[COUNTED_STEP_FIELD_TARGET]);
+
+    merge_sides(&type->others.step, &fields[COUNTED_STEP_FIELD_TARGET]);
     if ((int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value > type->others.interval_us) {
         type->others.interval_us = (int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value;
     }
     type->others.has_pins |= fields[COUNTED_STEP_FIELD_PINS].value != 0;
+
     if (fields[COUNTED_STEP_FIELD_SUSPICION].value == type->suspicion) {
-        hear_sides(&type->others.doubted, &fields[COUNTED_STEP_FIELD_DOUBTED_TARGET]);
-        hear_sides(&type->others.fresh, &fields[COUNTED_STEP_FIELD_FRESH_TARGET]);
+        merge_sides(&type->others.doubted, &fields[COUNTED_STEP_FIELD_DOUBTED_TARGET]);
+        merge_sides(&type->others.fresh, &fields[COUNTED_STEP_FIELD_FRESH_TARGET]);
     }
 }
 
-static void hear_calls(void *data, const struct store_value *values, size_t count)
+static void merge_calls(void *data, const struct store_value *values, size_t count)
 {
     struct calls *calls = data;
     struct calls_of_type *type;
@@ -319,22 +350,24 @@ static void hear_calls(void *data, const struct store_value *values, size_t coun
     while ((type = table_next(&calls->types, &cursor)) != NULL) {
         type->others = (struct verdict_counts){.interval_us = 0};
     }
+
     for (size_t i = 0; i < count; i++) {
         qvt_slice rest = values[i].value;
         struct wire_field field;
         while (wire_next(&rest, &field)) {
             if (field.number == CALLS_FIELD_TYPES) {
-                hear_type(calls, field.bytes);
+                merge_type(calls, field.bytes);
             } else if (field.number == CALLS_FIELD_REPORTS) {
-                reports_hear(&calls->reports, registry_of(calls), field.bytes);
+                merge_report(&calls->reports, registry_of(calls), field.bytes);
             }
         }
     }
+
     calls->has_changed = calls->has_changed || count > 0;
 }
 
 static const struct exchange_subject SUBJECT = {
-    .key = "calls", .ttl_ms = CALLS_TTL_MS, .tell = tell_calls, .hear = hear_calls};
+    .key = "calls", .ttl_ms = CALLS_TTL_MS, .tell = encode_calls, .hear = merge_calls};
 
 /* ---- life ---- */
 
@@ -357,10 +390,10 @@ void calls_turn(struct calls *calls, int64_t now_us)
 {
     traffic_turn(&calls->traffic, now_us);
     if (calls->types.count > 0) {
-        exchange_turn(&calls->exchange, now_us, TELL_EVERY_US);
+        exchange_turn(&calls->exchange, now_us, PUBLISH_EVERY_US);
     }
     if (!list_is_empty(&calls->ballots.all)) {
-        exchange_turn(&calls->ballots.exchange, now_us, TELL_EVERY_US);
+        exchange_turn(&calls->ballots.exchange, now_us, PUBLISH_EVERY_US);
     }
 }
 
@@ -379,11 +412,16 @@ int64_t calls_deadline_us(const struct calls *calls)
 static struct calls_of_type *find_compared(const struct calls *calls, const struct registry_silo *silo,
                                            qvt_slice actor_type, bool *is_target)
 {
-    const struct rollout_place place = calls->types.count == 0
-                                           ? (struct rollout_place){.rollout = NULL}
-                                           : registry_rollout_place(registry_of(calls), silo, actor_type);
+    struct rollout_place place = {.rollout = NULL};
+    if (calls->types.count > 0) {
+        place = registry_rollout_place(registry_of(calls), silo, actor_type);
+    }
+
     *is_target = place.side == ROLLOUT_SIDE_TARGET;
-    return place.rollout == NULL ? NULL : find_type(calls, place.rollout->number, actor_type);
+    if (place.rollout == NULL) {
+        return NULL;
+    }
+    return find_type(calls, place.rollout->number, actor_type);
 }
 
 static void count_methods(struct calls *calls, const struct registry_silo *silo, const struct report_facts *facts,
@@ -394,7 +432,9 @@ static void count_methods(struct calls *calls, const struct registry_silo *silo,
     if (type != NULL && type->step->ballot != NULL) {
         struct ballot *ballot = type->step->ballot;
         const struct votes_report from = {.type = type->index, .is_target = is_target, .has_pins = type->own.has_pins};
-        ballot->cold.since_us = later_of(ballot->cold.since_us, is_target ? facts->first_calls_us : INT64_MIN);
+        if (is_target) {
+            ballot->cold.since_us = later_of(ballot->cold.since_us, facts->first_calls_us);
+        }
         ballot_note_methods(ballot, from, facts->began_us, count, compared);
     }
 }
@@ -412,15 +452,20 @@ static void count_for_rollout(struct calls *calls, const struct registry_silo *s
 /* Returns how many actors were called. Older silos do not report that, so their actors in memory count instead. */
 static uint32_t count_actors(uint32_t called, const Quark__Version__V1__Activity *activity)
 {
-    uint32_t in_memory = activity == NULL ? 0 : activity->actors;
-    return called > 0 ? called : in_memory > 0 ? in_memory : VERDICT_MANY_ACTORS;
+    if (called > 0) {
+        return called;
+    }
+    return activity != NULL && activity->actors > 0 ? activity->actors : VERDICT_MANY_ACTORS;
 }
 
 /* Without credentials, silos count as one team if their first actor type is the same. */
 static uint8_t team_of(const struct registry_silo *silo)
 {
     qvt_slice versions = silo->versions, first;
-    return silo->team == 0 && silo_view_next_type(&versions, &first) ? silo_view_team(first) : silo->team;
+    if (silo->team == 0 && silo_view_next_type(&versions, &first)) {
+        return silo_view_team(first);
+    }
+    return silo->team;
 }
 
 static void count_calls(struct calls *calls, const struct registry_silo *silo, const struct traffic_names *names,
@@ -433,29 +478,35 @@ static void count_calls(struct calls *calls, const struct registry_silo *silo, c
                                     .interval_us = facts->interval_us,
                                     .first_calls_us = facts->first_calls_us,
                                     .has_pins = joined->has_pins};
+
     if (comparison_count(&report.calls) > 0) {
         traffic_note(&calls->traffic, names, team_of(silo), &report, count_actors(joined->actors, activity));
         if (facts->reporter != NULL) {
             facts->reporter->first_calls_us = facts->first_calls_us;
         }
     }
+
     report.calls = joined->compared;
-    report.interval_us = comparison_count(&report.calls) > 0 ? report.interval_us : 0;
+    if (comparison_count(&report.calls) == 0) {
+        report.interval_us = 0;
+    }
     count_for_rollout(calls, silo, names->actor_type, &report);
 }
 
 bool calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
                 const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
-    const struct report_facts facts = reports_note(&calls->reports, registry_of(calls), silo, heartbeat);
+    const struct report_facts facts = record_heartbeat(&calls->reports, registry_of(calls), silo, heartbeat);
     const struct placement_build *build = registry_silo_build(registry_of(calls), silo);
     const bool has_proxies = proxies != NULL && proxies_begin_heartbeat(proxies);
+
     struct traffic_names names = {.service = {NULL, 0}};
     if (build != NULL && !build->is_unnamed && (heartbeat->n_calls > 0 || has_proxies)) {
         const struct silo_build own = silo_view_build(silo);
         names = (struct traffic_names){.service = own.service,
                                        .build = own.build_id.len > 0 ? own.build_id : silo_main_version(silo)};
     }
+
     for (size_t i = 0; i < heartbeat->n_calls; i++) {
         const Quark__Version__V1__CallCount *count = heartbeat->calls[i];
         struct semver version;
@@ -465,6 +516,7 @@ bool calls_note(struct calls *calls, struct proxies *proxies, const struct regis
             !placement_is(registry_silo_semver(registry_of(calls), silo, names.actor_type), &version)) {
             continue;
         }
+
         struct joined_calls joined = {.actors = count->actors};
         comparison_add(&joined.visitors, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
         joined.compared = joined.visitors;
@@ -474,10 +526,13 @@ bool calls_note(struct calls *calls, struct proxies *proxies, const struct regis
         if (has_proxies) {
             (void)proxies_join_calls(proxies, silo, names.actor_type, heartbeat->report, &joined);
         }
+
         if (!facts.is_repeated) {
             count_calls(calls, silo, &names, &facts, &joined, heartbeat->activity);
         }
     }
+
+    /* Proxies may have seen calls of types for which the silo has reported none. */
     struct silo_view_version offer;
     for (qvt_slice rest = silo->versions; has_proxies && silo_view_next_version(&rest, &offer);) {
         struct joined_calls joined = {.actors = 0};
@@ -487,6 +542,7 @@ bool calls_note(struct calls *calls, struct proxies *proxies, const struct regis
             count_calls(calls, silo, &names, &facts, &joined, heartbeat->activity);
         }
     }
+
     return calls->types.count > 0 && build != NULL &&
            registry_open_rollout(registry_of(calls), build_service(build)->image) != NULL;
 }
@@ -497,7 +553,7 @@ struct verdict_counts calls_sum(const struct calls_of_type *type)
     comparison_join_sides(&sum.step, &type->others.step);
     comparison_join_sides(&sum.doubted, &type->others.doubted);
     comparison_join_sides(&sum.fresh, &type->others.fresh);
-    sum.interval_us = type->others.interval_us > sum.interval_us ? type->others.interval_us : sum.interval_us;
+    sum.interval_us = longer_of(type->others.interval_us, sum.interval_us);
     sum.has_pins |= type->others.has_pins;
     return sum;
 }

@@ -1,5 +1,5 @@
-/* Counts the calls that silos report with their heartbeats: for the baseline, for charts, and for the steps of open rollouts. On a store that
- * trackers share, each of them also knows what the others were told. */
+/* Counts the calls that silos report with their heartbeats: for the baseline, for charts, and for the steps of open
+ * rollouts. Trackers that share a store exchange their counts. */
 #ifndef QVT_SERVER_CONTROL_GUARD_CALLS_H
 #define QVT_SERVER_CONTROL_GUARD_CALLS_H
 
@@ -24,7 +24,7 @@ bool reports_are_in(const struct reports *reports, const struct registry_silo *s
 /* The step for which the calls of a rollout's types are counted. Times: store_monotonic_us. */
 struct calls_step {
     uint64_t rollout;
-    int64_t started_at_us; /* of the rollout, by the wall clock; a new cluster reuses the numbers of rollouts */
+    int64_t started_at_us; /* the rollout's start, by the wall clock; a new cluster reuses rollout numbers */
     uint32_t step;
     struct verdict_cold cold;
     struct ballot *ballot; /* NULL: the rollout has no service */
@@ -34,8 +34,8 @@ struct calls_step {
 struct calls_of_type {
     const struct calls_step *step;
     qvt_slice actor_type;
-    uint32_t index;       /* among the rollout's types */
-    uint64_t suspicion;   /* the revision that raised it; 0: there is none */
+    uint32_t index;       /* the type's index among the rollout's types */
+    uint64_t suspicion;   /* the revision that raised the suspicion; 0: there is none */
     int64_t suspected_us; /* as for verdict_count */
     struct verdict_counts own;
     struct verdict_counts others;
@@ -57,12 +57,14 @@ void calls_deinit(struct calls *calls);
 void calls_turn(struct calls *calls, int64_t now_us);
 int64_t calls_deadline_us(const struct calls *calls);
 
-/* Counts for the type until calls_remove. It is borrowed. There is room in calls->types (table_reserve). */
+/* Counts the type's calls until calls_remove. The type is borrowed. The caller must have reserved room in calls->types
+ * (table_reserve). */
 void calls_add(struct calls *calls, struct calls_of_type *type);
 void calls_remove(struct calls *calls, const struct calls_of_type *type);
 
-/* The heartbeat of the silo was answered. Calls of a type count only if the silo offers the type at this version.
- * The proxies add the calls that they have seen. They may be NULL. Returns whether the silo's service has an open rollout. */
+/* Counts the calls in a heartbeat that the tracker has answered. Calls of a type count only if the silo offers the type
+ * at this version. The calls that proxies have seen are added; `proxies` may be NULL. Returns whether the silo's
+ * service has an open rollout. */
 bool calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
                 const Quark__Version__V1__HeartbeatRequest *heartbeat);
 

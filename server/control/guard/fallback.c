@@ -8,6 +8,7 @@ static struct traffic_key find_fallback_key(const struct traffic *traffic, const
 {
     const struct registry_service *service =
         registry_service(replica_registry(traffic->exchange.replica), qvt_slice_text(rollout->service));
+
     rollout_message from_fallback = *rollout;
     for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
         build_message *build = service->message->builds[i];
@@ -16,6 +17,7 @@ static struct traffic_key find_fallback_key(const struct traffic *traffic, const
             break;
         }
     }
+
     return traffic_key_of_side(&from_fallback, type, false);
 }
 
@@ -43,12 +45,14 @@ struct fallback_type fallback_read_type(const struct traffic *traffic, const rol
     struct fallback_type out = {
         .weight = (double)(1 + comparison_count(&counts->step.target) + comparison_count(&counts->step.current) +
                            comparison_count(&past.steps.target) + comparison_count(&past.steps.current))};
+
     if (fallback != target) { /* two builds with one id share an entry */
         const struct traffic_period then = traffic_last_called(fallback);
         out.fallback = traffic_sum(fallback, then);
         out.target_then = traffic_sum(target, then);
         out.target = traffic_sum(target, traffic_last_called(target));
     }
+
     /* A tracker that has just started has an empty table. It takes the newest step with calls, or the baseline. */
     for (size_t i = type->n_steps + 1; i-- > 0;) {
         const struct comparison_sides step = i == type->n_steps ? counts->step : rollout_read_step(type->steps[i]);
@@ -58,9 +62,11 @@ struct fallback_type fallback_read_type(const struct traffic *traffic, const rol
     if (comparison_count(&out.fallback) == 0) {
         out.fallback = past.baseline;
     }
+
     if (counts->step.current.left_out > 0 && comparison_count(&counts->step.current) >= FALLBACK_CALLS_MIN) {
         out.fallback = counts->step.current; /* the table has the calls of earlier users too */
     }
+
     prefer_newer(&out.fallback, &counts->step.current, COMPARISON_CALLS_MIN);
     prefer_newer(&out.target, &counts->step.target, COMPARISON_CALLS_MIN);
     prefer_newer(&out.fallback, &counts->fresh.current, FALLBACK_CALLS_MIN);

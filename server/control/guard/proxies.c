@@ -1,30 +1,38 @@
 /* Keeps the last report of each proxy, and adds its calls to the heartbeats of the silos.
  *
- * A report has totals, so it does not matter if one is lost or repeated. What the totals have grown by waits in a ledger for
- * each silo and type. The silo's next heartbeat takes it from there. A silo may count the same calls itself. So the
- * heartbeat gets only what the higher of the two counts has grown by, for all calls and for the failed ones.
+ * A report has totals, so it does not matter if one is lost or repeated. What the totals have grown by waits in a
+ * ledger for each silo and type. The silo's next heartbeat takes it from there. A silo may count the same calls itself.
+ * So the heartbeat gets only what the higher of the two counts has grown by, for all calls and for the failed ones.
  *
- * Each tracker on a store fills its own ledgers, but only the one that gets the silo's heartbeats counts them. If memory is
- * out, the calls of a report are lost. */
+ * Each tracker on a store fills its own ledgers, but only the one that gets the silo's heartbeats counts them. If
+ * memory is out, the calls of a report are lost. */
 #include "server/control/guard/proxies.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/message.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/service.h"
 
 #define SECOND_US INT64_C(1000000)
-#define LISTEN_US (3 * SECOND_US)    /* within this time, each proxy has found a new tracker */
-#define HURRY_US INT64_C(50000)      /* between two questions to the other trackers, while a silo waits */
-#define KEPT_US (60 * SECOND_US)     /* a ledger that gets no report, and the lead of one count over the other */
-#define PROXY_LAG_US (2 * SECOND_US) /* a proxy may report a call so much later than the silo */
-#define SILO_LAG_US (30 * SECOND_US) /* a silo may report a call so much later than the proxy */
+#define LISTEN_US (3 * SECOND_US) /* within this time, each proxy has found a new tracker */
+#define HURRY_US INT64_C(50000)   /* the time between two exchanges with other trackers, while a silo waits */
+
+/* A ledger without reports is kept for this long. So is the lead of one count over the other, which would otherwise
+ * hide later calls. */
+#define KEPT_US (60 * SECOND_US)
+
+/* A proxy may report a call this much later than the silo, and a silo this much later than the proxy. The silo's own
+ * counts are not compared in these times, so that the calls of testers do not count against a build. */
+#define PROXY_LAG_US (2 * SECOND_US)
+#define SILO_LAG_US (30 * SECOND_US)
+
 #define REPORTS_BYTES_MAX ((size_t)16 << 20)
-#define GROWTH_MAX (UINT64_C(1) << 40) /* of one count in one report; it keeps the sums from overflowing */
+#define GROWTH_MAX (UINT64_C(1) << 40) /* a count grows by at most this in one report, so that no sum overflows */
 
 typedef Quark__Version__V1__ProxiedCalls proxied_calls;
 
@@ -53,12 +61,12 @@ struct ledger {
     int64_t mixed_until_us;       /* until then, its own calls may have some that must not be compared */
     bool has_own_times;
     uint32_t busy_slots;
-    bool has_report; /* since the last heartbeat */
+    bool has_report; /* a proxy has listed the silo since the last heartbeat */
     struct leads leads, compared_leads;
     uint64_t heartbeat; /* proxies.heartbeats at the last heartbeat */
-    uint64_t number;    /* of the report in the last heartbeat */
-    int64_t taken_us;   /* when that came */
-    int64_t noted_us;   /* when a proxy last listed the silo */
+    uint64_t number;    /* the number of the report in the last heartbeat */
+    int64_t taken_us;   /* when that heartbeat came */
+    int64_t listed_us;  /* when a proxy last listed the silo */
 };
 
 static uint64_t key_of(uint64_t incarnation, qvt_slice actor_type)
@@ -73,7 +81,10 @@ static bool has_key(const void *item, const void *key)
 
 static struct ledger *find_ledger(const struct proxies *proxies, uint64_t key)
 {
-    return proxies->ledgers.count == 0 ? NULL : table_find(&proxies->ledgers, key, has_key, &key);
+    if (proxies->ledgers.count == 0) {
+        return NULL;
+    }
+    return table_find(&proxies->ledgers, key, has_key, &key);
 }
 
 static void forget_ledgers(struct proxies *proxies, int64_t before_us)
@@ -81,7 +92,7 @@ static void forget_ledgers(struct proxies *proxies, int64_t before_us)
     struct ledger *ledger;
     size_t cursor = 0;
     while ((ledger = table_next(&proxies->ledgers, &cursor)) != NULL) {
-        if (ledger->noted_us < before_us) {
+        if (ledger->listed_us < before_us) {
             table_remove_at(&proxies->ledgers, &cursor);
             free(ledger);
         }
@@ -94,11 +105,19 @@ static struct ledger *open_ledger(struct proxies *proxies, uint64_t incarnation,
     const struct registry *registry = replica_registry(proxies->exchange.replica);
     const uint64_t key = key_of(incarnation, actor_type);
     struct ledger *ledger = find_ledger(proxies, key);
-    const struct registry_silo *silo = ledger != NULL ? NULL : registry_silo_with(registry, incarnation);
-    if (silo == NULL || registry_silo_semver(registry, silo, actor_type) == NULL) {
+    if (ledger != NULL) {
         return ledger;
     }
-    ledger = table_reserve(&proxies->ledgers, 1) == QVT_OK ? malloc(sizeof *ledger) : NULL;
+
+    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    if (silo == NULL || registry_silo_semver(registry, silo, actor_type) == NULL) {
+        return NULL;
+    }
+
+    if (table_reserve(&proxies->ledgers, 1) != QVT_OK) {
+        return NULL;
+    }
+    ledger = malloc(sizeof *ledger);
     if (ledger != NULL) {
         *ledger = (struct ledger){.key = key, .taken_us = now_us(proxies)};
         table_add(&proxies->ledgers, key, ledger);
@@ -108,7 +127,10 @@ static struct ledger *open_ledger(struct proxies *proxies, uint64_t incarnation,
 
 static uint64_t growth_of(uint64_t total, uint64_t before)
 {
-    return total <= before ? 0 : total - before < GROWTH_MAX ? total - before : GROWTH_MAX;
+    if (total <= before) {
+        return 0;
+    }
+    return min_u64(total - before, GROWTH_MAX);
 }
 
 /* Both sums may be NULL. placed: how many of the new calls came without a pin; UINT64_MAX: all. */
@@ -116,8 +138,13 @@ static void add_growth(struct comparison_calls *sum, const Quark__Version__V1__C
                        const Quark__Version__V1__CallSum *before, uint64_t placed)
 {
     static const Quark__Version__V1__CallSum none = QUARK__VERSION__V1__CALL_SUM__INIT;
-    totals = totals != NULL ? totals : &none;
-    before = before != NULL ? before : &none;
+    if (totals == NULL) {
+        totals = &none;
+    }
+    if (before == NULL) {
+        before = &none;
+    }
+
     struct comparison_calls more = {.ok = growth_of(totals->ok, before->ok),
                                     .failed = growth_of(totals->failed, before->failed)};
     for (size_t i = 0; i < totals->n_latency_buckets && i < COMPARISON_BUCKETS; i++) {
@@ -126,6 +153,7 @@ static void add_growth(struct comparison_calls *sum, const Quark__Version__V1__C
     }
     more.pinned = growth_of(comparison_count(&more), placed);
     more.pinned_timed = growth_of(comparison_count_timed(&more), placed);
+
     comparison_join(sum, &more);
 }
 
@@ -139,26 +167,32 @@ static void fill_ledgers(struct proxies *proxies, const proxy_report *report, co
         if (ledger == NULL) {
             continue;
         }
+
         if (before != NULL) {
             static const proxied_calls none = QUARK__VERSION__V1__PROXIED_CALLS__INIT;
             const proxied_calls *last = proxy_report_find(before, calls->incarnation);
-            last = last != NULL ? last : &none;
+            if (last == NULL) {
+                last = &none;
+            }
+
             add_growth(&ledger->totals, calls->totals, last->totals,
                        report->pins ? growth_of(calls->placed, last->placed) : UINT64_MAX);
             add_growth(&ledger->earlier_users, calls->earlier_users, last->earlier_users, 0);
             add_growth(&ledger->uncompared, calls->uncompared, last->uncompared, UINT64_MAX);
             add_growth(&ledger->excused, calls->excused, last->excused, UINT64_MAX);
+
             if (report->rollout > before->rollout) {
                 /* A rollout has begun, so the calls that wait for a heartbeat are those of earlier users. */
                 comparison_join(&ledger->earlier_users, &ledger->totals);
                 ledger->totals = (struct comparison_calls){.ok = 0};
             }
         }
+
         if (!ledger->has_report || calls->busy_slots > ledger->busy_slots) {
             ledger->busy_slots = calls->busy_slots;
         }
         ledger->has_report = true;
-        ledger->noted_us = now_us(proxies);
+        ledger->listed_us = now_us(proxies);
     }
 }
 
@@ -186,26 +220,30 @@ const proxy_report *proxies_next(const struct proxies *proxies, const char *acto
 }
 
 /* A tracker that was paused, or that cannot hear the other trackers, may have missed reports. */
-static void notice_gap(struct proxies *proxies)
+static void detect_gap(struct proxies *proxies)
 {
     const int64_t late_us = now_us(proxies) - LISTEN_US;
     const bool was_paused = proxies->count > 0 && proxies->checked_us < late_us;
     if (was_paused || (store_is_shared(proxies->exchange.store) && proxies->others_heard_us < late_us)) {
         attendance_note_gap(&proxies->attendance, proxies->checked_us);
     }
+
     proxies->checked_us = now_us(proxies);
-    proxies->began_us = was_paused ? proxies->checked_us : proxies->began_us;
+    if (was_paused) {
+        proxies->began_us = proxies->checked_us;
+    }
 }
 
 static void forget_silent(struct proxies *proxies)
 {
-    notice_gap(proxies);
+    detect_gap(proxies);
     for (size_t i = proxies->count; i-- > 0;) {
         if (now_us(proxies) - proxies->list[i].heard_us >= PROXY_SILENT_US) {
             free(proxies->list[i].report);
             proxies->list[i] = proxies->list[--proxies->count];
         }
     }
+
     if (now_us(proxies) - proxies->swept_us >= KEPT_US) {
         proxies->swept_us = now_us(proxies);
         forget_ledgers(proxies, proxies->swept_us - KEPT_US);
@@ -226,29 +264,36 @@ static qvt_status keep_report(struct proxies *proxies, const proxy_report *repor
             others_bytes += each->size_bytes;
         }
     }
+
     if (known != NULL && report->report <= known->report->report) {
         return QVT_OK;
     }
     if ((known == NULL && proxies->count == PROXIES_MAX) || others_bytes + size_bytes > REPORTS_BYTES_MAX) {
         return QVT_RESOURCE_EXHAUSTED;
     }
+
     proxy_report *copy = malloc(size_bytes);
     if (copy == NULL) {
         return QVT_NO_MEMORY;
     }
     (void)message_copy(copy, &report->base);
+
     attendance_note(&proxies->attendance, report->proxy_id, report->actor_type, report->leaving, heard_us);
     fill_ledgers(proxies, report, known != NULL ? known->report : NULL);
+
     if (known != NULL) {
         free(known->report);
+    } else {
+        known = &proxies->list[proxies->count++];
     }
-    *(known != NULL ? known : &proxies->list[proxies->count++]) = (struct proxy){copy, size_bytes, heard_us, is_own};
+    *known = (struct proxy){copy, size_bytes, heard_us, is_own};
     return QVT_OK;
 }
 
 static void ignore_outcome(void *data, qvt_status status)
 {
-    (void)data, (void)status;
+    (void)data;
+    (void)status;
 }
 
 qvt_status proxies_note(struct proxies *proxies, const proxy_report *report, qvt_error *error)
@@ -256,6 +301,7 @@ qvt_status proxies_note(struct proxies *proxies, const proxy_report *report, qvt
     proxy_report without_votes = *report;
     without_votes.n_endpoints = 0;
     without_votes.endpoints = NULL;
+
     forget_silent(proxies);
     const qvt_status status = keep_report(proxies, &without_votes, now_us(proxies), true);
     if (status != QVT_OK) {
@@ -263,6 +309,7 @@ qvt_status proxies_note(struct proxies *proxies, const proxy_report *report, qvt
                              "no room for the report: a cluster has at most %d proxies, with 16 MiB of reports",
                              PROXIES_MAX);
     }
+
     replica_wake(proxies->exchange.replica); /* proxies_deadline_us may be earlier now */
     exchange_ask(&proxies->exchange, ignore_outcome, NULL);
     return QVT_OK;
@@ -297,6 +344,7 @@ static void tell_proxy(const struct proxies *proxies, const struct proxy *proxy,
 {
     const int64_t heard_at_us = store_wall_us(proxies->exchange.store) - (now_us(proxies) - proxy->heard_us);
     const size_t len = protobuf_c_message_get_packed_size(&proxy->report->base);
+
     size_t offset = encode_begin(encoder);
     encode_uint(encoder, TOLD_PROXY_FIELD_HEARD_AT_US, (uint64_t)heard_at_us);
     encode_note(encoder, wire_put_head(encoder->out, TOLD_PROXY_FIELD_REPORT, len));
@@ -307,7 +355,7 @@ static void tell_proxy(const struct proxies *proxies, const struct proxy *proxy,
     encode_end(encoder, PROXIES_FIELD_PROXIES, offset);
 }
 
-static void tell_proxies(void *data, struct encoder *encoder)
+static void encode_proxies(void *data, struct encoder *encoder)
 {
     const struct proxies *proxies = data;
     for (size_t i = 0; i < proxies->count; i++) {
@@ -317,12 +365,13 @@ static void tell_proxies(void *data, struct encoder *encoder)
     }
 }
 
-static void hear_proxy(struct proxies *proxies, qvt_slice told)
+static void hear_proxy(struct proxies *proxies, qvt_slice message)
 {
     struct wire_field fields[TOLD_PROXY_FIELD_HEARD_AT_US + 1];
-    if (!wire_read_fields(told, fields, TOLD_PROXY_FIELD_HEARD_AT_US + 1)) {
+    if (!wire_read_fields(message, fields, TOLD_PROXY_FIELD_HEARD_AT_US + 1)) {
         return;
     }
+
     const int64_t ago_us = (int64_t)growth_of((uint64_t)store_wall_us(proxies->exchange.store),
                                               fields[TOLD_PROXY_FIELD_HEARD_AT_US].value);
     const qvt_slice bytes = fields[TOLD_PROXY_FIELD_REPORT].bytes;
@@ -333,7 +382,7 @@ static void hear_proxy(struct proxies *proxies, qvt_slice told)
     quark__version__v1__report_proxy_request__free_unpacked(report, NULL);
 }
 
-static void hear_proxies(void *data, const struct store_value *values, size_t count)
+static void merge_proxies(void *data, const struct store_value *values, size_t count)
 {
     struct proxies *proxies = data;
     proxies->others_heard_us = now_us(proxies);
@@ -348,7 +397,7 @@ static void hear_proxies(void *data, const struct store_value *values, size_t co
 }
 
 static const struct exchange_subject SUBJECT = {
-    .key = "proxies", .ttl_ms = PROXY_SILENT_US / 1000, .tell = tell_proxies, .hear = hear_proxies};
+    .key = "proxies", .ttl_ms = PROXY_SILENT_US / 1000, .tell = encode_proxies, .hear = merge_proxies};
 
 void proxies_init(struct proxies *proxies, struct replica *replica, struct store *store, const char *tracker)
 {
@@ -378,7 +427,7 @@ static uint64_t join_counts(struct lead *lead, uint64_t own, uint64_t proxied, i
         lead->since_us = at_us;
     }
     lead->calls = after;
-    return (uint64_t)((int64_t)growth_of(proxied, 0) + (after > 0 ? after : 0) - (before > 0 ? before : 0));
+    return (uint64_t)((int64_t)growth_of(proxied, 0) + max_i64(after, 0) - max_i64(before, 0));
 }
 
 /* The result has the latencies of `times`. If these are more than its calls, they are scaled down. */
@@ -390,6 +439,7 @@ static struct comparison_calls join_calls(struct leads *leads, const struct comp
     const uint64_t all = join_counts(&leads->all, comparison_count(own), comparison_count(proxied), at_us);
     out.failed = join_counts(&leads->failed, own->failed, proxied->failed, at_us);
     out.ok = growth_of(all, out.failed);
+
     const double calls = (double)comparison_count(&out), timed = (double)comparison_count_timed(times);
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
         out.buckets[i] = timed > calls ? (uint64_t)((double)times->buckets[i] * calls / timed) : times->buckets[i];
@@ -411,28 +461,37 @@ static struct comparison_calls join_compared(struct ledger *ledger, const struct
     const bool is_early =
         has_just_taken_lead(&ledger->leads.all, at_us) || has_just_taken_lead(&ledger->leads.failed, at_us);
     const bool is_mixed = at_us < ledger->mixed_until_us;
+
     comparison_join(&ledger->held, own);
     if (is_mixed || !is_early || !may_have_testers) {
-        released = is_mixed ? released : ledger->held;
+        if (!is_mixed) {
+            released = ledger->held;
+        }
         ledger->held = (struct comparison_calls){.ok = 0};
     }
+
     return join_calls(&ledger->compared_leads, &released, &ledger->totals,
                       ledger->has_own_times ? &released : &ledger->totals, at_us);
 }
 
-/* With pins, only the proxies can tell newcomers from earlier users. So only their calls are compared, on all builds. */
+/* With pins, only the proxies can tell newcomers from earlier users. So only their calls are compared, on all
+ * builds. */
 static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at_us, struct joined_calls *calls)
 {
     const struct comparison_calls own = calls->visitors;
     const uint64_t left_out = comparison_count(&ledger->earlier_users) + comparison_count(&ledger->uncompared);
     const bool has_pins = calls->has_pins || ledger->totals.pinned > 0;
+
     struct comparison_calls proxied = ledger->totals;
     comparison_join(&proxied, &ledger->earlier_users);
     comparison_join(&proxied, &ledger->uncompared);
     comparison_join(&proxied, &ledger->excused);
-    ledger->mixed_until_us =
-        left_out + comparison_count(&ledger->excused) > 0 ? at_us + SILO_LAG_US : ledger->mixed_until_us;
+
+    if (left_out + comparison_count(&ledger->excused) > 0) {
+        ledger->mixed_until_us = at_us + SILO_LAG_US;
+    }
     ledger->has_own_times = !has_pins && (ledger->has_own_times || comparison_count_timed(&own) > 0);
+
     const struct comparison_calls all =
         join_calls(&ledger->leads, &own, &proxied, ledger->has_own_times ? &own : &proxied, at_us);
     calls->visitors = comparison_calls_since(&all, &ledger->uncompared);
@@ -441,9 +500,16 @@ static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at
         calls->visitors.pinned = growth_of(comparison_count(&calls->visitors), placed);
         calls->visitors.pinned_timed = growth_of(comparison_count_timed(&calls->visitors), placed);
     }
-    calls->compared = has_pins ? ledger->totals : join_compared(ledger, &calls->compared, may_have_testers, at_us);
+
+    if (has_pins) {
+        calls->compared = ledger->totals;
+    } else {
+        calls->compared = join_compared(ledger, &calls->compared, may_have_testers, at_us);
+    }
     calls->compared.left_out = left_out;
-    calls->actors = calls->actors > 0 ? calls->actors : ledger->busy_slots;
+    if (calls->actors == 0) {
+        calls->actors = ledger->busy_slots;
+    }
 }
 
 static bool has_pinning_proxy(const struct proxies *proxies, qvt_slice actor_type)
@@ -473,6 +539,7 @@ bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *sil
     if (ledger == NULL || ledger->heartbeat == proxies->heartbeats || (number != 0 && number == ledger->number)) {
         return false;
     }
+
     const struct placement_build *build = registry_silo_build(replica_registry(proxies->exchange.replica), silo);
     calls->has_pins = has_pinning_proxy(proxies, actor_type);
     if (!store_is_shared(proxies->exchange.store) ||
@@ -481,6 +548,7 @@ bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *sil
     } else if (calls->has_pins || comparison_count(&ledger->uncompared) + comparison_count(&ledger->excused) > 0) {
         calls->compared = (struct comparison_calls){.ok = 0};
     }
+
     ledger->totals = ledger->earlier_users = ledger->uncompared = ledger->excused = (struct comparison_calls){.ok = 0};
     ledger->has_report = false;
     ledger->heartbeat = proxies->heartbeats;

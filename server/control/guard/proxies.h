@@ -1,5 +1,5 @@
-/* What the proxies in front of silos report: which silos they still use, and how the calls ended. The store does not keep
- * it. On a store that trackers share, each of them also knows what the others were told. */
+/* What the proxies in front of silos report: which silos they still use, and how the calls ended. The store does not
+ * keep the reports. Trackers that share a store exchange them. */
 #ifndef QVT_SERVER_CONTROL_GUARD_PROXIES_H
 #define QVT_SERVER_CONTROL_GUARD_PROXIES_H
 
@@ -16,8 +16,8 @@ typedef Quark__Version__V1__ReportProxyRequest proxy_report;
 /* Times: store_monotonic_us. */
 struct proxies {
     struct proxy {
-        proxy_report *report; /* the last one; one block of memory */
-        size_t size_bytes;    /* of that block */
+        proxy_report *report; /* the proxy's last report, in one block of memory */
+        size_t size_bytes;    /* the size of that block */
         int64_t heard_us;
         bool is_own; /* the report came to this tracker */
     } list[PROXIES_MAX];
@@ -42,7 +42,8 @@ QVT_MUST_CHECK qvt_status proxies_note(struct proxies *proxies, const proxy_repo
 /* Forgets silent proxies, and asks the other trackers for theirs. False: there may be proxies that the list lacks. */
 bool proxies_refresh(struct proxies *proxies);
 
-/* The same, at a slower pace. The tracker takes a turn that is seconds late for a pause of its own process. */
+/* As proxies_refresh, but at a slower pace. If a turn is seconds late, the tracker assumes that its own process was
+ * paused. */
 void proxies_turn(struct proxies *proxies);
 int64_t proxies_deadline_us(const struct proxies *proxies);
 
@@ -64,7 +65,8 @@ struct joined_calls {
 bool proxies_begin_heartbeat(struct proxies *proxies);
 
 /* Joins the silo's own calls in *calls with those that proxies have reported since its last heartbeat. No call counts
- * twice. number: the heartbeat's `report`. False: *calls is unchanged, as when this heartbeat has joined the type before. */
+ * twice. number: the heartbeat's `report`. False: *calls is unchanged, as when this heartbeat has joined the type
+ * before. */
 bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *silo, qvt_slice actor_type,
                         uint64_t number, struct joined_calls *calls);
 

@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "server/record/message_time.h"
 
 #define MARGIN_US INT64_C(60000000) /* before a rollout, and after its end or stop */
@@ -112,17 +113,24 @@ static struct recorded_rollout *find_rollout(struct recordings *recordings, cons
     while (*link != NULL && !is_recording_of(*link, rollout)) {
         link = &(*link)->next;
     }
-    if (*link == NULL && rollout_is_open(rollout_state_of(image)) && (*link = calloc(1, sizeof **link)) != NULL) {
-        (*link)->number = rollout->number;
-        (*link)->started_at_us = timestamp_us(rollout->started_at);
-        (*link)->is_stopped = is_stopped(rollout_state_of(image));
-        begin_recording(recordings, &(*link)->whole,
-                        (*link)->started_at_us - traffic_to_wall_us(recordings->traffic) - MARGIN_US, INT64_MAX);
+    if (*link != NULL || !rollout_is_open(rollout_state_of(image))) {
+        return *link;
     }
+
+    *link = calloc(1, sizeof **link);
+    if (*link == NULL) {
+        return NULL;
+    }
+
+    (*link)->number = rollout->number;
+    (*link)->started_at_us = timestamp_us(rollout->started_at);
+    (*link)->is_stopped = is_stopped(rollout_state_of(image));
+    begin_recording(recordings, &(*link)->whole,
+                    (*link)->started_at_us - traffic_to_wall_us(recordings->traffic) - MARGIN_US, INT64_MAX);
     return *link;
 }
 
-static void follow_rollout(struct recordings *recordings, const struct image *image)
+static void update_recordings(struct recordings *recordings, const struct image *image)
 {
     struct recorded_rollout *recorded = find_rollout(recordings, image);
     enum proto_rollout_state state = rollout_state_of(image);
@@ -131,15 +139,20 @@ static void follow_rollout(struct recordings *recordings, const struct image *im
     if (recorded == NULL) {
         return;
     }
+
     if (rollout_is_open(state) || recorded->whole.period.end_us == INT64_MAX) {
         recorded->whole.period.end_us = rollout_is_open(state) ? INT64_MAX : end_us;
     }
+
     if (is_stopped(state) && !recorded->is_stopped) {
         int64_t start_us = now_us - BEFORE_STOP_US, first_us = recorded->whole.period.start_us;
-        begin_recording(recordings, &recorded->stop, start_us > first_us ? start_us : first_us, end_us);
+        begin_recording(recordings, &recorded->stop, later_of(start_us, first_us), end_us);
     }
     recorded->is_stopped = is_stopped(state);
-    recordings->next_us = recordings->next_us == INT64_MAX ? now_us : recordings->next_us;
+
+    if (recordings->next_us == INT64_MAX) {
+        recordings->next_us = now_us;
+    }
 }
 
 void recordings_note(struct recordings *recordings, const struct change *change)
@@ -148,13 +161,14 @@ void recordings_note(struct recordings *recordings, const struct change *change)
         const struct registry *registry = registry_of(recordings);
         const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
         for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-            follow_rollout(recordings, image);
+            update_recordings(recordings, image);
         }
         return;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT) {
-            follow_rollout(recordings, change->puts[i]);
+            update_recordings(recordings, change->puts[i]);
         }
     }
 }
@@ -176,8 +190,28 @@ static bool make_room(struct recordings *recordings, const struct recording *rec
             clear_recording(recordings, &old->stop);
         }
     }
+
     return recordings->series_count <
            (recording->versions.count < RECORDINGS_FIRST_SERIES ? RECORDINGS_SERIES_MAX : shared);
+}
+
+/* NULL: there is no room, or no memory. */
+static struct recorded_version *add_version(struct recordings *recordings, struct recording *recording,
+                                            struct traffic_key key)
+{
+    if (!make_room(recordings, recording) || table_reserve(&recording->versions, 1) != QVT_OK) {
+        return NULL;
+    }
+    struct recorded_version *version = malloc(sizeof *version);
+    if (version == NULL) {
+        return NULL;
+    }
+
+    version->key = key;
+    series_init(&version->series, recording->period.start_us);
+    table_add(&recording->versions, key.hash, version);
+    recordings->series_count++;
+    return version;
 }
 
 static void copy_version(struct recordings *recordings, struct recording *recording, struct traffic_key key,
@@ -187,18 +221,16 @@ static void copy_version(struct recordings *recordings, struct recording *record
     if (called == NULL) {
         return;
     }
+
     struct recorded_version *version = table_find(&recording->versions, key.hash, has_key, &key);
     if (version == NULL) {
-        if (!make_room(recordings, recording) || table_reserve(&recording->versions, 1) != QVT_OK ||
-            (version = malloc(sizeof *version)) == NULL) {
-            recording->is_incomplete = true;
-            return;
-        }
-        version->key = key;
-        series_init(&version->series, recording->period.start_us);
-        table_add(&recording->versions, key.hash, version);
-        recordings->series_count++;
+        version = add_version(recordings, recording, key);
     }
+    if (version == NULL) {
+        recording->is_incomplete = true;
+        return;
+    }
+
     series_widen(&version->series, until_us);
     series_join(&version->series, &called->recent, recording->copied_us, until_us);
 }
@@ -206,15 +238,17 @@ static void copy_version(struct recordings *recordings, struct recording *record
 static void copy_recording(struct recordings *recordings, struct recording *recording, const rollout_message *rollout,
                            int64_t final_us)
 {
-    int64_t until_us = final_us < recording->period.end_us ? final_us : recording->period.end_us;
+    int64_t until_us = earlier_of(final_us, recording->period.end_us);
     if (is_finished(recording) || until_us <= recording->copied_us) {
         return;
     }
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
         copy_version(recordings, recording, traffic_key_of_side(rollout, type, false), until_us);
         copy_version(recordings, recording, traffic_key_of_side(rollout, type, true), until_us);
     }
+
     recording->is_incomplete |= recordings->traffic->lost_us >= recording->copied_us;
     recording->copied_us = until_us;
 }
@@ -229,9 +263,11 @@ void recordings_turn(struct recordings *recordings, int64_t now_us)
     if (recordings_deadline_us(recordings) > now_us) {
         return;
     }
+
     /* The calls of other trackers need some more time to get here. */
     int64_t final_us = traffic_align_us(recordings->traffic, now_us - 2 * TRAFFIC_SPAN_MAX_US);
     recordings->next_us = INT64_MAX;
+
     for (struct recorded_rollout **link = &recordings->first; *link != NULL;) {
         const struct image *image = registry_rollout(registry_of(recordings), (*link)->number);
         if (image == NULL || !is_recording_of(*link, image_message(image))) {
@@ -280,16 +316,19 @@ bool recordings_read(const struct recordings *recordings, const rollout_message 
 {
     const struct traffic_period recent = traffic_recent(recordings->traffic);
     const struct recording uncopied = {.period = recent, .copied_us = recent.start_us};
-    const struct recording *recording =
-        kind == RECORDING_RECENT ? &uncopied : find_recording(recordings, rollout, kind);
+    const struct recording *recording = &uncopied;
+    if (kind != RECORDING_RECENT) {
+        recording = find_recording(recordings, rollout, kind);
+    }
     if (recording == NULL) {
         return false;
     }
-    int64_t end_us = recent.end_us < recording->period.end_us ? recent.end_us : recording->period.end_us;
-    out->period = (struct traffic_period){recording->period.start_us,
-                                          end_us > recording->copied_us ? end_us : recording->copied_us};
+
+    int64_t end_us = earlier_of(recent.end_us, recording->period.end_us);
+    out->period = (struct traffic_period){recording->period.start_us, later_of(end_us, recording->copied_us)};
     out->is_incomplete =
         recording->is_incomplete || (!is_finished(recording) && recordings->traffic->lost_us >= recording->copied_us);
+
     series_init(&out->current, out->period.start_us);
     series_widen(&out->current, out->period.end_us);
     out->target = out->current;

@@ -5,10 +5,12 @@
 #include "server/mirror/rollouts/rollout.h"
 #include "server/control/guard/traffic.h"
 
-/* So many series are kept, in 9 KiB each. A rollout needs two for each type that has calls, and two more if it was stopped. */
+/* So many series are kept, in 9 KiB each. A rollout needs two for each type that has calls, and two more if it was
+ * stopped. */
 #define RECORDINGS_SERIES_MAX 5120u
 
-/* So many of them are only for the first series of each recording. So a large rollout leaves room for the others. */
+/* This many series are reserved for the first RECORDINGS_FIRST_SERIES of each recording. So a large rollout leaves room
+ * for the others. */
 #define RECORDINGS_SERIES_RESERVED 1024u
 #define RECORDINGS_FIRST_SERIES 128u
 
@@ -25,7 +27,7 @@ void recordings_init(struct recordings *recordings, struct traffic *traffic);
 /* Drops all recordings. They can be used again afterwards. */
 void recordings_clear(struct recordings *recordings);
 
-/* The mirror shows the change now. NULL: it was loaded anew. */
+/* Call this after the mirror has applied the change. If change is NULL, the mirror was reloaded. */
 void recordings_note(struct recordings *recordings, const struct change *change);
 
 void recordings_turn(struct recordings *recordings, int64_t now_us);

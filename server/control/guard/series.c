@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/minmax.h"
+
 static int64_t begin_of(const struct series *series, int64_t index)
 {
     return series->start_us + index * series->interval_us;
@@ -47,8 +49,8 @@ static void spread_point(struct series *series, const struct series_point *point
 {
     int64_t index = began_us > series->start_us ? (began_us - series->start_us) / series->interval_us : 0;
     for (; index < SERIES_POINTS && begin_of(series, index) < ended_us; index++) {
-        int64_t from_us = began_us > begin_of(series, index) ? began_us : begin_of(series, index);
-        int64_t until_us = ended_us < begin_of(series, index + 1) ? ended_us : begin_of(series, index + 1);
+        int64_t from_us = later_of(began_us, begin_of(series, index));
+        int64_t until_us = earlier_of(ended_us, begin_of(series, index + 1));
         add_part(&series->points[index], point, (float)(until_us - from_us) / (float)(ended_us - began_us));
     }
 }
@@ -57,7 +59,7 @@ void series_add(struct series *series, const struct comparison_calls *calls, int
 {
     struct series_point point = {.calls = (float)comparison_count(calls), .failed = (float)calls->failed};
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        point.buckets[i < SERIES_BUCKETS ? i : SERIES_BUCKETS - 1] += (float)calls->buckets[i];
+        point.buckets[min_size(i, SERIES_BUCKETS - 1)] += (float)calls->buckets[i];
     }
     spread_point(series, &point, began_us < ended_us ? began_us : ended_us - 1, ended_us);
 }
@@ -77,6 +79,7 @@ double series_latency_ms(const struct series_point *point, double share)
     for (size_t i = 0; i < SERIES_BUCKETS; i++) {
         timed += (double)point->buckets[i];
     }
+
     for (unsigned i = 0; i < SERIES_BUCKETS; i++) {
         double calls = (double)point->buckets[i];
         if (calls > 0 && below + calls >= share * timed) {

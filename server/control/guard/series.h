@@ -4,12 +4,12 @@
 
 #include "rules/guard/comparison.h"
 
-#define SERIES_INTERVAL_US INT64_C(5000000) /* of a new series */
+#define SERIES_INTERVAL_US INT64_C(5000000) /* the length of a point in a new series */
 
 enum { SERIES_POINTS = 120, SERIES_BUCKETS = 17 };
 
-/* The numbers have fractions, because the calls of a report are spread over the time that the report covers. The buckets are the
- * first ones of comparison_calls. The last one also counts all longer calls. */
+/* The numbers have fractions, because the calls of a report are spread over the time that the report covers. The
+ * buckets are the first ones of comparison_calls. The last one also counts all longer calls. */
 struct series_point {
     float calls;
     float failed;
@@ -37,8 +37,8 @@ void series_add(struct series *series, const struct comparison_calls *calls, int
 /* Adds those points of `other` that begin at from_us or later, and before until_us. */
 void series_join(struct series *series, const struct series *other, int64_t from_us, int64_t until_us);
 
-/* The latency that this share (above 0, up to 1) of the calls stays below. It is estimated within a bucket. 0: no latency is
- * known. */
+/* The latency that this share (above 0, up to 1) of the calls stays below. It is estimated within a bucket. 0: no
+ * latency is known. */
 double series_latency_ms(const struct series_point *point, double share);
 
 #endif

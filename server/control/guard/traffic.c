@@ -1,7 +1,7 @@
 /* Counts the calls that silos report: in minutes for baselines, and in points of 5 s for charts.
  *
- * Every 5 s, and sooner if an entry is new, each tracker tells the others its sums of the last 10 minutes. A baseline is
- * this tracker's sum and the others' together. Sums from before a reset of the cluster are ignored.
+ * Every 5 s, and sooner if an entry is new, each tracker tells the others its sums of the last 10 minutes. A baseline
+ * is this tracker's sum and the others' together. Sums from before a reset of the cluster are ignored.
  *
  * Every 2 s, each tracker tells the others the totals of the entries that had calls lately. A tracker adds to its
  * points what these totals have gained since it last heard them. So a message that is lost or read twice does no harm.
@@ -36,7 +36,15 @@
 
 #define SOURCES_MAX (4 * (size_t)TRAFFIC_ENTRIES_MAX)
 
-/* What one other tracker last told of one entry. */
+/* A team may have this many entries for each free one, so that it cannot take the baselines from other teams.
+ * Test: one_team_leaves_room_for_others_and_idle_entries_make_room. */
+#define TEAM_ENTRIES_PER_FREE 9
+
+/* A build's newest calls span 15 s, so that an outage that is over soon stops counting. If these calls are too few for
+ * a comparison, they span up to a minute. */
+enum { NEWEST_POINTS_MIN = 3, NEWEST_POINTS_MAX = 12 };
+
+/* What one other tracker last published for one entry. */
 struct source {
     uint64_t key;
     struct comparison_calls calls;
@@ -67,10 +75,10 @@ struct traffic_period traffic_recent(const struct traffic *traffic)
                                    traffic_align_us(traffic, now_us - traffic->delay_us)};
 }
 
-static void note_delay(struct traffic *traffic, int64_t delay_us, int64_t now_us)
+static void record_delay(struct traffic *traffic, int64_t delay_us, int64_t now_us)
 {
     if (delay_us >= traffic->delay_us || now_us - traffic->delayed_us > DELAY_MAX_US) {
-        traffic->delay_us = delay_us < DELAY_MAX_US ? delay_us : DELAY_MAX_US;
+        traffic->delay_us = shorter_of(delay_us, DELAY_MAX_US);
         traffic->delayed_us = now_us;
     }
 }
@@ -96,8 +104,12 @@ static bool make_key(const struct traffic_names *names, struct traffic_key *out)
     if (names->actor_type.len == 0 || (!has_service && !semver_read(&version, names->version))) {
         return false;
     }
-    *out = has_service ? traffic_key_of_build(names->actor_type, names->service, names->build)
-                       : traffic_key_of_version(names->actor_type, &version);
+
+    if (has_service) {
+        *out = traffic_key_of_build(names->actor_type, names->service, names->build);
+    } else {
+        *out = traffic_key_of_version(names->actor_type, &version);
+    }
     return true;
 }
 
@@ -106,9 +118,11 @@ struct traffic_key traffic_key_of_side(const rollout_message *rollout, const rol
     const build_message *build = is_target ? rollout->target_build : rollout->from_build;
     const qvt_slice actor_type = qvt_slice_text(type->actor_type);
     const qvt_slice version = qvt_slice_text(is_target ? rollout_target(rollout, type) : type->from_version);
-    return build == NULL || build->unnamed
-               ? (struct traffic_key){version_text_key(actor_type, version)}
-               : traffic_key_of_build(actor_type, qvt_slice_text(rollout->service), qvt_slice_text(build_name(build)));
+
+    if (build == NULL || build->unnamed) {
+        return (struct traffic_key){version_text_key(actor_type, version)};
+    }
+    return traffic_key_of_build(actor_type, qvt_slice_text(rollout->service), qvt_slice_text(build_name(build)));
 }
 
 /* Copies the name to *at, which is all zero, and moves *at behind its NUL. */
@@ -116,7 +130,10 @@ static char *put_name(char **at, qvt_slice name)
 {
     char *copy = *at;
     *at += name.len + 1;
-    return name.len == 0 ? copy : memcpy(copy, name.data, name.len);
+    if (name.len > 0) {
+        memcpy(copy, name.data, name.len);
+    }
+    return copy;
 }
 
 static qvt_status name_entry(struct traffic_entry *entry, const struct traffic_names *names)
@@ -125,10 +142,12 @@ static qvt_status name_entry(struct traffic_entry *entry, const struct traffic_n
     if (names->service.len == 0) {
         semver_texts(&texts, names->version, qvt_slice_make(NULL, 0));
     }
+
     char *at = calloc(1, names->actor_type.len + texts.plain.len + names->service.len + names->build.len + 4);
     if (at == NULL) {
         return QVT_NO_MEMORY;
     }
+
     entry->actor_type = put_name(&at, names->actor_type);
     entry->version = put_name(&at, texts.plain);
     entry->service = put_name(&at, names->service);
@@ -177,11 +196,13 @@ static bool is_abandoned(const struct traffic *traffic, const struct traffic_ent
         }
         return service != NULL;
     }
+
     return entry->actor_type != NULL && semver_read(&version, qvt_slice_text(entry->version)) &&
            registry_version_facts(registry_of(traffic), qvt_slice_text(entry->actor_type), &version).silos.living == 0;
 }
 
-/* Drops what has had no calls since before_us. INT64_MAX: drops everything. If room is short, abandoned entries go too. */
+/* Drops what has had no calls since before_us. INT64_MAX: drops everything. If room is short, abandoned entries go
+ * too. */
 static void forget_before(struct traffic *traffic, int64_t before_us, bool is_room_short)
 {
     struct traffic_entry *entry;
@@ -195,6 +216,7 @@ static void forget_before(struct traffic *traffic, int64_t before_us, bool is_ro
             free(entry);
         }
     }
+
     for (size_t cursor = 0; (source = table_next(&traffic->sources, &cursor)) != NULL;) {
         if (source->until_us < before_us) {
             table_remove_at(&traffic->sources, &cursor);
@@ -205,7 +227,7 @@ static void forget_before(struct traffic *traffic, int64_t before_us, bool is_ro
 
 static bool has_room(const struct traffic *traffic, uint8_t team)
 {
-    return traffic->entries_by_team[team] / 9 < TRAFFIC_ENTRIES_MAX - traffic->entries.count;
+    return traffic->entries_by_team[team] / TEAM_ENTRIES_PER_FREE < TRAFFIC_ENTRIES_MAX - traffic->entries.count;
 }
 
 static bool make_room(struct traffic *traffic, uint8_t team)
@@ -222,22 +244,31 @@ static bool make_room(struct traffic *traffic, uint8_t team)
 /* Adds an item of this size that is all zero but for its hash. NULL: it does not fit, or there is no memory. */
 static void *add_item(struct traffic *traffic, struct table *table, bool fits, uint64_t hash, size_t size)
 {
-    uint64_t *item = fits && table_reserve(table, 1) == QVT_OK ? calloc(1, size) : NULL;
+    uint64_t *item = NULL;
+    if (fits && table_reserve(table, 1) == QVT_OK) {
+        item = calloc(1, size);
+    }
     if (item == NULL) {
         traffic->lost_us = traffic_now_us(traffic);
         return NULL;
     }
+
     *item = hash;
     table_add(table, hash, item);
     return item;
 }
 
-/* Made when missing. NULL: there is no room. */
-static struct traffic_entry *find_entry(struct traffic *traffic, struct traffic_key key, uint8_t team)
+/* Returns NULL if there is no room for a new entry. */
+static struct traffic_entry *find_or_add_entry(struct traffic *traffic, struct traffic_key key, uint8_t team)
 {
     struct traffic_entry *entry = table_find(&traffic->entries, key.hash, has_hash, &key.hash);
-    if (entry == NULL &&
-        (entry = add_item(traffic, &traffic->entries, make_room(traffic, team), key.hash, sizeof *entry)) != NULL) {
+    if (entry != NULL) {
+        return entry;
+    }
+
+    const bool fits = make_room(traffic, team);
+    entry = add_item(traffic, &traffic->entries, fits, key.hash, sizeof *entry);
+    if (entry != NULL) {
         entry->team = team;
         entry->called_us = entry->own.until_us = INT64_MIN;
         series_init(&entry->recent, traffic->since_us);
@@ -246,12 +277,23 @@ static struct traffic_entry *find_entry(struct traffic *traffic, struct traffic_
     return entry;
 }
 
-/* The same by names. Also NULL if they are invalid. */
-static struct traffic_entry *find_named(struct traffic *traffic, const struct traffic_names *names, uint8_t team)
+/* Returns NULL if the names are invalid, or if there is no room for a new entry. */
+static struct traffic_entry *find_or_add_named(struct traffic *traffic, const struct traffic_names *names, uint8_t team)
 {
     struct traffic_key key;
-    struct traffic_entry *entry = make_key(names, &key) ? find_entry(traffic, key, team) : NULL;
-    return entry != NULL && (entry->actor_type != NULL || name_entry(entry, names) == QVT_OK) ? entry : NULL;
+    if (!make_key(names, &key)) {
+        return NULL;
+    }
+
+    struct traffic_entry *entry = find_or_add_entry(traffic, key, team);
+    if (entry == NULL || entry->actor_type != NULL) {
+        return entry;
+    }
+
+    if (name_entry(entry, names) != QVT_OK) {
+        return NULL;
+    }
+    return entry;
 }
 
 /* ---- counting ---- */
@@ -273,25 +315,28 @@ static void add_to_minute(struct traffic_entry *entry, const struct verdict_repo
 {
     int64_t number = report->ended_us / MINUTE_US;
     struct traffic_minute *minute = &entry->minutes[number % TRAFFIC_MINUTES];
+
     if (report->began_us >= entry->round_us) {
         entry->round_us = report->ended_us;
         entry->round_actors = 0;
     }
     entry->round_actors = add_actors(entry->round_actors, actors);
+
     if (minute->number != number) {
         *minute = (struct traffic_minute){.number = number};
     }
     comparison_join(&minute->calls, &report->calls);
-    minute->actors = entry->round_actors > minute->actors ? entry->round_actors : minute->actors;
+    minute->actors = max_u32(entry->round_actors, minute->actors);
 }
 
 void traffic_note(struct traffic *traffic, const struct traffic_names *names, uint8_t team,
                   const struct verdict_report *report, uint32_t actors)
 {
-    struct traffic_entry *entry = find_named(traffic, names, team);
+    struct traffic_entry *entry = find_or_add_named(traffic, names, team);
     if (entry == NULL) {
         return;
     }
+
     struct traffic_count *own = &entry->own;
     if (own->until_us < report->ended_us - RECENT_US) {
         entry->first_us = entry->round_us = report->began_us;
@@ -300,12 +345,14 @@ void traffic_note(struct traffic *traffic, const struct traffic_names *names, ui
     if (comparison_count(&own->calls) == 0) {
         own->since_us = report->began_us;
     }
+
     comparison_join(&own->calls, &report->calls);
     own->until_us = report->ended_us;
     own->span_us = report->ended_us - report->began_us;
+
     add_to_minute(entry, report, actors);
     add_to_points(entry, &report->calls, report->began_us, report->ended_us, report->ended_us);
-    note_delay(traffic, own->span_us, report->ended_us);
+    record_delay(traffic, own->span_us, report->ended_us);
 }
 
 /* ---- the newest calls ---- */
@@ -319,17 +366,26 @@ static int count_points_before(const struct traffic_entry *entry, int64_t time_u
 
 struct traffic_period traffic_last_called(const struct traffic_entry *entry)
 {
-    enum { POINTS_MIN = 3, POINTS_MAX = 12 };
     struct traffic_period period = {0, 0};
+    if (entry == NULL) {
+        return period;
+    }
+
     double calls = 0;
     int points = 0;
-    for (int i = entry == NULL ? -1 : count_points_before(entry, entry->called_us) - 1; i >= 0; i--) {
+    for (int i = count_points_before(entry, entry->called_us) - 1; i >= 0; i--) {
         if (entry->recent.points[i].calls > 0) {
             period.start_us = entry->recent.start_us + i * SERIES_INTERVAL_US;
-            period.end_us = points == 0 ? period.start_us + SERIES_INTERVAL_US : period.end_us;
+            if (points == 0) {
+                period.end_us = period.start_us + SERIES_INTERVAL_US;
+            }
             calls += (double)entry->recent.points[i].calls;
         }
-        if (calls > 0 && ++points >= (calls < COMPARISON_CALLS_MIN ? POINTS_MAX : POINTS_MIN)) {
+
+        if (calls > 0) {
+            points++;
+        }
+        if (points >= (calls < COMPARISON_CALLS_MIN ? NEWEST_POINTS_MAX : NEWEST_POINTS_MIN)) {
             break;
         }
     }
@@ -355,14 +411,16 @@ static struct rollout_baseline read_own(const struct traffic_entry *entry, int64
     const struct comparison_calls *parts[TRAFFIC_MINUTES];
     size_t count = 0;
     int64_t oldest = now_us / MINUTE_US - TRAFFIC_MINUTES + 1;
-    for (int64_t number = oldest > 0 ? oldest : 0; number < oldest + TRAFFIC_MINUTES; number++) {
+
+    for (int64_t number = max_i64(oldest, 0); number < oldest + TRAFFIC_MINUTES; number++) {
         const struct traffic_minute *minute = &entry->minutes[number % TRAFFIC_MINUTES];
         if (minute->number == number && comparison_count(&minute->calls) > 0) {
             parts[count++] = &minute->calls;
-            own.actors = minute->actors > own.actors ? minute->actors : own.actors;
-            own.time_us = now_us - (entry->first_us > oldest * MINUTE_US ? entry->first_us : oldest * MINUTE_US);
+            own.actors = max_u32(minute->actors, own.actors);
+            own.time_us = now_us - later_of(entry->first_us, oldest * MINUTE_US);
         }
     }
+
     own.calls = comparison_sum_usual(parts, count);
     return own;
 }
@@ -370,7 +428,7 @@ static struct rollout_baseline read_own(const struct traffic_entry *entry, int64
 /* Trackers hear different silos during the same time. So their actors add up, and their times do not. */
 static void add_tracker(struct rollout_baseline *sum, int64_t time_us, uint64_t actors)
 {
-    sum->time_us = time_us > sum->time_us ? time_us : sum->time_us;
+    sum->time_us = longer_of(time_us, sum->time_us);
     sum->actors = add_actors(sum->actors, actors);
 }
 
@@ -380,13 +438,14 @@ struct rollout_baseline traffic_baseline(const struct traffic *traffic, struct t
     if (entry == NULL) {
         return (struct rollout_baseline){.time_us = 0};
     }
+
     struct rollout_baseline sum = read_own(entry, traffic_now_us(traffic));
     comparison_join(&sum.calls, &entry->others.calls);
     add_tracker(&sum, entry->others.time_us, entry->others.actors);
     return sum;
 }
 
-/* ---- the baselines that trackers tell each other ---- */
+/* ---- the exchange of baselines between trackers ---- */
 
 enum { BASELINE_FIELDS = BASELINE_VERSION_FIELD_TEAM + 1 };
 
@@ -402,6 +461,7 @@ static void tell_baselines(void *data, struct encoder *encoder)
     traffic->has_changed = false;
     encode_bytes(encoder, BASELINE_FIELD_STORE_ID, store_id_of(traffic));
     encode_uint(encoder, BASELINE_FIELD_MADE_US, (uint64_t)store_wall_us(traffic->exchange.store));
+
     for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
         const struct rollout_baseline own = read_own(entry, traffic_now_us(traffic));
         if (comparison_count(&own.calls) > 0) {
@@ -416,10 +476,10 @@ static void tell_baselines(void *data, struct encoder *encoder)
     }
 }
 
-static void hear_baseline(struct traffic *traffic, const struct wire_field *fields)
+static void merge_baseline(struct traffic *traffic, const struct wire_field *fields)
 {
     const struct traffic_key key = {fields[BASELINE_VERSION_FIELD_KEY].value};
-    struct traffic_entry *entry = find_entry(traffic, key, (uint8_t)fields[BASELINE_VERSION_FIELD_TEAM].value);
+    struct traffic_entry *entry = find_or_add_entry(traffic, key, (uint8_t)fields[BASELINE_VERSION_FIELD_TEAM].value);
     if (entry != NULL) {
         exchange_add_calls(&entry->others.calls, fields[BASELINE_VERSION_FIELD_CALLS].bytes);
         add_tracker(&entry->others, (int64_t)fields[BASELINE_VERSION_FIELD_TIME_US].value,
@@ -438,33 +498,34 @@ static bool is_since_reset(const struct traffic *traffic, const struct wire_fiel
             (oldest != NULL && audit_view(oldest).time_us < made_us));
 }
 
-static void hear_baselines(void *data, const struct store_value *values, size_t count)
+static void merge_baselines(void *data, const struct store_value *values, size_t count)
 {
     struct traffic *traffic = data;
     struct traffic_entry *entry;
     for (size_t cursor = 0; (entry = table_next(&traffic->entries, &cursor)) != NULL;) {
         entry->others = (struct rollout_baseline){.time_us = 0};
     }
+
     for (size_t i = 0; i < count; i++) {
         qvt_slice rest = values[i].value;
         struct wire_field field, fields[BASELINE_FIELDS];
         const bool counts = wire_read_fields(rest, fields, BASELINE_FIELD_VERSIONS) && is_since_reset(traffic, fields);
         while (counts && wire_next(&rest, &field)) {
             if (field.number == BASELINE_FIELD_VERSIONS && wire_read_fields(field.bytes, fields, BASELINE_FIELDS)) {
-                hear_baseline(traffic, fields);
+                merge_baseline(traffic, fields);
             }
         }
     }
 }
 
 static const struct exchange_subject BASELINES = {
-    .key = "baseline", .ttl_ms = RECENT_US / 1000, .tell = tell_baselines, .hear = hear_baselines};
+    .key = "baseline", .ttl_ms = RECENT_US / 1000, .tell = tell_baselines, .hear = merge_baselines};
 
-/* ---- the totals that trackers tell each other ---- */
+/* ---- the exchange of totals between trackers ---- */
 
 enum { TOTAL_FIELDS = TRAFFIC_VERSION_FIELD_TEAM + 1 };
 
-static void tell_total(const struct traffic_entry *entry, int64_t to_wall_us, struct encoder *encoder)
+static void encode_total(const struct traffic_entry *entry, int64_t to_wall_us, struct encoder *encoder)
 {
     const struct traffic_count *own = &entry->own;
     size_t offset = encode_begin(encoder);
@@ -481,14 +542,14 @@ static void tell_total(const struct traffic_entry *entry, int64_t to_wall_us, st
     encode_end(encoder, TRAFFIC_FIELD_VERSIONS, offset);
 }
 
-static void tell_totals(void *data, struct encoder *encoder)
+static void encode_totals(void *data, struct encoder *encoder)
 {
     const struct traffic *traffic = data;
     const struct traffic_entry *entry;
     int64_t lately_us = traffic_now_us(traffic) - TRAFFIC_SPAN_MAX_US, to_wall_us = traffic_to_wall_us(traffic);
     for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
         if (entry->own.until_us > lately_us) {
-            tell_total(entry, to_wall_us, encoder);
+            encode_total(entry, to_wall_us, encoder);
         }
     }
 }
@@ -498,50 +559,62 @@ static int64_t read_time_us(const struct traffic *traffic, const struct wire_fie
 {
     uint64_t wall_us = (uint64_t)(now_us + traffic_to_wall_us(traffic));
     uint64_t age_us = field->value < wall_us ? wall_us - field->value : 0;
-    return now_us - (age_us < 24 * (uint64_t)KEPT_US ? (int64_t)age_us : 24 * KEPT_US);
+    return now_us - (int64_t)min_u64(age_us, 24 * (uint64_t)KEPT_US);
 }
 
-/* Made when missing. If its count began long ago, nobody knows when those calls were, so they are left out. NULL: no room. */
-static struct source *find_source(struct traffic *traffic, uint64_t key, const struct traffic_count *told,
-                                  int64_t now_us)
+/* If a new source began its count long ago, nobody knows when its calls were, so they are left out. Returns NULL if
+ * there is no room. */
+static struct source *find_or_add_source(struct traffic *traffic, uint64_t key, const struct traffic_count *remote,
+                                         int64_t now_us)
 {
     struct source *source = table_find(&traffic->sources, key, has_hash, &key);
-    bool fits = traffic->sources.count < SOURCES_MAX;
-    if (source == NULL && (source = add_item(traffic, &traffic->sources, fits, key, sizeof *source)) != NULL) {
-        bool is_new = told->since_us >= later_of(traffic->since_us, now_us - TRAFFIC_SPAN_MAX_US);
-        *source = is_new ? (struct source){.key = key, .until_us = told->since_us}
-                         : (struct source){key, told->calls, told->until_us};
+    if (source != NULL) {
+        return source;
+    }
+
+    source = add_item(traffic, &traffic->sources, traffic->sources.count < SOURCES_MAX, key, sizeof *source);
+    if (source == NULL) {
+        return NULL;
+    }
+
+    if (remote->since_us >= later_of(traffic->since_us, now_us - TRAFFIC_SPAN_MAX_US)) {
+        *source = (struct source){.key = key, .until_us = remote->since_us};
+    } else {
+        *source = (struct source){key, remote->calls, remote->until_us};
     }
     return source;
 }
 
-static void hear_total(struct traffic *traffic, const char *tracker, const struct wire_field *fields, int64_t now_us)
+static void merge_total(struct traffic *traffic, const char *tracker, const struct wire_field *fields, int64_t now_us)
 {
     const struct traffic_names names = {
         fields[TRAFFIC_VERSION_FIELD_ACTOR_TYPE].bytes, fields[TRAFFIC_VERSION_FIELD_VERSION].bytes,
         fields[TRAFFIC_VERSION_FIELD_SERVICE].bytes, fields[TRAFFIC_VERSION_FIELD_BUILD].bytes};
     uint64_t span_us = fields[TRAFFIC_VERSION_FIELD_SPAN_US].value;
-    struct traffic_count told = {.since_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_SINCE_US], now_us),
-                                 .until_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_UNTIL_US], now_us),
-                                 .span_us = span_us < TRAFFIC_SPAN_MAX_US ? (int64_t)span_us : TRAFFIC_SPAN_MAX_US};
-    exchange_add_calls(&told.calls, fields[TRAFFIC_VERSION_FIELD_CALLS].bytes);
+    struct traffic_count remote = {.since_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_SINCE_US], now_us),
+                                   .until_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_UNTIL_US], now_us),
+                                   .span_us = (int64_t)min_u64(span_us, TRAFFIC_SPAN_MAX_US)};
+    exchange_add_calls(&remote.calls, fields[TRAFFIC_VERSION_FIELD_CALLS].bytes);
+
     uint64_t key = table_hash(qvt_slice_text(tracker), fields[TRAFFIC_VERSION_FIELD_COUNT].value);
-    struct source *source = find_source(traffic, key, &told, now_us);
-    if (source == NULL || comparison_count(&told.calls) <= comparison_count(&source->calls)) {
+    struct source *source = find_or_add_source(traffic, key, &remote, now_us);
+    if (source == NULL || comparison_count(&remote.calls) <= comparison_count(&source->calls)) {
         return;
     }
-    const struct comparison_calls gained = comparison_calls_since(&told.calls, &source->calls);
+
+    const struct comparison_calls gained = comparison_calls_since(&remote.calls, &source->calls);
     /* The entry may have been idle. Its new reports ended after the last exchange. */
-    int64_t began_us = later_of(source->until_us, told.until_us - told.span_us - (now_us - traffic->heard_us));
-    *source = (struct source){key, told.calls, told.until_us}; /* first, because making room may free the source */
-    struct traffic_entry *entry = find_named(traffic, &names, (uint8_t)fields[TRAFFIC_VERSION_FIELD_TEAM].value);
+    int64_t began_us = later_of(source->until_us, remote.until_us - remote.span_us - (now_us - traffic->heard_us));
+    *source = (struct source){key, remote.calls, remote.until_us}; /* first, because making room may free the source */
+
+    struct traffic_entry *entry = find_or_add_named(traffic, &names, (uint8_t)fields[TRAFFIC_VERSION_FIELD_TEAM].value);
     if (entry != NULL) {
-        add_to_points(entry, &gained, began_us, told.until_us, now_us);
-        note_delay(traffic, now_us - began_us + EXCHANGE_EVERY_US, now_us);
+        add_to_points(entry, &gained, began_us, remote.until_us, now_us);
+        record_delay(traffic, now_us - began_us + EXCHANGE_EVERY_US, now_us);
     }
 }
 
-static void hear_totals(void *data, const struct store_value *values, size_t count)
+static void merge_totals(void *data, const struct store_value *values, size_t count)
 {
     struct traffic *traffic = data;
     int64_t now_us = traffic_now_us(traffic);
@@ -550,15 +623,16 @@ static void hear_totals(void *data, const struct store_value *values, size_t cou
         struct wire_field field, fields[TOTAL_FIELDS];
         while (wire_next(&rest, &field)) {
             if (field.number == TRAFFIC_FIELD_VERSIONS && wire_read_fields(field.bytes, fields, TOTAL_FIELDS)) {
-                hear_total(traffic, values[i].replica, fields, now_us);
+                merge_total(traffic, values[i].replica, fields, now_us);
             }
         }
     }
+
     traffic->heard_us = now_us;
 }
 
 static const struct exchange_subject TOTALS = {
-    .key = "traffic", .ttl_ms = TRAFFIC_SPAN_MAX_US / 1000, .tell = tell_totals, .hear = hear_totals};
+    .key = "traffic", .ttl_ms = TRAFFIC_SPAN_MAX_US / 1000, .tell = encode_totals, .hear = merge_totals};
 
 /* ---- life ---- */
 
@@ -596,6 +670,7 @@ void traffic_turn(struct traffic *traffic, int64_t now_us)
         traffic->swept_us = now_us;
         forget_before(traffic, now_us - KEPT_US, false);
     }
+
     if (traffic->entries.count > 0) {
         exchange_turn(&traffic->baselines, now_us, traffic->has_changed ? BASELINES_SOON_US : BASELINES_EVERY_US);
     }

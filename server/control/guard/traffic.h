@@ -1,6 +1,6 @@
-/* The table of the calls in the last 10 minutes. It has an entry for each actor type and version, or for each actor type and
- * build of a service. A rollout that starts takes its baseline from it, and charts and metrics show it. On a store that trackers
- * share, each of them also knows what the others counted. Times: store_monotonic_us. */
+/* The table of the calls in the last 10 minutes. It has an entry for each actor type and version, or for each actor
+ * type and build of a service. A rollout that starts takes its baseline from it, and charts and metrics show it. On a
+ * store that trackers share, each of them also knows what the others counted. Times: store_monotonic_us. */
 #ifndef QVT_SERVER_CONTROL_GUARD_TRAFFIC_H
 #define QVT_SERVER_CONTROL_GUARD_TRAFFIC_H
 
@@ -9,7 +9,8 @@
 #include "server/control/exchange.h"
 #include "server/control/guard/series.h"
 
-/* The table has at most so many entries, of 12 KiB each. One team gets nine tenths of the room that the others leave. */
+/* The table has at most so many entries, of 12 KiB each. One team gets nine tenths of the room that the others
+ * leave. */
 #define TRAFFIC_ENTRIES_MAX 8192u
 
 /* No report is spread over a longer time. So the points from before are final. */
@@ -24,11 +25,12 @@ struct traffic_key {
 struct traffic_key traffic_key_of_version(qvt_slice actor_type, const struct semver *version);
 struct traffic_key traffic_key_of_build(qvt_slice actor_type, qvt_slice service, qvt_slice build);
 
-/* That of a rollout's target for one of its types, or of what it comes from. A new type comes from nothing, so that key finds no calls. */
+/* Returns the key of a rollout's target for one of its types, or the key of the version that the target replaces. A new
+ * type replaces nothing, so that key finds no calls. */
 struct traffic_key traffic_key_of_side(const rollout_message *rollout, const rollout_type_message *type,
                                        bool is_target);
 
-/* The same in words. With a service, the calls are those of its build, and the version is ignored. */
+/* The names that a key is made from. With a service, the calls are those of its build, and the version is ignored. */
 struct traffic_names {
     qvt_slice actor_type;
     qvt_slice version;
@@ -47,26 +49,27 @@ struct traffic_count {
 enum { TRAFFIC_MINUTES = 10 };
 
 struct traffic_minute {
-    int64_t number; /* since the clock began */
+    int64_t number; /* the minutes since the clock began */
     struct comparison_calls calls;
-    uint32_t actors; /* the most of one round */
+    uint32_t actors; /* the most actors that one round had */
 };
 
-/* It is forgotten after an hour without calls, or sooner if room is short. */
+/* An entry is forgotten after an hour without calls, or sooner if room is short. */
 struct traffic_entry {
     struct traffic_key key;
-    char *actor_type;    /* owns all four names. NULL: only the baseline of another tracker tells of the entry */
+    char *actor_type;    /* owns all four names. NULL: the entry is known only from another tracker's baseline */
     const char *version; /* empty for a build */
     const char *service; /* empty for a version, as is `build` */
     const char *build;
     uint8_t team;
     int64_t called_us; /* when this or another tracker last counted a call */
     struct traffic_count own;
-    struct series recent; /* of all trackers, for charts */
+    struct series recent; /* the calls of all trackers, for charts */
 
-    /* For baselines. In a round, each silo reports once. So the sum of a round is the number of all actors that are called. */
-    struct traffic_minute minutes[TRAFFIC_MINUTES]; /* of this tracker */
-    int64_t first_us;                               /* they have the calls from then on */
+    /* For baselines. In a round, each silo reports once. So the sum of a round is the number of all actors that are
+     * called. */
+    struct traffic_minute minutes[TRAFFIC_MINUTES]; /* the calls that this tracker has counted */
+    int64_t first_us;                               /* `minutes` has the calls from this time on */
     int64_t round_us;                               /* when the round began */
     uint32_t round_actors;
     struct rollout_baseline others;
@@ -74,11 +77,11 @@ struct traffic_entry {
 
 struct traffic {
     struct table entries; /* struct traffic_entry */
-    struct table sources; /* struct source: what other trackers last told */
+    struct table sources; /* struct source: what other trackers last published */
     uint32_t entries_by_team[SILO_TEAMS];
-    struct exchange exchange;  /* of the totals, for charts */
-    struct exchange baselines; /* of the sums of 10 minutes */
-    bool has_changed;          /* an entry has had its first calls since the baselines were last told */
+    struct exchange exchange;  /* exchanges the totals, for charts */
+    struct exchange baselines; /* exchanges the sums of 10 minutes */
+    bool has_changed;          /* an entry has had its first calls since the baselines were last published */
     int64_t forgot_us;         /* when traffic_forget was last called; wall clock */
     int64_t crowded_us;        /* until then, nobody looks for entries to drop, because the last look found none */
     int64_t since_us;          /* counting began; all points begin a multiple of SERIES_INTERVAL_US later */
@@ -103,7 +106,7 @@ void traffic_forget(struct traffic *traffic);
 void traffic_note(struct traffic *traffic, const struct traffic_names *names, uint8_t team,
                   const struct verdict_report *report, uint32_t actors);
 
-/* Borrowed until the next turn or note. NULL: it has no calls. */
+/* The entry is borrowed until the next traffic_turn or traffic_note. NULL: the key has no calls. */
 const struct traffic_entry *traffic_find(const struct traffic *traffic, struct traffic_key key);
 
 /* Goes through the entries that have names. Start with *cursor 0. NULL: there are no more. */
@@ -129,7 +132,8 @@ struct traffic_period {
 /* The last 10 minutes, without the newest points, whose reports are still on their way. Both ends are aligned. */
 struct traffic_period traffic_recent(const struct traffic *traffic);
 
-/* The time of the entry's newest calls: 15 s, or up to a minute if these have too few for a comparison. NULL is fine. */
+/* The time of the entry's newest calls: 15 s, or up to a minute if these have too few for a comparison. NULL is
+ * fine. */
 struct traffic_period traffic_last_called(const struct traffic_entry *entry);
 
 /* The calls of all trackers in the points that begin in the period, without latencies. NULL has no calls. */

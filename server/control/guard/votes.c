@@ -1,9 +1,10 @@
 /* Keeps the votes of open rollouts, and says when they stop one.
  *
- * Proxies and silos send votes with their reports. The trackers merge their votes each second. rules/guard/tally.h counts them.
+ * Proxies and silos send votes with their reports. The trackers merge their votes each second. rules/guard/tally.h
+ * counts them.
  *
- * A tracker publishes its votes in pages, and the numbers of calls apart from them. So a page stays the same while users
- * repeat their votes, and the store does not send it again.
+ * A tracker publishes its votes in pages, and the numbers of calls apart from them. So a page stays the same while
+ * users repeat their votes, and the store does not send it again.
  *
  * The record keeps only the table of endpoints. After a restart, its rows stand in until the new votes say as much. If
  * memory is out, the votes of a report are lost. */
@@ -19,6 +20,12 @@
 
 #define TALLY_EVERY_US INT64_C(250000)
 #define PROXY_REPORT_US INT64_C(1000000) /* the time that a proxy's report covers */
+#define VOTES_TTL_MS 120000              /* the store keeps the votes of a tracker that has ended for this long */
+
+/* The current build counts as failing if an endpoint fails for this many users, and for more than 1/FAILING_USERS_PART
+ * (4 %) of its users. A finding then waits, so that a fix is not rolled back to a worse build. With lower numbers, a
+ * few broken users would delay every finding. */
+enum { FAILING_USERS_MIN = 3, FAILING_USERS_PART = 25 };
 
 typedef Quark__Version__V1__EndpointCalls endpoint_calls;
 
@@ -34,16 +41,20 @@ struct ballot_box {
     struct shown_row rows[ENDPOINT_COUNT];
     endpoint_message *table[ENDPOINT_COUNT]; /* each is in `rows` or in the record */
     size_t count;
-    bool has_changed; /* since the tally */
+    bool has_changed; /* the votes or the record have changed since the last tally */
     int64_t may_tally_us;
     int64_t found_us; /* since when the tally has had its finding */
 };
 
 static bool open_box(struct ballot *ballot)
 {
-    if (ballot->box == NULL && (ballot->box = calloc(1, sizeof *ballot->box)) == NULL) {
+    if (ballot->box == NULL) {
+        ballot->box = calloc(1, sizeof *ballot->box);
+    }
+    if (ballot->box == NULL) {
         return false;
     }
+
     ballot->box->has_changed = true;
     return true;
 }
@@ -52,7 +63,7 @@ void ballot_follow(struct ballot *ballot, const rollout_message *rollout)
 {
     const uint32_t step_before = ballot->rollout != NULL ? ballot->rollout->step : rollout->step;
     if (rollout->step != step_before) {
-        ballot->has_heard_all = false;
+        ballot->has_merged_all = false;
     }
 
     /* After a loss of data, the step may go back. The votes of later steps would then keep new votes out. */
@@ -80,6 +91,7 @@ static void add_votes(struct ballot *ballot, struct votes_report report, int64_t
     if (!ballot->is_open || !open_box(ballot)) {
         return;
     }
+
     for (size_t i = 0; i < calls->n_votes && i < VOTES_REPORTED_MAX; i++) {
         const Quark__Version__V1__Vote *vote = calls->votes[i];
         if (vote->slot < VOTES_SLOTS) {
@@ -87,6 +99,7 @@ static void add_votes(struct ballot *ballot, struct votes_report report, int64_t
                                                   (enum proto_vote_kind)vote->kind};
         }
     }
+
     report.votes = votes;
     report.calls = calls->calls;
     report.step = (uint8_t)ballot->rollout->step;
@@ -102,14 +115,19 @@ const rollout_message *ballots_note_proxy(struct ballots *ballots, const proxy_r
     for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
         struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
         const rollout_type_message *type = rollout_find_type(ballot->rollout, qvt_slice_text(report->actor_type));
-        found = type != NULL ? ballot->rollout : found;
-        if (type == NULL || ballot->rollout->number != report->voted_rollout) {
+        if (type == NULL) {
             continue;
         }
+        found = ballot->rollout;
+        if (ballot->rollout->number != report->voted_rollout) {
+            continue;
+        }
+
         struct votes_report from = {.has_pins = report->pins};
         while (ballot->rollout->actor_types[from.type] != type) {
             from.type++;
         }
+
         for (size_t i = 0; i < report->n_endpoints; i++) {
             from.endpoint = report->endpoints[i]->endpoint;
             from.is_target = report->endpoints[i]->target;
@@ -126,13 +144,16 @@ void ballot_note_methods(struct ballot *ballot, struct votes_report from, int64_
     struct endpoint_name name;
     from.endpoint = name.text;
     from.is_method = true;
+
     for (size_t i = 0; i < count->n_methods && i < ENDPOINT_PLACES; i++) {
         const endpoint_calls *method = count->methods[i];
         if (!endpoint_is_valid(method->endpoint) || method->failed > method->calls) {
             continue;
         }
+
         endpoint_name_method(&name, qvt_slice_text(count->actor_type), qvt_slice_text(method->endpoint));
         add_votes(ballot, from, began_us, method);
+
         struct comparison_calls calls = {.ok = 0};
         comparison_add(&calls, method->calls - method->failed, method->failed, method->latency_buckets,
                        method->n_latency_buckets);
@@ -147,8 +168,8 @@ void ballot_note_methods(struct ballot *ballot, struct votes_report from, int64_
 
 /* ---- other trackers ---- */
 
-enum { TOLD_SLOT_BYTES = 7, PAGE_BYTES = 512 * 1024 };
-_Static_assert(2 + sizeof(struct votes_slot) == TOLD_SLOT_BYTES, "CountedVotes has this layout");
+enum { ENCODED_SLOT_BYTES = 7, PAGE_BYTES = 512 * 1024 };
+_Static_assert(2 + sizeof(struct votes_slot) == ENCODED_SLOT_BYTES, "CountedVotes has this layout");
 
 static void put_uint16(struct encoder *encoder, uint16_t value)
 {
@@ -161,8 +182,8 @@ static uint16_t read_uint16(const uint8_t *bytes)
 }
 
 /* The fields that each CountedVotes has. */
-static void tell_identity(struct encoder *encoder, const rollout_message *rollout, const char *name,
-                          const struct votes_endpoint *endpoint)
+static void encode_identity(struct encoder *encoder, const rollout_message *rollout, const char *name,
+                            const struct votes_endpoint *endpoint)
 {
     encode_uint(encoder, COUNTED_VOTES_FIELD_ROLLOUT, rollout->number);
     encode_uint(encoder, COUNTED_VOTES_FIELD_STARTED_AT_US, (uint64_t)timestamp_us(rollout->started_at));
@@ -171,7 +192,7 @@ static void tell_identity(struct encoder *encoder, const rollout_message *rollou
     encode_uint(encoder, COUNTED_VOTES_FIELD_IS_METHOD, endpoint->is_method);
 }
 
-static void tell_calls(void *data, struct encoder *encoder)
+static void encode_calls(void *data, struct encoder *encoder)
 {
     const struct ballots *ballots = data;
     for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
@@ -184,7 +205,7 @@ static void tell_calls(void *data, struct encoder *encoder)
             }
 
             const size_t offset = encode_begin(encoder);
-            tell_identity(encoder, ballot->rollout, name, endpoint);
+            encode_identity(encoder, ballot->rollout, name, endpoint);
             encode_uint(encoder, COUNTED_VOTES_FIELD_CURRENT_CALLS, endpoint->sides[false].calls);
             encode_uint(encoder, COUNTED_VOTES_FIELD_TARGET_CALLS, endpoint->sides[true].calls);
             encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
@@ -192,15 +213,15 @@ static void tell_calls(void *data, struct encoder *encoder)
     }
 }
 
-static void tell_endpoint(struct encoder *encoder, const rollout_message *rollout, const char *name,
-                          const struct votes_endpoint *endpoint)
+static void encode_endpoint(struct encoder *encoder, const rollout_message *rollout, const char *name,
+                            const struct votes_endpoint *endpoint)
 {
     const size_t offset = encode_begin(encoder);
     for (size_t kind = 0; kind < VOTE_KIND_ARRAY_SIZE; kind++) {
         put_uint16(encoder, endpoint->statuses[kind]);
     }
     encode_end(encoder, COUNTED_VOTES_FIELD_STATUSES, offset);
-    tell_identity(encoder, rollout, name, endpoint);
+    encode_identity(encoder, rollout, name, endpoint);
 
     for (uint32_t side = 0; side < 2; side++) {
         const size_t slots_offset = encode_begin(encoder);
@@ -217,7 +238,7 @@ static void tell_endpoint(struct encoder *encoder, const rollout_message *rollou
 }
 
 /* If the page is full, the next one goes on with the other endpoints. */
-static size_t tell_votes(void *data, struct encoder *encoder)
+static size_t encode_votes_page(void *data, struct encoder *encoder)
 {
     struct ballots *ballots = data;
     const size_t page = ballots->page;
@@ -227,52 +248,65 @@ static size_t tell_votes(void *data, struct encoder *encoder)
         const struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
         for (size_t i = 0; ballot->box != NULL && i < ENDPOINT_COUNT; i++) {
             const char *name = endpoint_table_name(&ballot->box->votes.table, i);
-            if (name[0] != '\0' && seen++ >= ballots->told) {
-                tell_endpoint(encoder, ballot->rollout, name, &ballot->box->votes.endpoints[i]);
+            if (name[0] != '\0') {
+                if (seen >= ballots->published) {
+                    encode_endpoint(encoder, ballot->rollout, name, &ballot->box->votes.endpoints[i]);
+                }
+                seen++;
             }
             if (encoder->out->len >= PAGE_BYTES) {
                 ballots->page++;
-                ballots->told = seen;
+                ballots->published = seen;
                 return page;
             }
         }
     }
 
     ballots->page = 0;
-    ballots->told = 0;
+    ballots->published = 0;
     return page;
 }
 
 /* Leaves out the votes of a step that this tracker has not reached. It merges all pages again in that step. */
-static void hear_endpoint(struct ballot *ballot, const struct wire_field *fields)
+static void merge_endpoint(struct ballot *ballot, const struct wire_field *fields)
 {
     const qvt_slice text = fields[COUNTED_VOTES_FIELD_ENDPOINT].bytes;
     const qvt_slice statuses = fields[COUNTED_VOTES_FIELD_STATUSES].bytes;
     struct endpoint_name name = {""};
-    struct votes_endpoint told = {.type = (uint32_t)fields[COUNTED_VOTES_FIELD_TYPE].value,
-                                  .is_method = fields[COUNTED_VOTES_FIELD_IS_METHOD].value != 0};
-    if (text.len == 0 || text.len > ENDPOINT_NAME_MAX || !endpoint_is_valid(memcpy(name.text, text.data, text.len)) ||
-        told.type >= ballot->rollout->n_actor_types || !open_box(ballot)) {
+    struct votes_endpoint remote = {.type = (uint32_t)fields[COUNTED_VOTES_FIELD_TYPE].value,
+                                    .is_method = fields[COUNTED_VOTES_FIELD_IS_METHOD].value != 0};
+
+    if (text.len == 0 || text.len > ENDPOINT_NAME_MAX) {
         return;
     }
-    for (size_t kind = 0; kind < VOTE_KIND_ARRAY_SIZE && kind < statuses.len / 2; kind++) {
-        told.statuses[kind] = read_uint16(statuses.data + 2 * kind);
+    memcpy(name.text, text.data, text.len);
+    if (!endpoint_is_valid(name.text) || remote.type >= ballot->rollout->n_actor_types) {
+        return;
     }
+    if (!open_box(ballot)) {
+        return;
+    }
+
+    for (size_t kind = 0; kind < VOTE_KIND_ARRAY_SIZE && kind < statuses.len / 2; kind++) {
+        remote.statuses[kind] = read_uint16(statuses.data + 2 * kind);
+    }
+
     for (size_t side = 0; side < 2; side++) {
         const qvt_slice slots = fields[COUNTED_VOTES_FIELD_CURRENT_SLOTS + side].bytes;
-        told.sides[side].calls = fields[COUNTED_VOTES_FIELD_CURRENT_CALLS + side].value;
-        for (size_t at = 0; at + TOLD_SLOT_BYTES <= slots.len; at += TOLD_SLOT_BYTES) {
+        remote.sides[side].calls = fields[COUNTED_VOTES_FIELD_CURRENT_CALLS + side].value;
+        for (size_t at = 0; at + ENCODED_SLOT_BYTES <= slots.len; at += ENCODED_SLOT_BYTES) {
             struct votes_slot slot;
             memcpy(&slot, slots.data + at + 2, sizeof slot);
             if (slot.step <= ballot->rollout->step) {
-                told.sides[side].slots[read_uint16(slots.data + at) % VOTES_SLOTS] = slot;
+                remote.sides[side].slots[read_uint16(slots.data + at) % VOTES_SLOTS] = slot;
             }
         }
     }
-    votes_merge(&ballot->box->votes, name.text, &told);
+
+    votes_merge(&ballot->box->votes, name.text, &remote);
 }
 
-/* NULL: the CountedVotes is of no open rollout. */
+/* Returns NULL if the CountedVotes belongs to no open rollout. */
 static struct ballot *find_ballot(const struct ballots *ballots, const struct wire_field *fields)
 {
     const uint64_t number = fields[COUNTED_VOTES_FIELD_ROLLOUT].value;
@@ -287,9 +321,9 @@ static struct ballot *find_ballot(const struct ballots *ballots, const struct wi
     return NULL;
 }
 
-/* Skips the votes that a ballot has merged already. It never skips calls, because they may have come before the votes that
- * gave their endpoint a place. */
-static void hear_value(const struct ballots *ballots, const struct store_value *value)
+/* Skips the votes that a ballot has merged already. It never skips calls, because they may have come before the votes
+ * that gave their endpoint a place. */
+static void merge_value(const struct ballots *ballots, const struct store_value *value)
 {
     struct wire_field field, fields[COUNTED_VOTES_FIELD_TARGET_CALLS + 1];
     for (qvt_slice rest = value->value; wire_next(&rest, &field);) {
@@ -301,30 +335,33 @@ static void hear_value(const struct ballots *ballots, const struct store_value *
         struct ballot *ballot = find_ballot(ballots, fields);
         const bool has_calls =
             fields[COUNTED_VOTES_FIELD_CURRENT_CALLS].value > 0 || fields[COUNTED_VOTES_FIELD_TARGET_CALLS].value > 0;
-        if (ballot != NULL && (has_calls || !value->is_repeated || !ballot->has_heard_all)) {
-            hear_endpoint(ballot, fields);
+        if (ballot != NULL && (has_calls || !value->is_repeated || !ballot->has_merged_all)) {
+            merge_endpoint(ballot, fields);
         }
     }
 }
 
-static void hear_votes(void *data, const struct store_value *values, size_t count)
+static void merge_votes(void *data, const struct store_value *values, size_t count)
 {
     struct ballots *ballots = data;
     for (size_t i = 0; i < count; i++) {
-        hear_value(ballots, &values[i]);
+        merge_value(ballots, &values[i]);
     }
 
     for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
-        LIST_ENTRY(node, struct ballot, in_ballots)->has_heard_all = true;
+        LIST_ENTRY(node, struct ballot, in_ballots)->has_merged_all = true;
     }
 }
 
 void ballots_init(struct ballots *ballots, struct replica *replica, struct store *store, const char *tracker)
 {
-    static const struct exchange_subject subject = {
-        .key = "votes", .ttl_ms = 120000, .tell = tell_calls, .tell_page = tell_votes, .hear = hear_votes};
+    static const struct exchange_subject subject = {.key = "votes",
+                                                    .ttl_ms = VOTES_TTL_MS,
+                                                    .tell = encode_calls,
+                                                    .tell_page = encode_votes_page,
+                                                    .hear = merge_votes};
     ballots->page = 0;
-    ballots->told = 0;
+    ballots->published = 0;
     list_init(&ballots->all);
     exchange_init(&ballots->exchange, &subject, ballots, replica, store, tracker);
 }
@@ -347,6 +384,7 @@ static endpoint_message *show_row(struct shown_row *room, struct tally_row *row)
                                              .slow = side->of_kind[VOTE_KIND_SLOW],
                                              .median_ms = side->median_ms};
     }
+
     room->message = (endpoint_message){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__compared_endpoint__descriptor),
                                        .endpoint = row->endpoint.text,
                                        .target = &room->sides[true],
@@ -368,18 +406,20 @@ static void make_table(struct ballot_box *box, const rollout_message *rollout)
     for (box->count = 0; box->count < box->tally.count; box->count++) {
         box->table[box->count] = show_row(&box->rows[box->count], &box->tally.rows[box->count]);
     }
+
     for (size_t i = 0; i < rollout->n_endpoints; i++) {
-        endpoint_message *noted = rollout->endpoints[i];
+        endpoint_message *recorded = rollout->endpoints[i];
         size_t at = 0;
-        while (at < box->tally.count && strcmp(box->table[at]->endpoint, noted->endpoint) != 0) {
+        while (at < box->tally.count && strcmp(box->table[at]->endpoint, recorded->endpoint) != 0) {
             at++;
         }
+
         if (at == box->tally.count && box->count < ENDPOINT_COUNT) {
-            box->table[box->count++] = noted;
-        } else if (at < box->tally.count && count_votes(noted) > count_votes(box->table[at]) &&
+            box->table[box->count++] = recorded;
+        } else if (at < box->tally.count && count_votes(recorded) > count_votes(box->table[at]) &&
                    box->tally.rows[at].sides[true].votes < VOTES_ENOUGH &&
-                   strcmp(noted->endpoint, box->tally.finding.endpoint.text) != 0) {
-            box->table[at] = noted;
+                   strcmp(recorded->endpoint, box->tally.finding.endpoint.text) != 0) {
+            box->table[at] = recorded;
         }
     }
 }
@@ -393,11 +433,15 @@ static finding_message *find_accepted(const comparison_message *resumed)
     static char all[1];
     static finding_message failed = {.endpoint = all, .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_FAILED};
     static finding_message slow = {.endpoint = all, .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW};
+
     const enum comparison_verdict verdict = rollout_read_comparison(resumed).verdict;
     if (resumed != NULL && finding_counts_votes(resumed)) {
         return resumed->votes;
     }
-    return verdict == COMPARISON_FAILS_MORE ? &failed : verdict == COMPARISON_SLOWER ? &slow : NULL;
+    if (verdict == COMPARISON_FAILS_MORE) {
+        return &failed;
+    }
+    return verdict == COMPARISON_SLOWER ? &slow : NULL;
 }
 
 static void make_tally(struct ballot_box *box, const rollout_message *rollout)
@@ -405,6 +449,7 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
     const step_state_message *step = rollout_step_state(rollout);
     const size_t in_step = step == NULL ? 0 : step->n_accepted;
     const comparison_message *resumed = (int)rollout->state == ROLLOUT_STATE_FROZEN ? NULL : rollout->decision;
+
     finding_message *accepted[2 * ROLLOUT_ACCEPTED_MAX];
     size_t count = 0;
     for (; count < rollout->n_accepted_findings && count < ROLLOUT_ACCEPTED_MAX; count++) {
@@ -412,8 +457,11 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
     }
     for (size_t i = 0; i <= in_step && i < ROLLOUT_ACCEPTED_MAX; i++) {
         accepted[count] = find_accepted(i < in_step ? step->accepted[i] : resumed);
-        count += accepted[count] != NULL;
+        if (accepted[count] != NULL) {
+            count++;
+        }
     }
+
     tally_make(&box->tally, &box->votes,
                &(struct tally_question){.step = (uint8_t)rollout->step,
                                         .tolerance = rollout_read_tolerance(rollout),
@@ -422,12 +470,12 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
                                         .accepted_count = count});
 }
 
-/* Whether an endpoint of the current build fails for at least 3 users, and for more than 4 % of them. */
 static bool is_current_failing(const struct tally *tally)
 {
     for (size_t i = 0; i < tally->count; i++) {
         const struct tally_side *side = &tally->rows[i].sides[false];
-        if (side->of_kind[VOTE_KIND_FAILED] >= 3 && 25 * side->of_kind[VOTE_KIND_FAILED] > side->votes) {
+        const uint32_t failed = side->of_kind[VOTE_KIND_FAILED];
+        if (failed >= FAILING_USERS_MIN && FAILING_USERS_PART * failed > side->votes) {
             return true;
         }
     }
@@ -455,16 +503,21 @@ struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_que
     if (box == NULL) {
         return (struct rollout_votes){.endpoints = rollout->endpoints, .count = rollout->n_endpoints};
     }
+
     const struct tally_finding *finding = &box->tally.finding;
     if (box->has_changed && (question->needs_newest || question->now_us >= box->may_tally_us)) {
         const enum comparison_verdict before = finding->verdict;
         make_tally(box, rollout);
         make_table(box, rollout);
-        box->found_us = finding->verdict == before ? box->found_us : question->now_us;
+        if (finding->verdict != before) {
+            box->found_us = question->now_us;
+        }
         box->may_tally_us = question->now_us + TALLY_EVERY_US;
         box->has_changed = false;
     }
-    /* At 100 %, the current build votes only for moments. An outage of both builds would look like a fault of the target. */
+
+    /* At 100 %, the current build votes only for moments. An outage of both builds would look like a fault of the
+     * target. */
     const bool counts = tally_stops(finding, question->is_time_over) && rollout_next_basis_points(rollout) != 0;
     return (struct rollout_votes){&box->tally, counts ? flag_finding(box, question) : 0, box->table, box->count};
 }

@@ -1,5 +1,5 @@
-/* Collects the votes of proxies and silos. Each open rollout of a service has a ballot, which keeps its votes. On a store that
- * trackers share, each of them also knows what the others were told. */
+/* Collects the votes of proxies and silos. Each open rollout of a service has a ballot, which keeps its votes. Trackers
+ * that share a store exchange their votes. */
 #ifndef QVT_SERVER_CONTROL_GUARD_VOTES_H
 #define QVT_SERVER_CONTROL_GUARD_VOTES_H
 
@@ -15,37 +15,37 @@ struct ballot {
     bool is_open; /* the target has silos and a share, so both builds can vote */
     struct verdict_cold cold;
     struct ballot_box *box; /* NULL until the first vote */
-    bool has_heard_all;     /* it has merged all pages of the other trackers in this step */
+    bool has_merged_all;    /* it has merged all pages of the other trackers in this step */
 };
 
 struct ballots {
     struct list all; /* the owner of a ballot adds it */
     struct exchange exchange;
-    size_t page; /* the number of the next page of votes for the other trackers */
-    size_t told; /* how many endpoints the pages before it have */
+    size_t page;      /* the number of the next page of votes for the other trackers */
+    size_t published; /* how many endpoints the pages before it have */
 };
 
 /* Everything is borrowed. The ballots must stay until the replica is closed. */
 void ballots_init(struct ballots *ballots, struct replica *replica, struct store *store, const char *tracker);
 
-/* Takes the votes of a valid report. Returns the open rollout of the type's service, or NULL. */
+/* Adds the votes of a valid report. Returns the open rollout of the type's service, or NULL. */
 const rollout_message *ballots_note_proxy(struct ballots *ballots, const proxy_report *report);
 
-/* Takes the newest record of the rollout, and borrows it. The record before must still exist. */
+/* Gives the ballot the newest record of its rollout, which it borrows. The previous record must still exist. */
 void ballot_follow(struct ballot *ballot, const rollout_message *rollout);
 
 /* Removes the ballot from its list, and frees its votes. */
 void ballot_deinit(struct ballot *ballot);
 
-/* Takes the votes for a silo's methods. `from` has the type and the side, and the calls began at began_us. Takes what the
- * guard must not judge out of *compared. Invalid methods are ignored. */
+/* Adds the votes for a silo's methods. `from` has the type and the side, and the calls began at began_us. Subtracts
+ * from *compared what the guard must not judge. Invalid methods are ignored. */
 void ballot_note_methods(struct ballot *ballot, struct votes_report from, int64_t began_us,
                          const Quark__Version__V1__CallCount *count, struct comparison_calls *compared);
 
 struct ballot_question {
     int64_t now_us;    /* by a clock that runs while the tracker counts */
     int64_t settle_us; /* within this time, the tracker hears of two reports of each silo */
-    bool is_time_over; /* that of the step */
+    bool is_time_over; /* the step's time is over */
     bool is_fallback_worse;
     bool needs_newest; /* otherwise the answer may lack the votes of the last moments */
 };
