@@ -1,34 +1,54 @@
+/* Chooses the incarnation of a registration, and checks the incarnation that later requests name.
+ *
+ * A process that has just started gets a new incarnation, even if another process had its silo id. A process that
+ * repeats its registration keeps its incarnation, unless the silo is dead by then. If the store has lost data, a
+ * process gets back the incarnation that it still holds. A process that was replaced is refused with SUPERSEDED. */
 #include "rules/incarnation.h"
 
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 
+/* New numbers follow the clock, so a held number that is far ahead of it is refused. */
 #define HELD_AHEAD_MAX_US INT64_C(3600000000)
 
 /* Which incarnation a registration gets. */
-enum verdict { VERDICT_NEW, VERDICT_HELD, VERDICT_SAME, VERDICT_SUPERSEDED };
+enum verdict {
+    VERDICT_NEW,       /* one with a new number */
+    VERDICT_HELD,      /* the one that the process holds, and that the store lacks */
+    VERDICT_SAME,      /* the one in the silo's record */
+    VERDICT_SUPERSEDED /* none, because another process has taken the silo id */
+};
 
-static bool is_held_elsewhere(const struct incarnation_claim *claim, uint64_t held)
+static bool is_from_other_history(const struct incarnation_claim *claim, uint64_t held)
 {
     return held > 0 && claim->held_store_id[0] != '\0' && strcmp(claim->held_store_id, claim->store_id) != 0;
 }
 
-/* The first rule that fits. */
-static enum verdict judge(const struct incarnation_claim *claim, struct incarnation before)
+/* The first rule that matches decides. */
+static enum verdict choose_incarnation(const struct incarnation_claim *claim, struct incarnation before)
 {
     /* Two silos never share an incarnation, because it names a lease. So a claim to another silo's number is
      * ignored. */
     uint64_t held = claim->held_by_another ? 0 : claim->held;
+
+    /* The silo has no record: it is new, or the store has lost the record. */
     if (before.number == 0) {
-        return is_held_elsewhere(claim, held) ? VERDICT_HELD : VERDICT_NEW;
+        return is_from_other_history(claim, held) ? VERDICT_HELD : VERDICT_NEW;
     }
+
+    /* The record is older than what the process holds. */
     if (held > before.number) {
         return VERDICT_HELD;
     }
+
+    /* The same process registers again. A process without an instance id counts as the same. */
     if (claim->instance_id.len == 0 || qvt_slice_equal(claim->instance_id, before.instance_id)) {
         return before.status == SILO_STATUS_DEAD ? VERDICT_NEW : VERDICT_SAME;
     }
+
+    /* The record belongs to another process. A process that holds nothing has just started, and takes the id over. */
     return held == 0 ? VERDICT_NEW : VERDICT_SUPERSEDED;
 }
 
@@ -41,11 +61,14 @@ static qvt_status refuse_superseded(qvt_slice silo_id, uint64_t number, qvt_erro
     return QVT_ABORTED;
 }
 
+/* A new number is the wall clock in microseconds, but always above the numbers that were given before. */
 static uint64_t next_number(const struct incarnation_claim *claim)
 {
-    uint64_t now = (uint64_t)claim->now_us;
-    uint64_t next = (claim->ends_held && claim->held > claim->last_number ? claim->held : claim->last_number) + 1;
-    return next > now ? next : now;
+    uint64_t last = claim->last_number;
+    if (claim->ends_held) {
+        last = max_u64(claim->held, last);
+    }
+    return max_u64(last + 1, (uint64_t)claim->now_us);
 }
 
 static enum proto_silo_status asked_status(const struct incarnation_claim *claim)
@@ -58,9 +81,11 @@ static enum proto_silo_status asked_status(const struct incarnation_claim *claim
  * its incarnation may say that it drains, and a new incarnation does not drain. */
 static struct incarnation begin_another(const struct incarnation_claim *claim, struct incarnation before, bool is_held)
 {
-    enum proto_scheduling by_operator = before.number == 0
-                                            ? incarnation_operator_scheduling(claim->scheduling, SCHEDULING_UNSPECIFIED)
-                                            : before.operator_scheduling;
+    enum proto_scheduling by_operator = before.operator_scheduling;
+    if (before.number == 0) {
+        by_operator = incarnation_operator_scheduling(claim->scheduling, SCHEDULING_UNSPECIFIED);
+    }
+
     struct incarnation begun = {
         .instance_id = claim->instance_id,
         .number = is_held ? claim->held : next_number(claim),
@@ -69,18 +94,23 @@ static struct incarnation begin_another(const struct incarnation_claim *claim, s
         .scheduling = by_operator == SCHEDULING_UNSPECIFIED ? SCHEDULING_SCHEDULABLE : by_operator,
         .operator_scheduling = by_operator,
     };
+
     if (is_held && claim->scheduling == SCHEDULING_DRAINING) {
         begun.scheduling = SCHEDULING_DRAINING;
     }
     return begun;
 }
 
-/* A status only moves forward. Of the schedulings, a silo itself may only say that it drains. */
+/* A status only moves forward. DRAINING is the only scheduling that a registered silo may set itself. */
 static struct incarnation continue_same(const struct incarnation_claim *claim, struct incarnation before)
 {
     enum proto_silo_status asked = asked_status(claim);
-    before.status = asked > before.status ? asked : before.status;
-    before.scheduling = claim->scheduling == SCHEDULING_DRAINING ? SCHEDULING_DRAINING : before.scheduling;
+    if (asked > before.status) {
+        before.status = asked;
+    }
+    if (claim->scheduling == SCHEDULING_DRAINING) {
+        before.scheduling = SCHEDULING_DRAINING;
+    }
     return before;
 }
 
@@ -88,14 +118,19 @@ qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_
                               qvt_error *error)
 {
     /* If the clock was set back, numbers that the tracker gave before are ahead of it, and silos still hold them. */
-    uint64_t given = claim->last_number > before.number ? claim->last_number : before.number;
+    uint64_t given = max_u64(claim->last_number, before.number);
     if (claim->held > given && claim->held > (uint64_t)(claim->now_us + HELD_AHEAD_MAX_US)) {
         return qvt_error_field(error, "held.incarnation", "%" PRIu64 ": more than an hour ahead of the tracker's clock",
                                claim->held);
     }
-    enum verdict verdict = judge(claim, before);
+
+    enum verdict verdict = choose_incarnation(claim, before);
     bool keeps_held = verdict == VERDICT_HELD || (verdict == VERDICT_SAME && before.number == claim->held);
-    switch (keeps_held && claim->ends_held ? VERDICT_NEW : verdict) {
+    if (keeps_held && claim->ends_held) {
+        verdict = VERDICT_NEW;
+    }
+
+    switch (verdict) {
     case VERDICT_NEW: *out = begin_another(claim, before, false); break;
     case VERDICT_HELD: *out = begin_another(claim, before, true); break;
     case VERDICT_SAME: *out = continue_same(claim, before); break;
@@ -108,8 +143,10 @@ enum proto_scheduling incarnation_operator_scheduling(enum proto_scheduling sche
                                                       enum proto_scheduling after_drain)
 {
     enum proto_scheduling by_operator = scheduling == SCHEDULING_DRAINING ? after_drain : scheduling;
-    return by_operator == SCHEDULING_STAGED || by_operator == SCHEDULING_CORDONED ? by_operator
-                                                                                  : SCHEDULING_UNSPECIFIED;
+    if (by_operator == SCHEDULING_STAGED || by_operator == SCHEDULING_CORDONED) {
+        return by_operator;
+    }
+    return SCHEDULING_UNSPECIFIED;
 }
 
 qvt_status incarnation_refuse_unknown(qvt_slice silo_id, qvt_error *error)
@@ -124,6 +161,7 @@ qvt_status incarnation_check(struct incarnation current, qvt_slice silo_id, uint
     if (current.number == 0) {
         return incarnation_refuse_unknown(silo_id, error);
     }
+
     if (number != 0 && number < current.number) {
         qvt_error_set(error, QVT_ABORTED, "SUPERSEDED",
                       "incarnation %" PRIu64 " of silo \"%.*s\" was superseded by %" PRIu64, number, (int)silo_id.len,
@@ -131,11 +169,13 @@ qvt_status incarnation_check(struct incarnation current, qvt_slice silo_id, uint
         qvt_error_fact(error, "incarnation", "%" PRIu64, current.number);
         return QVT_ABORTED;
     }
+
     if (number > current.number) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED",
                              "incarnation %" PRIu64 " of silo \"%.*s\" is not known here: register again", number,
                              (int)silo_id.len, (const char *)silo_id.data);
     }
+
     if (alive && current.status == SILO_STATUS_DEAD) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED", "silo \"%.*s\" is DEAD: register again",
                              (int)silo_id.len, (const char *)silo_id.data);
@@ -153,6 +193,7 @@ qvt_status incarnation_check_status(struct incarnation current, qvt_slice silo_i
         [SILO_STATUS_SHUTTING_DOWN] = "SHUTTING_DOWN",
         [SILO_STATUS_DEAD] = "DEAD",
     };
+
     if (next >= current.status) {
         return QVT_OK;
     }

@@ -1,5 +1,8 @@
-/* Which incarnation a registration gets, and which requests may speak for a silo: the rules of docs/reference/silos.md as pure
- * functions that the server and the library's local tracker share. */
+/* Which incarnation a registration gets, and which requests may speak for a silo. These are the rules of
+ * docs/reference/silos.md, as pure functions that the server and the library's local tracker share.
+ *
+ * An incarnation is one life of a silo id, from a registration until the silo is dead or another process takes the id.
+ * Later incarnations have higher numbers. So the tracker can refuse the requests of a process that was replaced. */
 #ifndef QVT_RULES_INCARNATION_H
 #define QVT_RULES_INCARNATION_H
 
@@ -8,34 +11,36 @@
 
 /* One incarnation of a silo, as the silo's record shows it. All zero: there is no record. */
 struct incarnation {
-    qvt_slice instance_id; /* borrowed: the random bytes that the process picked at its start; empty: it did not say */
+    qvt_slice instance_id; /* borrowed: the random bytes that the process picked at its start; empty: it sent none */
     uint64_t number;
     int64_t registered_at_us;
     enum proto_silo_status status;
     enum proto_scheduling scheduling;
-    enum proto_scheduling operator_scheduling; /* STAGED or CORDONED by operators, even while it drains; else 0 */
+    /* STAGED or CORDONED if an operator has set that, even while the silo drains; otherwise 0 */
+    enum proto_scheduling operator_scheduling;
     bool suspect;
     bool unhealthy;
 };
 
-/* A registration, and the tracker that it reaches. Everything is borrowed. */
+/* What a registration asks for, and what the tracker knows at that moment. Everything is borrowed. A store id names one
+ * history of changes; it changes when the store loses data. */
 struct incarnation_claim {
     qvt_slice silo_id;
     qvt_slice instance_id;
     enum proto_silo_status status;
     enum proto_scheduling scheduling;
     uint64_t held;             /* the incarnation that the process says it has; 0: none */
-    const char *held_store_id; /* the history that gave it; "": the process did not say */
-    bool held_by_another;      /* another silo of the tracker has that incarnation */
-    bool ends_held;            /* the process must not keep it, because the slots of that incarnation are lost */
+    const char *held_store_id; /* the history in which the process got `held`; "": it did not say */
+    bool held_by_another;      /* another silo of the tracker has the incarnation `held` */
+    bool ends_held;            /* the process must not keep `held`, because that incarnation has lost its slots */
     const char *store_id;      /* the tracker's history; "": it has no change yet */
-    uint64_t last_number;      /* the highest that the tracker ever gave */
-    int64_t now_us;            /* its wall clock */
+    uint64_t last_number;      /* the highest incarnation that the tracker ever gave */
+    int64_t now_us;            /* the tracker's wall clock */
 };
 
-/* What the registration makes of the silo whose record shows `before`. If the incarnation stays the same, so does its
- * number. INVALID_ARGUMENT: the held number is more than an hour ahead of the clock, and the tracker never gave one as
- * high. ABORTED SUPERSEDED: another process has taken the silo over. */
+/* Decides which incarnation the silo has after the registration. `before` comes from the silo's record. If the
+ * incarnation stays the same, so does its number. INVALID_ARGUMENT: the held number is more than an hour ahead of the
+ * clock, and the tracker never gave one as high. ABORTED SUPERSEDED: another process has taken the silo over. */
 QVT_MUST_CHECK qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_claim *claim,
                                              struct incarnation before, qvt_error *error);
 
@@ -47,10 +52,10 @@ enum proto_scheduling incarnation_operator_scheduling(enum proto_scheduling sche
 /* NOT_FOUND SILO_NOT_FOUND: the answer of every operation to a silo id without record. */
 QVT_MUST_CHECK qvt_status incarnation_refuse_unknown(qvt_slice silo_id, qvt_error *error);
 
-/* Whether a request that names this incarnation (0: the current one) may speak for the silo. NOT_FOUND SILO_NOT_FOUND: the
- * silo has no record. ABORTED SUPERSEDED: the number is older than the record's. NOT_FOUND LEASE_EXPIRED: the silo must
- * register again, because it is DEAD and `alive` is asked, or because this history never gave the number. error may be
- * NULL. */
+/* Whether a request that names this incarnation (0: the current one) may speak for the silo. NOT_FOUND SILO_NOT_FOUND:
+ * the silo has no record. ABORTED SUPERSEDED: the number is older than the record's. NOT_FOUND LEASE_EXPIRED: the silo
+ * must register again, because it is DEAD and `alive` is asked, or because this history never gave the number. error
+ * may be NULL. */
 QVT_MUST_CHECK qvt_status incarnation_check(struct incarnation current, qvt_slice silo_id, uint64_t number, bool alive,
                                             qvt_error *error);
 

@@ -1,24 +1,33 @@
 /* Chooses the silos that may serve a find, best first.
  *
- * placement_answer narrows the candidates in steps. It drops silos by status, scheduling and version. It drops
- * suspect silos if others are left. It keeps the build and the version that the actor belongs to, and then the version that the
- * selector picks. placement_order.c sorts the rest, and the limit cuts it. Each dropped silo gets its reason.
+ * The candidates are the silos that offer the actor type. placement_answer narrows them in steps:
+ * 1. It drops silos by status, scheduling and version.
+ * 2. It drops suspect silos if others are left.
+ * 3. It keeps the build and the version that the actor belongs to.
+ * 4. It keeps the version that the selector picks.
+ * 5. placement_order.c sorts the rest, and the limit cuts the list.
+ * In each step, `order` lists the indexes of the candidates that are left, and `drops` says why the others are not.
+ *
+ * Step 3 does nothing unless a silo belongs to a service, or the type has a state from rollouts. Each actor hashes to
+ * one of 1,024 slots, and rollouts give each slot to a build or a version. This file only reads that assignment.
  *
  * An answer cannot fail: if it is empty, it says why. placement_check refuses a question that contradicts itself. */
 #include "rules/placement.h"
 
+#include "base/minmax.h"
 #include "rules/placement_order.h"
 #include "rules/rollouts/rollout.h"
 
 /* ---- whether a version may serve ---- */
 
-/* The mode that decides; UNSPECIFIED: every version serves. */
+/* Returns the compatibility mode that applies. UNSPECIFIED: every version may serve. */
 static enum proto_compatibility_mode placement_match_mode(const struct placement_question *question)
 {
     if (question->version == NULL) {
         bool ranged = question->range != NULL;
         return ranged ? COMPATIBILITY_MODE_RANGE : COMPATIBILITY_MODE_UNSPECIFIED;
     }
+
     if (question->mode != COMPATIBILITY_MODE_UNSPECIFIED) {
         return question->mode;
     }
@@ -43,19 +52,19 @@ static bool is_unasked_prerelease(const struct placement_question *question,
            !is_open_prerelease(question, candidate->version);
 }
 
-static bool accepts(enum proto_compatibility_mode mode, const struct semver *a, const struct semver *b)
+static bool mode_accepts(enum proto_compatibility_mode mode, const struct semver *wanted, const struct semver *offered)
 {
-    bool same_major = a->part[0] == b->part[0];
+    bool same_major = wanted->part[0] == offered->part[0];
     switch (mode) {
-    case COMPATIBILITY_MODE_PATCH: return same_major && a->part[1] == b->part[1];
+    case COMPATIBILITY_MODE_PATCH: return same_major && wanted->part[1] == offered->part[1];
     case COMPATIBILITY_MODE_MINOR: return same_major;
     case COMPATIBILITY_MODE_MAJOR: return true;
-    case COMPATIBILITY_MODE_BACKWARD: return same_major && semver_compare(b, a) >= 0;
+    case COMPATIBILITY_MODE_BACKWARD: return same_major && semver_compare(offered, wanted) >= 0;
     case COMPATIBILITY_MODE_STRICT:
     case COMPATIBILITY_MODE_RANGE:
     case COMPATIBILITY_MODE_UNSPECIFIED: break;
     }
-    return semver_compare(a, b) == 0;
+    return semver_compare(wanted, offered) == 0;
 }
 
 static bool fingerprints_differ(const struct placement_question *question, const struct placement_candidate *candidate)
@@ -72,6 +81,8 @@ static enum proto_drop_reason match_range(const struct placement_question *quest
     if (!range_covers(question->range, candidate->version)) {
         return DROP_REASON_VERSION;
     }
+
+    /* The version is a pre-release within the range's bounds, but the range does not name it. */
     return is_unasked_prerelease(question, candidate) ? DROP_REASON_PRERELEASE : DROP_REASON_UNSPECIFIED;
 }
 
@@ -85,10 +96,12 @@ static enum proto_drop_reason match_version(const struct placement_question *que
     if (question->no_older && question->version != NULL && semver_compare(candidate->version, question->version) < 0) {
         return DROP_REASON_VERSION;
     }
+
     if (mode == COMPATIBILITY_MODE_RANGE) {
         return match_range(question, candidate);
     }
-    if (!accepts(mode, question->version, candidate->version)) {
+
+    if (!mode_accepts(mode, question->version, candidate->version)) {
         return DROP_REASON_VERSION;
     }
     if (is_unasked_prerelease(question, candidate)) {
@@ -109,8 +122,8 @@ bool placement_reads_states(const struct placement_state *state, const struct pl
            (state == NULL || state->state_floor == 0 || state_schema_reads(&candidate->schema, state->state_floor));
 }
 
-/* By version, pre-release, fingerprint and state schema, in this order; UNSPECIFIED: it may serve. mode: that of
- * placement_match_mode. */
+/* Checks version, pre-release, fingerprint and state schema, in this order. UNSPECIFIED: the silo may serve. `mode`
+ * comes from placement_match_mode. */
 static enum proto_drop_reason placement_match(const struct placement_question *question,
                                               enum proto_compatibility_mode mode,
                                               const struct placement_candidate *candidate)
@@ -139,6 +152,7 @@ qvt_status placement_check(const struct placement_question *question, const char
     if (question->selector > PLACEMENT_SELECTOR_LAST) {
         return refuse(field, why, "selector", "this tracker does not know the selector");
     }
+
     if (question->mode == COMPATIBILITY_MODE_RANGE && question->range == NULL) {
         return refuse(field, why, "range", "the mode RANGE needs a range in the request or the policy");
     }
@@ -158,6 +172,7 @@ qvt_status placement_combine(struct placement_question *request, const struct pl
     if (ranged && request->mode != COMPATIBILITY_MODE_UNSPECIFIED && request->mode != COMPATIBILITY_MODE_RANGE) {
         return refuse(field, why, "range", "a range needs the mode RANGE");
     }
+
     if (ranged) {
         request->mode = COMPATIBILITY_MODE_RANGE;
     }
@@ -167,22 +182,24 @@ qvt_status placement_combine(struct placement_question *request, const struct pl
     if (request->mode == COMPATIBILITY_MODE_RANGE && !ranged) {
         request->range = policy->range;
     }
+
     request->ramp_target = policy->ramp_target;
     if (request->selector == SELECTOR_UNSPECIFIED) {
         bool lacks_version = policy->selector == SELECTOR_CLOSEST && request->version == NULL;
         request->selector = lacks_version ? SELECTOR_ALL : policy->selector;
     }
+
     return placement_check(request, field, why);
 }
 
-/* ---- the answer ---- */
+/* ---- steps 1 and 2: the silos that can serve ---- */
 
 static bool is_exactly_asked(const struct placement_question *question, const struct placement_candidate *candidate)
 {
     return question->version != NULL && semver_compare(question->version, candidate->version) == 0;
 }
 
-/* By status and scheduling. */
+/* Checks the silo's status and scheduling. UNSPECIFIED: the silo may serve. */
 static enum proto_drop_reason check_eligible(const struct placement_question *question,
                                              const struct placement_candidate *candidate)
 {
@@ -192,6 +209,7 @@ static enum proto_drop_reason check_eligible(const struct placement_question *qu
     if (candidate->status != SILO_STATUS_ACTIVE) {
         return DROP_REASON_NOT_ACTIVE;
     }
+
     switch (candidate->scheduling) {
     case SCHEDULING_UNSPECIFIED:
     case SCHEDULING_SCHEDULABLE: return DROP_REASON_UNSPECIFIED;
@@ -202,7 +220,8 @@ static enum proto_drop_reason check_eligible(const struct placement_question *qu
     return DROP_REASON_CORDONED;
 }
 
-/* Lists the silos that may serve; returns how many. Neighbours often share their version, which is then matched once. */
+/* Lists the silos that may serve; returns how many. Neighbours often share their version, which is then matched
+ * once. */
 static uint32_t keep_compatible(const struct placement_question *question, enum proto_compatibility_mode mode,
                                 const struct placement_candidate *candidates, uint32_t count, uint32_t *order,
                                 enum proto_drop_reason *drops)
@@ -210,11 +229,13 @@ static uint32_t keep_compatible(const struct placement_question *question, enum 
     const struct placement_candidate *matched = NULL;
     enum proto_drop_reason match = DROP_REASON_UNSPECIFIED;
     uint32_t kept = 0;
+
     for (uint32_t i = 0; i < count; i++) {
         drops[i] = check_eligible(question, &candidates[i]);
         if (drops[i] != DROP_REASON_UNSPECIFIED) {
             continue;
         }
+
         if (matched == NULL || candidates[i].version != matched->version || candidates[i].build != matched->build) {
             matched = &candidates[i];
             match = placement_match(question, mode, &candidates[i]);
@@ -233,11 +254,12 @@ static uint32_t drop_suspects(const struct placement_candidate *candidates, uint
 {
     uint32_t suspects = 0;
     for (uint32_t i = 0; i < count; i++) {
-        suspects += candidates[order[i]].suspect ? 1 : 0;
+        suspects += candidates[order[i]].suspect;
     }
     if (suspects == 0 || suspects == count) {
         return count;
     }
+
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
         if (candidates[order[i]].suspect) {
@@ -261,12 +283,17 @@ static uint32_t leave_out_dropped(uint32_t *order, uint32_t count, const enum pr
     return kept;
 }
 
+/* ---- step 3: the actor's build and version ---- */
+
 /* Whether the service gives the actor's slot to the build. Without an actor, any slot will do. */
 static bool has_the_slot(const struct placement_question *question, const struct placement_build *build)
 {
     if (!question->has_slot || build->slots == 0 || build->slots == ROLLOUT_SLOTS) {
         return build->slots > 0;
     }
+
+    /* rollout_rank shuffles the slots, and a build has a range of the ranks. A rank below that range wraps around to a
+     * large number. */
     return rollout_rank(build->slot_order, question->slot) - build->first_rank < build->slots;
 }
 
@@ -277,7 +304,7 @@ struct build_judge {
     uint32_t cost;
 };
 
-/* 0: the build has the slot. Lower is better. */
+/* Lower is better. The build that has the actor's slot costs 0. The others follow, the most trusted first. */
 static uint32_t cost_of(struct build_judge *judge, const struct placement_build *build)
 {
     if (build != judge->build) {
@@ -287,6 +314,7 @@ static uint32_t cost_of(struct build_judge *judge, const struct placement_build 
     return judge->cost;
 }
 
+/* Marks the silos of the service as dropped, except those of its builds with the lowest cost. */
 static void drop_worse_builds(struct build_judge *judge, const void *service,
                               const struct placement_candidate *candidates, const uint32_t *order, uint32_t count,
                               enum proto_drop_reason *drops)
@@ -298,6 +326,7 @@ static void drop_worse_builds(struct build_judge *judge, const void *service,
             least = judge->cost;
         }
     }
+
     for (uint32_t i = 0; i < count; i++) {
         const struct placement_build *build = candidates[order[i]].build;
         if (build != NULL && build->service == service && cost_of(judge, build) > least) {
@@ -312,7 +341,7 @@ static bool is_last_resort(struct build_judge *judge, const struct placement_bui
     return build != NULL && build->standing != STANDING_PROVEN && cost_of(judge, build) > 0;
 }
 
-/* Drops such builds if a silo outside their service can serve; returns how many silos are left. */
+/* Drops the builds of last resort if a silo outside their service can serve; returns how many silos are left. */
 static uint32_t drop_last_resorts(struct build_judge *judge, const struct placement_candidate *candidates,
                                   uint32_t *order, uint32_t count, enum proto_drop_reason *drops)
 {
@@ -320,6 +349,7 @@ static uint32_t drop_last_resorts(struct build_judge *judge, const struct placem
     for (uint32_t i = 0; i < count && !has_better; i++) {
         has_better = !is_last_resort(judge, candidates[order[i]].build);
     }
+
     for (uint32_t i = 0; has_better && i < count; i++) {
         if (is_last_resort(judge, candidates[order[i]].build)) {
             drops[order[i]] = DROP_REASON_ROLLOUT;
@@ -342,28 +372,35 @@ static uint32_t keep_builds(const struct placement_question *question, const str
             drop_worse_builds(&judge, judged, candidates, order, count, drops);
         }
     }
+
     if (judged == NULL) {
         return count;
     }
     return drop_last_resorts(&judge, candidates, order, leave_out_dropped(order, count, drops), drops);
 }
 
-/* Of the silos that follow the type's state, keeps only those of the version that the actor belongs to, if there is one; returns how
- * many are left. */
-static uint32_t keep_home(const struct semver *home, const struct placement_candidate *candidates, uint32_t *order,
-                          uint32_t count, enum proto_drop_reason *drops)
+/* `home` is the version that the actor belongs to, or NULL. If a silo of that version is left, this drops the other
+ * versions. It ignores silos that name a service, because their build decides. Returns how many silos are left. */
+static uint32_t keep_actor_version(const struct semver *home, const struct placement_candidate *candidates,
+                                   uint32_t *order, uint32_t count, enum proto_drop_reason *drops)
 {
     bool has_home = false;
     for (uint32_t i = 0; home != NULL && i < count && !has_home; i++) {
         has_home = placement_follows_type(&candidates[order[i]]) && placement_is(home, candidates[order[i]].version);
     }
-    for (uint32_t i = 0; has_home && i < count; i++) {
+    if (!has_home) {
+        return count;
+    }
+
+    for (uint32_t i = 0; i < count; i++) {
         if (placement_follows_type(&candidates[order[i]]) && !placement_is(home, candidates[order[i]].version)) {
             drops[order[i]] = DROP_REASON_ROLLOUT;
         }
     }
-    return has_home ? leave_out_dropped(order, count, drops) : count;
+    return leave_out_dropped(order, count, drops);
 }
+
+/* ---- step 4: the selector ---- */
 
 static const struct placement_candidate *select_best(const struct placement_order *rule, const uint32_t *order,
                                                      uint32_t count)
@@ -371,7 +408,9 @@ static const struct placement_candidate *select_best(const struct placement_orde
     const struct placement_candidate *best = &rule->candidates[order[0]];
     for (uint32_t i = 1; i < count; i++) {
         const struct placement_candidate *candidate = &rule->candidates[order[i]];
-        best = placement_order_versions(rule, candidate, best) < 0 ? candidate : best;
+        if (placement_order_versions(rule, candidate, best) < 0) {
+            best = candidate;
+        }
     }
     return best;
 }
@@ -385,6 +424,7 @@ static uint32_t keep_selected(const struct placement_order *rule, uint32_t *orde
     if (!selects || count == 0) {
         return count;
     }
+
     const struct placement_candidate *best = select_best(rule, order, count);
     for (uint32_t i = 0; i < count; i++) {
         if (!placement_is(best->version, rule->candidates[order[i]].version)) {
@@ -393,6 +433,8 @@ static uint32_t keep_selected(const struct placement_order *rule, uint32_t *orde
     }
     return leave_out_dropped(order, count, drops);
 }
+
+/* ---- the answer ---- */
 
 static bool is_every_one_dead(const struct placement_candidate *candidates, uint32_t count)
 {
@@ -426,13 +468,18 @@ static enum proto_empty_reason explain_empty(const struct placement_question *qu
         draining += candidates[i].scheduling == SCHEDULING_DRAINING;
         staged += candidates[i].status == SILO_STATUS_ACTIVE && candidates[i].scheduling == SCHEDULING_STAGED;
     }
+
     if (live == 0) {
         bool gone = dead > 0 || is_every_one_dead(candidates, count);
         return gone ? EMPTY_REASON_ALL_DEAD : EMPTY_REASON_NO_COMPATIBLE_VERSION;
     }
-    return draining == live ? EMPTY_REASON_ALL_DRAINING
-           : staged == live ? EMPTY_REASON_ALL_STAGED
-                            : EMPTY_REASON_NONE_ELIGIBLE;
+    if (draining == live) {
+        return EMPTY_REASON_ALL_DRAINING;
+    }
+    if (staged == live) {
+        return EMPTY_REASON_ALL_STAGED;
+    }
+    return EMPTY_REASON_NONE_ELIGIBLE;
 }
 
 static struct placement_order order_of(const struct placement_question *question,
@@ -468,28 +515,41 @@ void placement_answer(const struct placement_question *question, const struct pl
 {
     const enum proto_compatibility_mode mode = placement_match_mode(question);
     const struct placement_order rule = order_of(question, candidates);
+
     uint32_t kept = keep_compatible(question, mode, candidates, count, order, drops);
     kept = drop_suspects(candidates, order, kept, drops);
     kept = keep_builds(question, candidates, order, kept, drops);
-    kept = keep_home(question->home, candidates, order, kept, drops);
+    kept = keep_actor_version(question->home, candidates, order, kept, drops);
     kept = keep_selected(&rule, order, kept, drops);
-    *chosen = question->limit > 0 && question->limit < kept ? question->limit : kept;
+
+    *chosen = kept;
+    if (question->limit > 0) {
+        *chosen = min_u32(question->limit, kept);
+    }
     placement_order_best(&rule, order, kept, *chosen);
     for (uint32_t i = *chosen; i < kept; i++) {
         drops[order[i]] = DROP_REASON_LIMIT;
     }
-    *empty = EMPTY_REASON_UNSPECIFIED;
-    if (*chosen == 0) {
-        *empty = count == 0 ? EMPTY_REASON_UNKNOWN_TYPE : explain_empty(question, mode, candidates, count);
+
+    if (*chosen > 0) {
+        *empty = EMPTY_REASON_UNSPECIFIED;
+    } else if (count == 0) {
+        *empty = EMPTY_REASON_UNKNOWN_TYPE;
+    } else {
+        *empty = explain_empty(question, mode, candidates, count);
     }
 }
 
 bool placement_is_other_version(const struct placement_question *question, const struct placement_candidate *candidates,
                                 const uint32_t *order, uint32_t chosen)
 {
-    const struct placement_candidate *first = chosen > 0 ? &candidates[order[0]] : NULL;
-    if (first == NULL || (first->build != NULL && question->has_slot && !has_the_slot(question, first->build))) {
-        return first != NULL;
+    if (chosen == 0) {
+        return false;
+    }
+
+    const struct placement_candidate *first = &candidates[order[0]];
+    if (first->build != NULL && question->has_slot && !has_the_slot(question, first->build)) {
+        return true;
     }
     return question->home != NULL && placement_follows_type(first) && !placement_is(question->home, first->version);
 }

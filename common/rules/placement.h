@@ -20,7 +20,7 @@
 /* What the tracker remembers of an actor type since its first rollout (ActorTypeState). Everything borrowed. */
 struct placement_state {
     const struct semver *current;     /* NULL: none */
-    const struct semver *target;      /* of the open rollout or of an overflow; NULL: there is neither */
+    const struct semver *target;      /* the target of the open rollout or of an overflow; NULL: there is neither */
     const struct semver *rolled_back; /* an array: the versions that were rolled back */
     uint32_t rolled_back_count;
     uint32_t basis_points; /* the share of actors that belong to the target: 0 to 10000 */
@@ -50,14 +50,14 @@ bool placement_was_rolled_back(const struct placement_state *state, const struct
 /* What a service says of one of its builds (Service and Build). */
 struct placement_build {
     const void *service; /* any address that the builds of one service share */
-    uint64_t slot_order;
-    uint32_t first_rank;
-    uint32_t slots;
-    uint32_t trust; /* its index among the service's builds; PLACEMENT_UNLISTED: the service does not list it */
+    uint64_t slot_order; /* chooses the order in which rollout_rank ranks the slots */
+    uint32_t first_rank; /* the build has the slots from this rank on */
+    uint32_t slots;      /* how many slots the build has */
+    uint32_t trust; /* the build's index in its service, the most trusted first; PLACEMENT_UNLISTED: it is not listed */
     enum proto_standing standing;
     bool is_target;
     bool is_unnamed;   /* its silos name no service, so the state of the type applies to them too */
-    bool lacks_states; /* as Build.lacks_states */
+    bool lacks_states; /* the build cannot read the saved states, as in Build.lacks_states */
 };
 
 #define PLACEMENT_UNLISTED UINT16_MAX
@@ -89,23 +89,25 @@ static inline bool placement_follows_type(const struct placement_candidate *cand
  * - without a version and without a range no mode applies, and pre-releases are offered like any other version
  * - in an open rollout, the target's silos come after those of the current version, and third versions after both
  * - silos of versions that were rolled back come after all others
- * - of each service, only one build is offered for an actor: the one that has its slot, or else the most trusted one that can serve
+ * - each service offers only one build for an actor: the one that has the actor's slot, or else the most trusted one
+ *   that can serve
  * - a build that is not proven and lacks the slot is offered only if no silo outside its service can serve
  * - without an actor, all builds that have slots are offered, the proven ones first
- * - builds of a service are offered also if their version is a pre-release */
+ * - builds of a service are offered even if their version is a pre-release */
 struct placement_question {
     const struct semver *version; /* NULL: none */
     const struct range *range;    /* NULL: none */
     uint64_t fingerprint;
     bool has_fingerprint;
-    enum proto_compatibility_mode mode;  /* UNSPECIFIED: RANGE when there is a range, else STRICT */
-    enum proto_selector selector;        /* UNSPECIFIED: ALL */
-    uint32_t limit;                      /* 0: none */
-    bool no_older;                       /* never offer a version below `version` */
-    const struct semver *ramp_target;    /* NULL: no ramp; names pre-releases of its numbers */
+    enum proto_compatibility_mode mode; /* UNSPECIFIED: RANGE when there is a range, else STRICT */
+    enum proto_selector selector;       /* UNSPECIFIED: ALL */
+    uint32_t limit;                     /* 0: none */
+    bool no_older;                      /* never offer a version below `version` */
+    /* if this is a pre-release, all pre-releases with its numbers are offered; NULL: no ramp */
+    const struct semver *ramp_target;
     const struct semver *home;           /* the version that the actor belongs to; NULL: none */
     const struct placement_state *state; /* NULL: the type had no rollout */
-    uint32_t slot;                       /* of the actor */
+    uint32_t slot;                       /* the actor's slot */
     bool has_slot;                       /* the question is about an actor */
 };
 
@@ -133,13 +135,14 @@ QVT_MUST_CHECK qvt_status placement_check(const struct placement_question *quest
 /* Answers a question that placement_check accepts. `order` and `drops` have room for `count` entries and belong to the
  * caller: on return the first *chosen entries of `order` are indexes into `candidates`, best first, and drops[i] says
  * which rule dropped candidate i. *empty says why nothing was chosen. Beside the rules of docs/reference/versions.md:
- * - a silo that is not suspect can serve even if it is unhealthy: it was heard
- * - of several rules that drop a silo, the first of: dead, not active, scheduling, version, pre-release, fingerprint,
- *   state schema, suspect, rollout, selector, limit
- * - *empty looks at silos of a compatible version only, and at dead ones only when there are no others; where every silo
- *   is dead it says so, whatever their versions; a silo that drains counts as draining also once it shuts down
- * Pure; O(count · log chosen), O(count) when the candidates come best first. To sort hundreds of silos, it takes some memory
- * for a moment if there is any. */
+ * - a silo that is not suspect can serve even if it is unhealthy, because its heartbeats arrive
+ * - if several rules drop a silo, it gets the first of these reasons: dead, not active, scheduling, version,
+ *   pre-release, fingerprint, state schema, suspect, rollout, selector, limit
+ * - *empty looks only at silos of a compatible version, and at dead ones only if there are no others
+ * - if every silo is dead, *empty says so, whatever their versions
+ * - a silo that drains counts as draining even after it has begun to shut down
+ * Pure; O(count · log chosen), O(count) when the candidates come best first. To sort hundreds of silos, it allocates
+ * memory for a moment. It also works if that allocation fails. */
 void placement_answer(const struct placement_question *question, const struct placement_candidate *candidates,
                       uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
                       enum proto_empty_reason *empty);
@@ -148,12 +151,12 @@ void placement_answer(const struct placement_question *question, const struct pl
 bool placement_is_tie(const struct placement_question *question, const struct placement_candidate *a,
                       const struct placement_candidate *b);
 
-/* Whether only their versions and ids decide that. */
+/* Whether only their versions and ids decide which of the two comes first. */
 bool placement_is_tie_but_for_versions(const struct placement_question *question, const struct placement_candidate *a,
                                        const struct placement_candidate *b);
 
-/* Whether the answer has silos of another version or build than the one that the actor belongs to, because none of that one can
- * serve. order, chosen: from placement_answer. */
+/* Whether the answer has silos of another version or build than the one that the actor belongs to. That happens if no
+ * silo of the actor's version or build can serve. order, chosen: from placement_answer. */
 bool placement_is_other_version(const struct placement_question *question, const struct placement_candidate *candidates,
                                 const uint32_t *order, uint32_t chosen);
 

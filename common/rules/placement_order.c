@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
+
 /* ---- which of two silos comes first ---- */
 
 /* The best match: the equal version, else the least above it, else the greatest below it. */
@@ -16,8 +18,12 @@ static int compare_matches(const struct semver *wanted, const struct semver *x, 
     int x_side = semver_compare(x, wanted);
     int y_side = semver_compare(y, wanted);
     if (x_side == 0 || y_side == 0) {
-        return x_side == y_side ? 0 : x_side == 0 ? -1 : 1;
+        if (x_side == y_side) {
+            return 0;
+        }
+        return x_side == 0 ? -1 : 1;
     }
+
     if ((x_side > 0) != (y_side > 0)) {
         return x_side > 0 ? -1 : 1;
     }
@@ -48,11 +54,15 @@ static enum turn turn_of_version(const struct placement_order *order, const stru
     if (state == NULL || placement_is(state->current, version)) {
         return first_turn(order);
     }
+
     bool has_rollout = placement_has_rollout(state);
     if (has_rollout && placement_is(state->target, version)) {
         return TURN_TARGET;
     }
-    return placement_was_rolled_back(state, version) ? TURN_ROLLED_BACK : has_rollout ? TURN_THIRD : TURN_ANY;
+    if (placement_was_rolled_back(state, version)) {
+        return TURN_ROLLED_BACK;
+    }
+    return has_rollout ? TURN_THIRD : TURN_ANY;
 }
 
 static enum turn turn_of_build(const struct placement_order *order, const struct placement_build *build)
@@ -69,8 +79,12 @@ static enum turn turn_of_build(const struct placement_order *order, const struct
 static enum turn find_turn(const struct placement_order *order, const struct placement_candidate *silo)
 {
     enum turn of_build = turn_of_build(order, silo->build);
-    enum turn of_version = placement_follows_type(silo) ? turn_of_version(order, silo->version) : of_build;
-    return of_build > of_version ? of_build : of_version;
+    if (!placement_follows_type(silo)) {
+        return of_build;
+    }
+
+    enum turn of_version = turn_of_version(order, silo->version);
+    return (enum turn)max_u32(of_build, of_version);
 }
 
 int placement_order_turns(const struct placement_order *order, const struct placement_candidate *x,
@@ -98,7 +112,10 @@ int placement_order_versions(const struct placement_order *order, const struct p
                              const struct placement_candidate *y)
 {
     int difference = placement_order_turns(order, x, y);
-    return difference != 0 ? difference : compare_versions(order, x, y);
+    if (difference != 0) {
+        return difference;
+    }
+    return compare_versions(order, x, y);
 }
 
 int placement_order_kinds(const struct placement_order *order, const struct placement_candidate *x,
@@ -106,11 +123,18 @@ int placement_order_kinds(const struct placement_order *order, const struct plac
 {
     /* Silos of one version usually share its parsed form. */
     bool same_version = x->version == y->version;
-    int difference = same_version && x->build == y->build ? 0 : placement_order_turns(order, x, y);
+
+    int difference = 0;
+    if (!same_version || x->build != y->build) {
+        difference = placement_order_turns(order, x, y);
+    }
     if (difference == 0) {
         difference = (int)x->unhealthy - (int)y->unhealthy;
     }
-    return difference == 0 && !same_version ? compare_versions(order, x, y) : difference;
+    if (difference == 0 && !same_version) {
+        difference = compare_versions(order, x, y);
+    }
+    return difference;
 }
 
 static bool comes_first(const struct placement_order *order, uint32_t a, uint32_t b)
@@ -129,10 +153,10 @@ static bool comes_first(const struct placement_order *order, uint32_t a, uint32_
 struct entry {
     uint64_t key; /* some bytes of the id, the first one highest */
     uint32_t index;
-    uint32_t rank; /* of its group */
+    uint32_t rank; /* the rank of the silo's group */
 };
 
-/* The silos of a version and a build, healthy or not. */
+/* The silos that have the same version, build and health. */
 struct group {
     const struct placement_candidate *first;
     uint32_t rank; /* the lower, the earlier; equal if only the ids decide */
@@ -143,22 +167,21 @@ struct groups {
     uint32_t count;
 };
 
-/* ---- groups ---- */
-
 static bool is_in(const struct group *group, const struct placement_candidate *silo)
 {
     return group->first->version == silo->version && group->first->build == silo->build &&
            group->first->unhealthy == silo->unhealthy;
 }
 
-/* Neighbours are mostly of one group, so the search begins with that of the one before. PLACEMENT_SORT_GROUPS_MAX: there
- * are too many. */
+/* Finds or adds the silo's group. Neighbours mostly share a group, so the search begins with `before`, the group of the
+ * previous silo. Returns PLACEMENT_SORT_GROUPS_MAX if there are too many groups. */
 static uint32_t find_group(struct groups *groups, const struct placement_candidate *silo, uint32_t before)
 {
     uint32_t group = 0;
     if (before < groups->count && is_in(&groups->list[before], silo)) {
         return before;
     }
+
     while (group < groups->count && !is_in(&groups->list[group], silo)) {
         group++;
     }
@@ -175,7 +198,7 @@ static void rank_groups(const struct placement_order *order, struct groups *grou
         groups->list[i].rank = 0;
         for (uint32_t k = 0; k < groups->count; k++) {
             bool is_before = placement_order_kinds(order, groups->list[k].first, groups->list[i].first) < 0;
-            groups->list[i].rank += is_before ? 1 : 0;
+            groups->list[i].rank += is_before;
         }
     }
 }
@@ -184,7 +207,8 @@ static void rank_groups(const struct placement_order *order, struct groups *grou
 
 enum { BYTE_VALUES = 256 };
 
-/* Moves the entries to `to`, sorted by one byte of their keys, or by rank. Entries that are equal stay in order. */
+/* Moves the entries to `to`, sorted by one byte of their keys, or by rank if shift is negative. Entries that are equal
+ * stay in order. */
 static void distribute(const struct entry *from, struct entry *to, uint32_t count, const uint32_t *counts, int shift)
 {
     uint32_t starts[BYTE_VALUES];
@@ -193,6 +217,7 @@ static void distribute(const struct entry *from, struct entry *to, uint32_t coun
         starts[i] = sum;
         sum += counts[i];
     }
+
     for (uint32_t i = 0; i < count; i++) {
         uint64_t value = shift < 0 ? from[i].rank : from[i].key >> shift & 0xffu;
         to[starts[value]++] = from[i];
@@ -209,6 +234,7 @@ static void sort_by_byte(struct entry **entries, struct entry **spare, uint32_t 
     if (counts[shift < 0 ? from[0].rank : from[0].key >> shift & 0xffu] == count) {
         return;
     }
+
     distribute(from, *spare, count, counts, shift);
     struct entry *sorted = *spare;
     *spare = *entries;
@@ -222,7 +248,7 @@ static qvt_slice id_of(const struct placement_order *order, const struct entry *
     return order->candidates[entry->index].silo_id;
 }
 
-/* How many bytes all ids begin with. */
+/* Returns the length of the prefix that all ids share. */
 static size_t shared_len(const struct placement_order *order, const struct entry *entries, uint32_t count)
 {
     qvt_slice first = id_of(order, &entries[0]);
@@ -230,7 +256,7 @@ static size_t shared_len(const struct placement_order *order, const struct entry
     for (uint32_t i = 1; i < count; i++) {
         qvt_slice id = id_of(order, &entries[i]);
         size_t len = 0;
-        shared = id.len < shared ? id.len : shared;
+        shared = min_size(id.len, shared);
         while (len < shared && id.data[len] == first.data[len]) {
             len++;
         }
@@ -242,7 +268,7 @@ static size_t shared_len(const struct placement_order *order, const struct entry
 static uint64_t key_at(qvt_slice id, size_t from)
 {
     uint64_t key = 0;
-    size_t len = id.len - from < sizeof(key) ? id.len - from : sizeof(key);
+    size_t len = min_size(id.len - from, sizeof(key));
     for (size_t i = 0; i < len; i++) {
         key = key << 8 | id.data[from + i];
     }
@@ -261,8 +287,8 @@ static void sort_few(const struct placement_order *order, struct entry *entries,
     }
 }
 
-/* Sorts by the eight bytes behind those that all ids share, and then those again that have the same eight. Ids have no
- * NUL, so the shorter of two comes first. */
+/* Sorts by the eight bytes after the common prefix. Then it sorts each run of ids that agree in these bytes. Ids have
+ * no NUL, so an id comes before the longer ids that begin with it. */
 static void sort_by_id(const struct placement_order *order, struct entry *entries, struct entry *spare, uint32_t count)
 {
     enum { FEW = 16 };
@@ -272,6 +298,7 @@ static void sort_by_id(const struct placement_order *order, struct entry *entrie
         sort_few(order, entries, count);
         return;
     }
+
     size_t shared = shared_len(order, entries, count);
     for (uint32_t i = 0; i < count; i++) {
         entries[i].key = key_at(id_of(order, &entries[i]), shared);
@@ -282,6 +309,7 @@ static void sort_by_id(const struct placement_order *order, struct entry *entrie
     if (sorted != entries) {
         memcpy(entries, sorted, count * sizeof(*entries));
     }
+
     for (uint32_t from = 0, to = 0; from < count; from = to) {
         while (to < count && entries[to].key == entries[from].key) {
             to++;
@@ -305,6 +333,7 @@ static bool fill(const struct placement_order *order, const uint32_t *indexes, u
         }
         entries[i] = (struct entry){.index = indexes[i], .rank = group};
     }
+
     rank_groups(order, &groups);
     for (uint32_t i = 0; i < count; i++) {
         entries[i].rank = groups.list[entries[i].rank].rank;
@@ -315,9 +344,13 @@ static bool fill(const struct placement_order *order, const uint32_t *indexes, u
 bool placement_sort(const struct placement_order *order, uint32_t *indexes, uint32_t count)
 {
     struct entry *memory = malloc(2 * (size_t)count * sizeof(*memory));
+    if (memory == NULL) {
+        return false;
+    }
+
     struct entry *entries = memory;
     struct entry *spare = memory + count;
-    bool is_filled = memory != NULL && fill(order, indexes, count, entries);
+    bool is_filled = fill(order, indexes, count, entries);
     if (is_filled) {
         sort_by_id(order, entries, spare, count);
         sort_by_byte(&entries, &spare, count, -1);
@@ -325,6 +358,7 @@ bool placement_sort(const struct placement_order *order, uint32_t *indexes, uint
             indexes[i] = entries[i].index;
         }
     }
+
     free(memory);
     return is_filled;
 }
@@ -351,6 +385,7 @@ static void sink(const struct placement_order *order, uint32_t *heap, uint32_t c
         if (worst == root) {
             return;
         }
+
         swap(&heap[root], &heap[worst]);
         root = worst;
     }
@@ -376,15 +411,21 @@ void placement_order_best(const struct placement_order *order, uint32_t *indexes
     if (keep == count && count >= PLACEMENT_SORT_MIN && placement_sort(order, indexes, count)) {
         return;
     }
+
+    /* Makes a heap of the first `keep` silos. */
     for (uint32_t root = keep / 2; root > 0; root--) {
         sink(order, indexes, keep, root - 1);
     }
+
+    /* Each better silo replaces the worst one in the heap. */
     for (uint32_t i = keep; i < count; i++) {
         if (comes_first(order, indexes[i], indexes[0])) {
             swap(&indexes[i], &indexes[0]);
             sink(order, indexes, keep, 0);
         }
     }
+
+    /* Sorts the heap. */
     for (uint32_t end = keep - 1; end > 0; end--) {
         swap(&indexes[0], &indexes[end]);
         sink(order, indexes, end, 0);

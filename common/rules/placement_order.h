@@ -13,11 +13,11 @@ struct placement_order {
     bool has_actor; /* the builds that are left were chosen for one actor, so they are equally good */
 };
 
-/* By what rollouts say of their versions and builds: < 0 when x comes first. */
+/* Compares two silos by what rollouts say of their versions and builds. The result is < 0 if x comes first. */
 int placement_order_turns(const struct placement_order *order, const struct placement_candidate *x,
                           const struct placement_candidate *y);
 
-/* By version alone: < 0 when x comes first, 0 for equal precedence. */
+/* Compares as placement_order_turns, and then by version: < 0 if x comes first, 0 for equal precedence. */
 int placement_order_versions(const struct placement_order *order, const struct placement_candidate *x,
                              const struct placement_candidate *y);
 
@@ -29,8 +29,8 @@ int placement_order_kinds(const struct placement_order *order, const struct plac
 void placement_order_best(const struct placement_order *order, uint32_t *indexes, uint32_t count, uint32_t keep);
 
 enum {
-    PLACEMENT_SORT_MIN = 256,      /* for fewer silos it does not pay */
-    PLACEMENT_SORT_GROUPS_MAX = 64 /* kinds of versions */
+    PLACEMENT_SORT_MIN = 256,      /* for fewer silos, the radix sort is not worth its cost */
+    PLACEMENT_SORT_GROUPS_MAX = 64 /* the most combinations of version, build and health that it sorts */
 };
 
 /* Sorts the indexes, best first. false: it did nothing, because there is no memory, or there are too many versions. */

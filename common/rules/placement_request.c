@@ -11,6 +11,7 @@ static qvt_status read_version(struct placement_asked *out, qvt_slice text, qvt_
     if (text.len == 0) {
         return QVT_OK;
     }
+
     if (semver_parse(&out->version, text, &why) != QVT_OK) {
         return qvt_error_field(error, "version", "version \"%s\": %s", UTF8_SHORT(text), why);
     }
@@ -24,6 +25,7 @@ static qvt_status read_range(struct placement_asked *out, qvt_slice text, qvt_er
     if (text.len == 0) {
         return QVT_OK;
     }
+
     if (range_parse(&out->range, text, &why) != QVT_OK) {
         return qvt_error_field(error, "range", "range \"%s\": %s", UTF8_SHORT(text), why);
     }
@@ -40,6 +42,7 @@ static void read_policy(struct placement_asked *out, struct placement_policy *po
     if (rules->range.len > 0 && range_parse(&out->policy_range, rules->range, &why) == QVT_OK) {
         policy->range = &out->policy_range;
     }
+
     bool ramps = rules->ramp_target.len > 0 && rules->ramp_basis_points > 0;
     if (ramps && semver_parse(&out->ramp_target, rules->ramp_target, &why) == QVT_OK) {
         policy->ramp_target = &out->ramp_target;
@@ -69,11 +72,14 @@ static void split_groups(struct placement_groups *groups, uint64_t slot_order, u
     if (slots == 0 || slots == ROLLOUT_SLOTS) {
         return;
     }
+
     memset(parts, 0, groups->count * sizeof parts[0]);
     groups->count = 0;
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         uint16_t *part = &parts[groups->of_slot[slot]][rollout_rank(slot_order, slot) - first_rank < slots];
-        *part = *part == 0 ? (uint16_t)++groups->count : *part;
+        if (*part == 0) {
+            *part = (uint16_t)++groups->count;
+        }
         groups->of_slot[slot] = (uint16_t)(*part - 1);
     }
 }
@@ -84,9 +90,11 @@ void placement_group_slots(struct placement_groups *out, const struct placement_
     enum { RECENT = 8 };
     const struct placement_build *recent[RECENT] = {NULL}; /* a second split by the same build would change nothing */
     *out = (struct placement_groups){.count = 1};
+
     if (state != NULL && state->target != NULL) {
         split_groups(out, state->rollout, 0, rollout_share(state->basis_points));
     }
+
     for (const struct placement_candidate *silo = candidates; silo < candidates + count; silo++) {
         if (silo->build != NULL && recent[silo->build->trust % RECENT] != silo->build) {
             recent[silo->build->trust % RECENT] = silo->build;
@@ -96,8 +104,8 @@ void placement_group_slots(struct placement_groups *out, const struct placement_
 }
 
 /* An open rollout decides which pre-releases are offered, whatever ramp the policy has. */
-static void follow_rollout(struct placement_question *question, const struct placement_request *request,
-                           const struct placement_state *state)
+static void apply_rollout(struct placement_question *question, const struct placement_request *request,
+                          const struct placement_state *state)
 {
     question->state = state;
     if (request->actor_id.len > 0) {
@@ -128,9 +136,11 @@ qvt_status placement_request_read(struct placement_asked *out, const struct plac
     const char *field = NULL;
     const char *why = NULL;
     struct placement_policy policy;
+
     QVT_TRY(validate_actor_type(request->actor_type, "actor_type", error));
     QVT_TRY(validate_actor_id(request->actor_id, "actor_id", error));
     QVT_TRY(check_choices(request, error));
+
     out->question = (struct placement_question){
         .mode = (enum proto_compatibility_mode)request->mode,
         .selector = (enum proto_selector)request->selector,
@@ -141,10 +151,12 @@ qvt_status placement_request_read(struct placement_asked *out, const struct plac
     };
     QVT_TRY(read_version(out, request->version, error));
     QVT_TRY(read_range(out, request->range, error));
+
     read_policy(out, &policy, rules);
     if (placement_combine(&out->question, &policy, &field, &why) != QVT_OK) {
         return qvt_error_field(error, field, "%s: %s", field, why);
     }
-    follow_rollout(&out->question, request, state);
+
+    apply_rollout(&out->question, request, state);
     return QVT_OK;
 }

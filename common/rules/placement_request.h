@@ -23,7 +23,7 @@ struct placement_request {
     bool no_older;
 };
 
-/* question points into the other members, which borrow from request, rules and state: do not move. */
+/* `question` points into the other members, so do not move this struct. They borrow from request, rules and state. */
 struct placement_asked {
     struct semver version;
     struct range range;
@@ -32,8 +32,8 @@ struct placement_asked {
     struct placement_question question;
 };
 
-/* Reads names, version and range, and lets placement_combine complete and judge them. state: what the tracker remembers of
- * the type; NULL: nothing. INVALID_ARGUMENT names field, text and rule; error may be NULL. Pure. */
+/* Reads names, version and range, and lets placement_combine complete and judge them. state: what the tracker remembers
+ * of the type; NULL: nothing. INVALID_ARGUMENT names field, text and rule; error may be NULL. Pure. */
 QVT_MUST_CHECK qvt_status placement_request_read(struct placement_asked *out, const struct placement_request *request,
                                                  const struct placement_rules *rules,
                                                  const struct placement_state *state, qvt_error *error);

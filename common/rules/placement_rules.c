@@ -12,6 +12,7 @@ static void inherit(struct placement_rules *rules, const struct placement_rules 
     if (rules->range.len == 0) {
         rules->range = from->range;
     }
+
     if (!rules->has_min_ready) {
         rules->min_ready = from->min_ready;
         rules->has_min_ready = from->has_min_ready;
@@ -20,6 +21,7 @@ static void inherit(struct placement_rules *rules, const struct placement_rules 
         rules->no_older = from->no_older;
         rules->has_no_older = from->has_no_older;
     }
+
     if (rules->ramp_target.len == 0) {
         rules->ramp_target = from->ramp_target;
         rules->ramp_basis_points = from->ramp_basis_points;
@@ -36,6 +38,7 @@ struct placement_rules placement_rules_in_force(const struct placement_rules *ow
         .has_min_ready = true,
         .has_no_older = true,
     };
+
     struct placement_rules rules = {.mode = COMPATIBILITY_MODE_UNSPECIFIED};
     if (own != NULL) {
         inherit(&rules, own);
