@@ -8,8 +8,8 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-/* Replaces the text of an IPv6 address, without its zone, by its shortest form. An IPv4 address in IPv6 becomes the IPv4
- * address. Any other text stays. */
+/* Replaces the text of an IPv6 address, without its zone, by its shortest form. An IPv4 address in IPv6 becomes the
+ * IPv4 address. Any other text stays. */
 static size_t shorten_v6(char *text, size_t len)
 {
     char copy[ADDRESS_TEXT_MAX + 1];
@@ -22,11 +22,13 @@ static size_t shorten_v6(char *text, size_t len)
     if (inet_pton(AF_INET6, copy, &v6) != 1) {
         return len;
     }
+
     if (IN6_IS_ADDR_V4MAPPED(&v6)) {
         (void)inet_ntop(AF_INET, &v6.s6_addr[12], shortest, sizeof shortest);
     } else {
         (void)inet_ntop(AF_INET6, &v6, shortest, sizeof shortest);
     }
+
     qvt_slice normal = qvt_slice_text(shortest);
     size_t zone_len = len - host_len;
     if (normal.len + zone_len > ADDRESS_TEXT_MAX) {
@@ -44,6 +46,7 @@ size_t address_normalize(qvt_slice address, char out[ADDRESS_TEXT_MAX])
     if (len > ADDRESS_TEXT_MAX) {
         return 0;
     }
+
     if (len > 1 && text[len - 1] == '.') {
         len--;
     }
@@ -51,11 +54,16 @@ size_t address_normalize(qvt_slice address, char out[ADDRESS_TEXT_MAX])
         text++;
         len -= 2;
     }
+
     for (size_t i = 0; i < len; i++) {
         bool is_upper = text[i] >= 'A' && text[i] <= 'Z';
         out[i] = (char)(is_upper ? text[i] + ('a' - 'A') : text[i]);
     }
-    return len > 0 && memchr(out, ':', len) != NULL ? shorten_v6(out, len) : len;
+
+    if (len > 0 && memchr(out, ':', len) != NULL) {
+        return shorten_v6(out, len);
+    }
+    return len;
 }
 
 static bool has(qvt_slice text, const char *part)
@@ -74,7 +82,8 @@ static bool has(qvt_slice text, const char *part)
     return false;
 }
 
-/* Such as 10.0.0.5:11111, [10.0.0.5:11111] and [::1]:11111, but not an IPv6 address. `plain` is normalized. */
+/* Whether the address is like 10.0.0.5:11111, [10.0.0.5:11111] or [::1]:11111. A plain IPv6 address has no port.
+ * `plain` is normalized. */
 static bool has_port(qvt_slice address, qvt_slice plain)
 {
     char text[ADDRESS_TEXT_MAX + 1];
@@ -83,16 +92,18 @@ static bool has_port(qvt_slice address, qvt_slice plain)
     if (plain.len == 0 || !has(plain, ":")) {
         return has(address, "]:");
     }
+
     memcpy(text, plain.data, plain.len);
     text[plain.len] = '\0';
     zone = strchr(text, '%');
     text[zone == NULL ? plain.len : (size_t)(zone - text)] = '\0';
+
     const char *port = strrchr(text, ':');
     return port != NULL && port[1] != '\0' && port[1 + strspn(port + 1, "0123456789")] == '\0' &&
            inet_pton(AF_INET6, text, &v6) != 1;
 }
 
-/* Such as http://10.0.0.5. */
+/* Whether the address is like http://10.0.0.5. */
 static bool has_scheme(qvt_slice address)
 {
     size_t len = 0;
@@ -113,7 +124,7 @@ static bool is_group(qvt_slice plain)
            (inet_pton(AF_INET6, text, bytes) == 1 && bytes[0] == 0xff);
 }
 
-/* Such as .orders.svc and orders..svc, but no path. */
+/* Whether the name is like .orders.svc or orders..svc. A path does not count. */
 static bool has_empty_part(const char *text)
 {
     const char *rest = text[0] == '.' ? text + strspn(text, ".") : text;
@@ -136,18 +147,24 @@ static const char *find_v4_fault(const char *text)
     size_t len = strspn(text, "0123456789.");
     unsigned dots = 0;
     for (size_t i = 0; i < len; i++) {
-        dots += text[i] == '.' ? 1 : 0;
+        if (text[i] == '.') {
+            dots++;
+        }
     }
     if (dots != 3) {
         return NULL;
     }
+
     if (text[len] != '\0' && strchr(" ,;", text[len]) != NULL) {
         return "is a list: give the one address that callers connect to";
     }
     if (text[len] == '/') {
         return "has the length of a network: leave out the / and what follows";
     }
-    return text[len] == '\0' && has_large_part(text) ? "is no IPv4 address: its numbers are at most 255" : NULL;
+    if (text[len] == '\0' && has_large_part(text)) {
+        return "is no IPv4 address: its numbers are at most 255";
+    }
+    return NULL;
 }
 
 const char *address_fault(qvt_slice address)
@@ -156,6 +173,7 @@ const char *address_fault(qvt_slice address)
     char text[ADDRESS_TEXT_MAX + 1];
     qvt_slice plain = qvt_slice_make(text, address_normalize(address, text));
     text[plain.len] = '\0';
+
     /* Only these first characters need the comparisons below. */
     bool may_be_every = plain.len > 0 && strchr("0:*+", text[0]) != NULL;
     for (size_t i = 0; may_be_every && i < sizeof every / sizeof every[0]; i++) {
@@ -163,6 +181,7 @@ const char *address_fault(qvt_slice address)
             return "stands for every address of the machine: give the one that callers connect to";
         }
     }
+
     if (has(address, "$") || has(address, "{") || (address.len > 0 && address.data[0] == '%')) {
         return "has a variable that nobody replaced by its value";
     }
@@ -175,7 +194,10 @@ const char *address_fault(qvt_slice address)
     if (has_empty_part(text)) {
         return "lacks a part of its name, as if a variable was empty";
     }
-    return has_port(address, plain) ? "has a port: give the port in its own field" : find_v4_fault(text);
+    if (has_port(address, plain)) {
+        return "has a port: give the port in its own field";
+    }
+    return find_v4_fault(text);
 }
 
 bool address_is_same(qvt_slice one, uint32_t one_port, qvt_slice other, uint32_t other_port)
@@ -188,6 +210,7 @@ bool address_is_same(qvt_slice one, uint32_t one_port, qvt_slice other, uint32_t
     if (qvt_slice_equal(one, other)) { /* the usual case */
         return one.len > 0 && one.len <= ADDRESS_TEXT_MAX;
     }
+
     size_t one_len = address_normalize(one, one_text);
     size_t other_len = address_normalize(other, other_text);
     return one_len > 0 && one_len == other_len && memcmp(one_text, other_text, one_len) == 0;

@@ -1,9 +1,9 @@
-/* Two silos at one address and port: the rules of docs/reference/silos.md as pure functions that the server, the library's local
- * tracker and qvtctl share.
+/* Two silos at one address and port: the rules of docs/reference/silos.md as pure functions that the server, the
+ * library's local tracker and qvtctl share.
  *
- * Most often, a new process has replaced one that crashed. The silo of the old process is then *displaced*:
- * DRAINING, so that callers do not get it, until it sends a heartbeat. If it does, both silos live and share the address,
- * for example behind a proxy. */
+ * Most often, a new process has replaced one that crashed. The silo of the old process is then *displaced*: DRAINING,
+ * so that callers do not get it, until it sends a heartbeat. If it does, both silos live and share the address, for
+ * example behind a proxy. */
 #ifndef QVT_RULES_ADDRESS_H
 #define QVT_RULES_ADDRESS_H
 

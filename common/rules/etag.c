@@ -20,5 +20,8 @@ bool etag_meets(const char *condition, qvt_slice etag)
     if (*condition == '\0') {
         return true;
     }
-    return *condition == '!' ? !is_among(condition + 1, etag) : is_among(condition, etag);
+    if (*condition == '!') {
+        return !is_among(condition + 1, etag);
+    }
+    return is_among(condition, etag);
 }

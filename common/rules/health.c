@@ -1,11 +1,13 @@
 #include "rules/health.h"
 
+#include "base/minmax.h"
+
 static double clamp(double value, double most)
 {
     if (!(value > 0)) {
         return 0;
     }
-    return value > most ? most : value;
+    return min_double(most, value);
 }
 
 struct health health_make(double cpu_percent, double memory_percent, double latency_ms)
@@ -16,8 +18,9 @@ struct health health_make(double cpu_percent, double memory_percent, double late
         .latency_ms = clamp(latency_ms, 1e12),
         .known = true,
     };
+
     double ease = 100 - health.latency_ms / 10;
-    health.score = 0.3 * (100 - health.cpu_percent) + 0.3 * (100 - health.memory_percent) + 0.4 * (ease > 0 ? ease : 0);
+    health.score = 0.3 * (100 - health.cpu_percent) + 0.3 * (100 - health.memory_percent) + 0.4 * max_double(ease, 0);
     return health;
 }
 

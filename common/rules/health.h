@@ -11,11 +11,11 @@ struct health {
     double cpu_percent;
     double memory_percent;
     double latency_ms;
-    double score; /* 0 to 100, the best */
+    double score; /* from 0 to 100; higher is better */
     bool known;
 };
 
-/* Clamps what a silo reported and makes the score. Not a number counts as 0. */
+/* Clamps what a silo reported and computes the score. NaN counts as 0. */
 struct health health_make(double cpu_percent, double memory_percent, double latency_ms);
 
 enum health_verdict { HEALTH_UNCHANGED, HEALTH_UNHEALTHY, HEALTH_RECOVERED };

@@ -6,40 +6,42 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/minmax.h"
+
 struct registry_limits {
-    uint32_t silos;              /* of a cluster that are not DEAD */
+    uint32_t silos;              /* the silos of a cluster that are not DEAD */
     uint32_t silo_types;         /* actor types of a silo */
-    uint32_t type_bytes;         /* of an actor type's name */
-    uint32_t labels;             /* of a silo */
-    uint32_t label_bytes;        /* of a label's key, and of its value */
-    uint32_t registration_bytes; /* of a silo's encoded record */
+    uint32_t type_bytes;         /* the length of an actor type's name */
+    uint32_t labels;             /* the labels of a silo */
+    uint32_t label_bytes;        /* the length of a label's key, and of its value */
+    uint32_t registration_bytes; /* the size of a silo's encoded record */
     uint32_t lease_default_ms;
     uint32_t lease_min_ms;
     uint32_t lease_max_ms;
-    uint32_t suspect_missed;   /* heartbeats, 1 or 2: with the third the lease is over */
-    uint32_t recover_renewals; /* in time, that clear suspect and unhealthy */
+    uint32_t suspect_missed;   /* the missed heartbeats that make a silo suspect: 1 or 2, as 3 end the lease */
+    uint32_t recover_renewals; /* the timely renewals that clear suspect and unhealthy */
     uint32_t unhealthy_below;  /* the health score, 0 to 100 */
-    uint32_t bulk_silos;       /* in one change of expiry, suspicion or purge */
+    uint32_t bulk_silos;       /* the silos in one change of expiry, suspicion or purge */
     uint32_t bulk_bytes;
-    uint32_t dead_silos;    /* kept, of those that operators did not cordon or stage */
+    uint32_t dead_silos;    /* how many dead silos are kept that operators did not cordon or stage */
     int64_t dead_us;        /* how long they are kept */
-    uint32_t dead_cordoned; /* kept, because operators cordoned or staged them */
-    uint32_t audit_entries; /* kept */
+    uint32_t dead_cordoned; /* how many dead silos are kept that operators cordoned or staged */
+    uint32_t audit_entries; /* how many audit entries are kept */
     int64_t audit_us;       /* how long they are kept */
     uint32_t history_changes;
     int64_t history_us;
     uint64_t history_bytes;
-    uint32_t preserve_silos;   /* self-preservation: at least so many lapse within a window … */
-    uint32_t preserve_percent; /* … and more than this share */
+    uint32_t preserve_silos;   /* expiry pauses only if at least this many leases lapse within a window */
+    uint32_t preserve_percent; /* the lapsed leases must also be more than this share */
     int64_t preserve_max_us;   /* how long expiry may pause */
-    uint32_t closed_rollouts;  /* kept */
+    uint32_t closed_rollouts;  /* how many closed rollouts are kept */
     int64_t stalled_after_us;  /* a rollout that waits longer for silos or evidence is reported */
-    int64_t gone_after_us;     /* a build without silos counts as gone */
+    int64_t gone_after_us;     /* after this long without silos, a build counts as gone */
     uint32_t home_lease_ms;    /* the longest lease of a silo with homed types, and the length of the hold */
     uint32_t moves_from;       /* slots of a type that move away from one silo at a time; 0: rules/homes/home_pace.h */
     uint32_t moves_to;         /* the same for moves to one silo */
     int64_t move_overdue_us;   /* a move that takes longer is reported */
-    int64_t replace_wait_us;   /* a new silo waits for the slots of the next one that leaves */
+    int64_t replace_wait_us;   /* how long a new silo waits for the slots of the next one that leaves */
 };
 
 #define REGISTRY_LIMITS_DEFAULT                                                                                        \
@@ -55,11 +57,10 @@ struct registry_limits {
         .replace_wait_us = INT64_C(7000000), .gone_after_us = INT64_C(120000000)                                       \
     }
 
-/* The lease that a silo gets that asks for so many milliseconds. */
+/* Returns the lease that a silo gets if it asks for asked_ms. */
 static inline uint32_t limits_clamp_lease(const struct registry_limits *limits, int64_t asked_ms)
 {
-    int64_t ms = asked_ms < limits->lease_min_ms ? limits->lease_min_ms : asked_ms;
-    return ms > limits->lease_max_ms ? limits->lease_max_ms : (uint32_t)ms;
+    return (uint32_t)shorter_of(longer_of(asked_ms, limits->lease_min_ms), limits->lease_max_ms);
 }
 
 /* The bytes that the audit log, the dead silos and the closed rollouts may take. Each follows the number of records
@@ -84,8 +85,10 @@ static inline uint64_t limits_closed_rollout_bytes(const struct registry_limits 
 static inline bool limits_forget_dead(const struct registry_limits *limits, bool has_operator_scheduling,
                                       uint32_t count, int64_t dead_since_us, int64_t now_us)
 {
-    return has_operator_scheduling ? count > limits->dead_cordoned
-                                   : count > limits->dead_silos || dead_since_us <= now_us - limits->dead_us;
+    if (has_operator_scheduling) {
+        return count > limits->dead_cordoned;
+    }
+    return count > limits->dead_silos || dead_since_us <= now_us - limits->dead_us;
 }
 
 #endif

@@ -15,6 +15,7 @@ unsigned position_format(char out[POSITION_TEXT_MAX], uint64_t revision, uint64_
         reversed[len++] = (char)('0' + revision % 10);
         revision /= 10;
     } while (revision > 0);
+
     while (len > 0) {
         *at++ = reversed[--len];
     }
@@ -29,12 +30,16 @@ qvt_status position_parse(struct position *out, qvt_slice text)
     char copy[POSITION_TEXT_MAX] = "", again[POSITION_TEXT_MAX], *end;
     memcpy(copy, text.data, text.len < sizeof copy ? text.len : 0);
     struct position position = {.revision = strtoull(copy, &end, 10)};
-    position.token = *end == '.' ? strtoull(end + 1, NULL, 16) : 0;
+    if (*end == '.') {
+        position.token = strtoull(end + 1, NULL, 16);
+    }
+
     /* strtoull also takes blanks, signs and leading zeros, which position_format does not write. */
     unsigned len = position_format(again, position.revision, position.token);
     if (!qvt_slice_equal(text, qvt_slice_make(again, len))) {
         return QVT_INVALID_ARGUMENT;
     }
+
     *out = position;
     return QVT_OK;
 }
@@ -70,12 +75,14 @@ enum resume resume_after(const struct position *head, const struct position *see
     if (seen->revision == 0) {
         return head->revision == 0 || token_before != NULL ? RESUME_LIVE : RESUME_WALK;
     }
+
     if (is_other_store(head, seen)) {
         return RESUME_LOST;
     }
     if (seen->revision > head->revision) {
         return RESUME_AHEAD;
     }
+
     if (seen->revision == head->revision) {
         token_before = &head->token;
     }

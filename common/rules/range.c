@@ -5,6 +5,7 @@ static bool accepts(const struct range_comparator *comparator, const struct semv
     if (comparator->relation == RANGE_ANY) {
         return true;
     }
+
     int order = semver_compare(version, &comparator->version);
     switch (comparator->relation) {
     case RANGE_EQUAL: return order == 0;
@@ -37,6 +38,7 @@ static bool satisfies(const struct range *range, const struct semver *version, b
             accepted = true;
             named = !must_be_named;
         }
+
         accepted = accepted && accepts(comparator, version);
         named = named || names_prerelease_of(comparator, version);
     }

@@ -15,7 +15,7 @@ struct range_partial {
     unsigned given;       /* numbers before the first wildcard or the end */
     unsigned written;     /* numbers and wildcards */
     bool number_after_x;  /* as in 1.x.3 */
-    qvt_slice prefix;     /* of 'v', '=' and, in a hyphen range, blanks */
+    qvt_slice prefix;     /* consists of 'v', '=' and, in a hyphen range, blanks */
     qvt_slice prerelease; /* empty when given < 3 */
 };
 
@@ -62,6 +62,7 @@ static qvt_status next_after(struct range_builder *builder, const struct range_p
     for (unsigned i = 0; i <= index; i++) {
         out->part[i] = partial->part[i];
     }
+
     if (out->part[index] == UINT32_MAX) {
         return scan_refuse(builder->why, "a range's upper bound must not exceed 4294967295");
     }
@@ -110,10 +111,12 @@ static qvt_status range_emit_caret(struct range_builder *builder, const struct r
     if (partial->given == 0) {
         return range_emit_any(builder);
     }
+
     unsigned kept = 0;
     while (kept + 1 < partial->given && partial->part[kept] == 0) {
         kept++;
     }
+
     QVT_TRY(emit_from(builder, partial));
     return emit_below_next(builder, partial, kept);
 }
@@ -124,8 +127,12 @@ static qvt_status emit_wildcard(struct range_builder *builder, enum range_relati
     bool strict = relation == RANGE_LESS || relation == RANGE_GREATER;
     if (partial->given == 0) {
         /* Nothing is below or above everything: "<0.0.0-0". */
-        return strict ? emit_below(builder, numbers_of(partial)) : range_emit_any(builder);
+        if (strict) {
+            return emit_below(builder, numbers_of(partial));
+        }
+        return range_emit_any(builder);
     }
+
     unsigned last = partial->given - 1;
     struct semver next;
     switch (relation) {
@@ -138,6 +145,7 @@ static qvt_status emit_wildcard(struct range_builder *builder, enum range_relati
     case RANGE_EQUAL:
     case RANGE_ANY: break;
     }
+
     QVT_TRY(emit_from(builder, partial));
     return emit_below_next(builder, partial, last);
 }
@@ -162,10 +170,14 @@ static qvt_status emit_full(struct range_builder *builder, enum range_relation r
 
 static qvt_status emit_hyphen_end(struct range_builder *builder, const struct range_partial *to)
 {
-    if (to->given < 3) {
-        return to->given == 0 ? QVT_OK : emit_below_next(builder, to, to->given - 1);
+    if (to->given == 0) {
+        return QVT_OK;
     }
-    /* node-semver writes an upper end with a pre-release anew, without its prefix. */
+    if (to->given < 3) {
+        return emit_below_next(builder, to, to->given - 1);
+    }
+
+    /* node-semver rewrites an upper end that has a pre-release, and drops its prefix. */
     if (to->prerelease.len > 0) {
         return emit(builder, RANGE_LESS_EQUAL, numbers_of(to));
     }
@@ -176,7 +188,10 @@ static qvt_status emit_hyphen_end(struct range_builder *builder, const struct ra
 static qvt_status range_emit_relation(struct range_builder *builder, enum range_relation relation,
                                       const struct range_partial *partial)
 {
-    return partial->given < 3 ? emit_wildcard(builder, relation, partial) : emit_full(builder, relation, partial);
+    if (partial->given < 3) {
+        return emit_wildcard(builder, relation, partial);
+    }
+    return emit_full(builder, relation, partial);
 }
 
 static qvt_status range_emit_hyphen(struct range_builder *builder, const struct range_partial *from,
@@ -221,6 +236,7 @@ static qvt_status read_parts(struct parser *parser, struct range_partial *partia
             partial->written++;
             continue;
         }
+
         if (!scan_at_digit(scan)) {
             return scan_refuse(parser->builder.why, "a comparator must be an optional operator and a version, * or x");
         }
@@ -231,6 +247,7 @@ static qvt_status read_parts(struct parser *parser, struct range_partial *partia
         } else {
             partial->number_after_x = true;
         }
+
         partial->written++;
     } while (scan_take(scan, '.'));
     return QVT_OK;
@@ -247,6 +264,7 @@ static qvt_status read_partial(struct parser *parser, bool blanks_in_prefix, str
         scan->at++;
     }
     partial.prefix = qvt_slice_make(scan->text.data + start, scan->at - start);
+
     QVT_TRY(read_parts(parser, &partial));
     if (scan_take(scan, '-')) {
         if (partial.written < 3) {
@@ -257,9 +275,11 @@ static qvt_status read_partial(struct parser *parser, bool blanks_in_prefix, str
     if (scan_take(scan, '+')) {
         QVT_TRY(scan_build(scan, parser->builder.why));
     }
+
     if (!scan_at_end(scan) && !is_blank(scan_peek(scan))) {
         return scan_refuse(parser->builder.why, "a comparator must end at a blank, a || or the end");
     }
+
     if (partial.given < 3) {
         partial.prerelease = qvt_slice_make(NULL, 0);
     }
@@ -279,7 +299,13 @@ static enum range_relation relation_of(char direction, bool or_equal)
 /* One of < > <= >= = or nothing, with blanks around it. node-semver joins "> =1" to ">=1", but not "> = 1". */
 static enum range_relation read_relation(struct scan *scan)
 {
-    char direction = scan_take(scan, '<') ? '<' : scan_take(scan, '>') ? '>' : '=';
+    char direction = '=';
+    if (scan_take(scan, '<')) {
+        direction = '<';
+    } else if (scan_take(scan, '>')) {
+        direction = '>';
+    }
+
     bool or_equal = scan_take(scan, '=');
     skip_blanks(scan);
     if (!or_equal) {
@@ -311,20 +337,30 @@ static qvt_status refuse_fourth(struct parser *parser)
     return scan_refuse(parser->builder.why, "a fourth number is allowed only after = < > <= >=");
 }
 
-/* After '~' or '^'. */
+/* Reads what follows a '~' or a '^'. */
 static qvt_status read_tilde_or_caret(struct parser *parser, bool tilde)
 {
-    enum range_relation relation = tilde ? read_tilde_relation(&parser->scan) : read_blanks_and_relation(&parser->scan);
+    enum range_relation relation;
+    if (tilde) {
+        relation = read_tilde_relation(&parser->scan);
+    } else {
+        relation = read_blanks_and_relation(&parser->scan);
+    }
     bool greater = relation == RANGE_GREATER || relation == RANGE_GREATER_EQUAL;
     if (relation != RANGE_EQUAL && !(tilde && greater)) {
         return scan_refuse(parser->builder.why, "~ and ^ must be followed by a version");
     }
+
     struct range_partial partial = {.given = 0};
     QVT_TRY(read_partial(parser, false, &partial));
     if (partial.written > 3) {
         return refuse_fourth(parser);
     }
-    return tilde ? range_emit_tilde(&parser->builder, &partial) : range_emit_caret(&parser->builder, &partial);
+
+    if (tilde) {
+        return range_emit_tilde(&parser->builder, &partial);
+    }
+    return range_emit_caret(&parser->builder, &partial);
 }
 
 static qvt_status read_comparator(struct parser *parser)
@@ -336,9 +372,11 @@ static qvt_status read_comparator(struct parser *parser)
     if (scan_take(scan, '^')) {
         return read_tilde_or_caret(parser, false);
     }
+
     size_t start = scan->at;
     enum range_relation relation = read_relation(scan);
     bool has_operator = scan->at > start;
+
     struct range_partial partial = {.given = 0};
     QVT_TRY(read_partial(parser, false, &partial));
     if (partial.number_after_x) {
@@ -347,6 +385,7 @@ static qvt_status read_comparator(struct parser *parser)
     if (partial.written == 4 && (!has_operator || partial.given < 4)) {
         return refuse_fourth(parser);
     }
+
     return range_emit_relation(&parser->builder, relation, &partial);
 }
 
@@ -372,12 +411,14 @@ static qvt_status read_hyphen(struct parser *parser)
     if (!scan_take(scan, '-')) {
         return scan_refuse(parser->builder.why, "a hyphen range is two versions and nothing else");
     }
+
     skip_blanks(scan);
     QVT_TRY(read_partial(parser, true, &to));
     skip_blanks(scan);
     if (!scan_at_end(scan)) {
         return scan_refuse(parser->builder.why, "a hyphen range is two versions and nothing else");
     }
+
     if (from.written > 3 || to.written > 3) {
         return refuse_fourth(parser);
     }
@@ -392,9 +433,11 @@ static qvt_status read_alternative(struct parser *parser, qvt_slice text)
     if (scan_at_end(&parser->scan)) {
         return range_emit_any(&parser->builder);
     }
+
     if (find_hyphen(text) < text.len) {
         return read_hyphen(parser);
     }
+
     do {
         QVT_TRY(read_comparator(parser));
         skip_blanks(&parser->scan);
@@ -426,6 +469,7 @@ static void collapse_any(struct range *range)
         }
         any = any && range->comparator[i].relation == RANGE_ANY;
     }
+
     if (any) {
         range->comparator[0] = (struct range_comparator){RANGE_ANY, {{0, 0, 0, 0}, {NULL, 0}}, true};
         range->comparator_count = 1;
@@ -437,6 +481,7 @@ qvt_status range_parse(struct range *out, qvt_slice text, const char **why)
     if (text.len > RANGE_TEXT_MAX) {
         return scan_refuse(why, "a range must not be longer than 256 bytes");
     }
+
     struct parser parser = {.builder = {.out = out, .why = why}};
     out->comparator_count = 0;
     for (;;) {
@@ -447,6 +492,7 @@ qvt_status range_parse(struct range *out, qvt_slice text, const char **why)
         }
         text = qvt_slice_make(text.data + len + 2, text.len - len - 2);
     }
+
     collapse_any(out);
     return QVT_OK;
 }

@@ -16,7 +16,7 @@ struct routing {
     enum proto_drop_reason *drops;
     uint32_t chosen[ROLLOUT_SLOTS][ROUTE_SILOS_MAX]; /* indexes of candidates */
     uint32_t room[ROLLOUT_SLOTS];                    /* how many more silos the slot takes */
-    uint64_t keys[ROLLOUT_SLOTS];                    /* of the silos in `order` */
+    uint64_t keys[ROLLOUT_SLOTS];                    /* the routes_key of each silo in `order` */
     struct placement_groups groups;
 };
 
@@ -43,8 +43,8 @@ static void add_silo(struct routing *routing, uint32_t slot, uint32_t candidate)
     routing->chosen[slot][routing->routes->slots[slot].count++] = candidate;
 }
 
-/* Adds the equally good silos from order[from] to before order[to] to the slots that have room. In each round, each silo
- * asks for one slot. A slot lists the silos in the order in which they ask. Returns how much room is left. */
+/* Adds the equally good silos from order[from] to before order[to] to the slots that have room. In each round, each
+ * silo asks for one slot. A slot lists the silos in the order in which they ask. Returns how much room is left. */
 static uint32_t share_slots(struct routing *routing, uint32_t from, uint32_t to, uint32_t room)
 {
     for (uint32_t round = 0; round < ROLLOUT_SLOTS && room > 0; round++) {
@@ -81,6 +81,7 @@ static void route_group(struct routing *routing, uint32_t first)
     placement_ask_for_slot(&routing->question, first);
     routing->question.limit = ROLLOUT_SLOTS;
     placement_answer(&routing->question, candidates, routing->count, routing->order, routing->drops, &chosen, &empty);
+
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         const bool belongs = routing->groups.of_slot[slot] == routing->groups.of_slot[first];
         routing->room[slot] = belongs ? ROUTE_SILOS_MAX : 0;
@@ -89,7 +90,9 @@ static void route_group(struct routing *routing, uint32_t first)
             routing->routes->slots[slot].empty = empty;
         }
     }
-    /* If versions ranked services, a release of one service would take all actors from the others, or lose all to them. */
+
+    /* If versions ranked services, a release of one service would take all actors from the others, or lose all to
+     * them. */
     bool (*const is_tie)(const struct placement_question *, const struct placement_candidate *,
                          const struct placement_candidate *) =
         has_several_services(routing, chosen) ? placement_is_tie_but_for_versions : placement_is_tie;
@@ -130,8 +133,9 @@ static void route_homes(struct routing *routing, const struct route_home *homes)
 static void number_silos(struct routing *routing)
 {
     struct routes *routes = routing->routes;
-    uint32_t *numbers = routing->order; /* of each candidate, from 1; 0: no slot has named it yet */
+    uint32_t *numbers = routing->order; /* each candidate's number, from 1; 0: no slot has named it yet */
     memset(numbers, 0, routing->count * sizeof *numbers);
+
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         for (uint32_t i = 0; i < routes->slots[slot].count; i++) {
             const uint32_t candidate = routing->chosen[slot][i];
@@ -154,18 +158,21 @@ qvt_status routes_new(struct routes **out, const struct placement_question *ques
         free(routing);
         return QVT_NO_MEMORY;
     }
+
     routing->routes = routes;
     routing->question = *question;
     routing->candidates = candidates;
     routing->count = count;
     routing->order = (void *)(routing + 1);
     routing->drops = (void *)(routing->order + count);
+
     if (homes != NULL) {
         route_homes(routing, homes);
     } else {
         route_groups(routing);
     }
     number_silos(routing);
+
     free(routing);
     *out = routes;
     return QVT_OK;

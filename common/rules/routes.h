@@ -1,9 +1,9 @@
 /* The routes of an actor type: for each slot, the silos that a find lists for the actors of that slot. The server and
  * the library share this.
  *
- * A find lists equally good silos in the order of their ids. If routes did so too, one silo would get all calls. So each
- * slot has an order of its own for equally good silos. That order depends only on their ids. If a silo comes or goes, the
- * others keep their order, so only the slots of that silo get another first silo. */
+ * A find lists equally good silos in the order of their ids. If routes did so too, one silo would get all calls. So
+ * each slot has an order of its own for equally good silos. That order depends only on their ids. If a silo comes or
+ * goes, the others keep their order, so only the slots of that silo get another first silo. */
 #ifndef QVT_RULES_ROUTES_H
 #define QVT_RULES_ROUTES_H
 
@@ -24,8 +24,8 @@ struct route {
 struct routes {
     struct route slots[ROLLOUT_SLOTS];
     uint32_t silo_count;
-    uint32_t silos[ROUTE_SILOS_MAX *
-                   ROLLOUT_SLOTS]; /* indexes of candidates, in the order in which the slots first name them */
+    /* The indexes of candidates, in the order in which the slots first name them. */
+    uint32_t silos[ROUTE_SILOS_MAX * ROLLOUT_SLOTS];
 };
 
 /* A slot of a type with homes. */
@@ -40,8 +40,9 @@ QVT_MUST_CHECK qvt_status routes_new(struct routes **out, const struct placement
                                      const struct placement_candidate *candidates, uint32_t count,
                                      const struct route_home *homes);
 
-/* The slot that the silo with this key asks for in this round. After ROLLOUT_SLOTS rounds, it has asked for each slot once.
- * A slot lists equally good silos in the order in which they ask. Within a round, they ask in the order of their ids. */
+/* The slot that the silo with this key asks for in this round. After ROLLOUT_SLOTS rounds, it has asked for each slot
+ * once. A slot lists equally good silos in the order in which they ask. Within a round, they ask in the order of their
+ * ids. */
 uint32_t routes_wish(uint64_t key, uint32_t round);
 uint64_t routes_key(qvt_slice silo_id);
 

@@ -19,6 +19,7 @@ qvt_status scan_number(struct scan *scan, uint32_t *out, const char **why)
             return scan_refuse(why, "a numeric part must not exceed 4294967295");
         }
     }
+
     if (at == scan->at) {
         return scan_refuse(why, "a numeric part must consist of digits");
     }
@@ -38,11 +39,14 @@ static qvt_status identifier(struct scan *scan, bool is_prerelease, const char *
     while (is_identifier_character(scan_peek(scan))) {
         scan->at++;
     }
-    if (scan->at == start) {
-        return scan_refuse(why, is_prerelease ? "a pre-release identifier must be one or more of [0-9A-Za-z-]"
-                                              : "a build identifier must be one or more of [0-9A-Za-z-]");
+    if (scan->at > start) {
+        return QVT_OK;
     }
-    return QVT_OK;
+
+    if (is_prerelease) {
+        return scan_refuse(why, "a pre-release identifier must be one or more of [0-9A-Za-z-]");
+    }
+    return scan_refuse(why, "a build identifier must be one or more of [0-9A-Za-z-]");
 }
 
 qvt_status scan_prerelease(struct scan *scan, qvt_slice *out, const char **why)

@@ -37,16 +37,21 @@ qvt_status semver_parse(struct semver *out, qvt_slice text, const char **why)
     if (text.len > SEMVER_TEXT_MAX) {
         return scan_refuse(why, "a version must not be longer than 128 bytes");
     }
+
     struct scan scan = {trim_blanks(text), 0};
     struct semver version = {{0, 0, 0, 0}, {NULL, 0}};
-    (void)(scan_take(&scan, 'v') || scan_take(&scan, 'V'));
+    if (!scan_take(&scan, 'v')) {
+        (void)scan_take(&scan, 'V');
+    }
     QVT_TRY(read_parts(&scan, version.part, why));
+
     if (scan_take(&scan, '-')) {
         QVT_TRY(scan_prerelease(&scan, &version.prerelease, why));
     }
     if (scan_take(&scan, '+')) {
         QVT_TRY(scan_build(&scan, why));
     }
+
     if (!scan_at_end(&scan)) {
         return scan_refuse(why, "a version is numbers, then optionally '-' and a pre-release, '+' and build metadata");
     }
@@ -60,7 +65,7 @@ bool semver_same_numbers(const struct semver *a, const struct semver *b)
 }
 
 /* Splits the first identifier off the list. */
-static qvt_slice take_identifier(qvt_slice *list)
+static qvt_slice pop_identifier(qvt_slice *list)
 {
     size_t len = 0;
     while (len < list->len && list->data[len] != '.') {
@@ -109,8 +114,10 @@ static size_t copy_list(char *out, qvt_slice list)
 {
     size_t len = 0;
     while (list.len > 0) {
-        qvt_slice identifier = take_identifier(&list);
-        identifier = is_numeric(identifier) ? without_zeros(identifier) : identifier;
+        qvt_slice identifier = pop_identifier(&list);
+        if (is_numeric(identifier)) {
+            identifier = without_zeros(identifier);
+        }
         memcpy(out + len, identifier.data, identifier.len);
         len += identifier.len;
         if (list.len > 0) {
@@ -134,18 +141,21 @@ static qvt_slice make_plain(qvt_slice text, char room[SEMVER_TEXT_MAX])
     if (!may_differ(text)) {
         return text;
     }
+
     qvt_slice rest = text;
     size_t skip = rest.len > 0 && (rest.data[0] == 'v' || rest.data[0] == 'V') ? 1 : 0;
     rest = qvt_slice_make(rest.data + skip, rest.len - skip);
     size_t numbers = find_end(rest, "-+");
     size_t len = copy_list(room, qvt_slice_make(rest.data, numbers));
     rest = qvt_slice_make(rest.data + numbers, rest.len - numbers);
+
     if (rest.len > 0 && rest.data[0] == '-') {
         size_t end = find_end(rest, "+");
         room[len++] = '-';
         len += copy_list(room + len, qvt_slice_make(rest.data + 1, end - 1));
         rest = qvt_slice_make(rest.data + end, rest.len - end);
     }
+
     if (rest.len > 0) {
         memcpy(room + len, rest.data, rest.len);
     }
@@ -180,6 +190,7 @@ static int compare_identifiers(qvt_slice a, qvt_slice b)
     if (a_numeric != b_numeric) {
         return a_numeric ? -1 : 1;
     }
+
     if (a_numeric) {
         a = without_zeros(a);
         b = without_zeros(b);
@@ -195,15 +206,23 @@ static int compare_identifiers(qvt_slice a, qvt_slice b)
 static int compare_prereleases(qvt_slice a, qvt_slice b)
 {
     if (a.len == 0 || b.len == 0) {
-        return a.len == b.len ? 0 : a.len == 0 ? 1 : -1;
+        if (a.len == b.len) {
+            return 0;
+        }
+        return a.len == 0 ? 1 : -1; /* a release is above its pre-releases */
     }
+
     while (a.len > 0 && b.len > 0) {
-        int order = compare_identifiers(take_identifier(&a), take_identifier(&b));
+        int order = compare_identifiers(pop_identifier(&a), pop_identifier(&b));
         if (order != 0) {
             return order;
         }
     }
-    return a.len == b.len ? 0 : a.len == 0 ? -1 : 1;
+
+    if (a.len == b.len) {
+        return 0;
+    }
+    return a.len == 0 ? -1 : 1; /* the longer list is the greater one */
 }
 
 int semver_compare(const struct semver *a, const struct semver *b)

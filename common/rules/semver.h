@@ -1,4 +1,5 @@
-/* Versions: SemVer 2.0.0, the 1, 2 and 4 numeric parts of .NET, and what people write besides: `v1.2.3`, `2024.01.05`. */
+/* Versions: SemVer 2.0.0, the 1, 2 and 4 numeric parts of .NET, and what people write besides: `v1.2.3`,
+ * `2024.01.05`. */
 #ifndef QVT_RULES_SEMVER_H
 #define QVT_RULES_SEMVER_H
 
@@ -17,9 +18,9 @@ struct semver {
     qvt_slice prerelease;
 };
 
-/* Parses the whole text. One 'v' may be in front, numbers may have leading zeros, and blanks at the ends do not count. A
- * pre-release or build metadata may follow any number of parts. INVALID_ARGUMENT: *why is then a static sentence that names
- * the rule, such as "a numeric part must not exceed 4294967295". Pure. */
+/* Parses the whole text. One 'v' may be in front, numbers may have leading zeros, and blanks at the ends do not count.
+ * A pre-release or build metadata may follow any number of parts. INVALID_ARGUMENT: *why is then a static sentence that
+ * names the rule, such as "a numeric part must not exceed 4294967295". Pure. */
 QVT_MUST_CHECK qvt_status semver_parse(struct semver *out, qvt_slice text, const char **why);
 
 /* The same for callers that need no reason. False: the text is no version. */

@@ -27,16 +27,18 @@ __attribute__((noinline)) static uint64_t hash_in_pieces(qvt_slice actor_type, q
     return XXH64_digest(&state);
 }
 
-/* Writes the type, a zero byte and the id, and up to one word of padding. It writes whole words, because the hash reads whole
- * words, and a processor stalls if it loads a word that it has just stored in parts. */
+/* Writes the type, a zero byte and the id, and up to one word of padding. It writes whole words, because the hash reads
+ * whole words, and a processor stalls if it loads a word that it has just stored in parts. */
 static void join(uint8_t *joined, const struct slot_key *key, qvt_slice actor_id)
 {
     size_t at = 0;
     for (; at < key->whole; at += WORD_BYTES, joined += WORD_BYTES) {
         word_write(joined, word_read(key->actor_type.data + at, WORD_BYTES));
     }
+
     word_write(joined, key->rest | word_read(actor_id.data, actor_id.len) * key->factor);
     joined += WORD_BYTES;
+
     for (at = key->room; at + WORD_BYTES < actor_id.len; at += WORD_BYTES, joined += WORD_BYTES) {
         word_write(joined, word_read(actor_id.data + at, WORD_BYTES));
     }

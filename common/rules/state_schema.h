@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/minmax.h"
+
 /* The contract's StateSchema, from state_schema_make. */
 struct state_schema {
     uint32_t reads_min;
@@ -12,12 +14,13 @@ struct state_schema {
     uint32_t writes;
 };
 
-/* The schema of a silo as it told it. A silo can also read what it writes, whatever else it says. */
+/* Makes the schema from the numbers that a silo has sent. A silo can always read what it writes, even if its range says
+ * otherwise. */
 static inline struct state_schema state_schema_make(uint32_t reads_min, uint32_t reads_max, uint32_t writes)
 {
     return (struct state_schema){
-        .reads_min = writes > 0 && writes < reads_min ? writes : reads_min,
-        .reads_max = writes > reads_max ? writes : reads_max,
+        .reads_min = writes > 0 ? min_u32(writes, reads_min) : reads_min,
+        .reads_max = max_u32(writes, reads_max),
         .writes = writes,
     };
 }

@@ -105,19 +105,24 @@ qvt_status validate_actor_id(qvt_slice actor_id, const char *field, qvt_error *e
 
 qvt_status validate_ends(qvt_slice text, const char *field, qvt_error *error)
 {
-    return trim_blanks(text).len == text.len
-               ? QVT_OK
-               : qvt_error_field(error, field,
-                                 "\"%s\" begins or ends with a blank, a line end or another invisible character",
-                                 UTF8_SHORT(text));
+    if (trim_blanks(text).len == text.len) {
+        return QVT_OK;
+    }
+    return qvt_error_field(error, field,
+                           "\"%s\" begins or ends with a blank, a line end or another invisible character",
+                           UTF8_SHORT(text));
 }
 
 qvt_status validate_bare(qvt_slice name, const char *field, qvt_error *error)
 {
     QVT_TRY(validate_ends(name, field, error));
+
     bool is_quoted =
         name.len >= 2 && (name.data[0] == '"' || name.data[0] == '\'') && name.data[name.len - 1] == name.data[0];
-    return is_quoted ? qvt_error_field(error, field, "%s is in quotes: leave them out", UTF8_SHORT(name)) : QVT_OK;
+    if (is_quoted) {
+        return qvt_error_field(error, field, "%s is in quotes: leave them out", UTF8_SHORT(name));
+    }
+    return QVT_OK;
 }
 
 bool validate_doubts_service(qvt_slice service, qvt_error *doubt)
@@ -141,9 +146,13 @@ qvt_status validate_address(qvt_slice address, const char *field, qvt_error *err
         return qvt_error_field(error, field, "\"%s\": an address is 1 to %u bytes of printable UTF-8",
                                UTF8_SHORT(address), ADDRESS_MAX);
     }
+
     QVT_TRY(validate_bare(address, field, error));
     const char *fault = address_fault(address);
-    return fault == NULL ? QVT_OK : qvt_error_field(error, field, "\"%s\" %s", UTF8_SHORT(address), fault);
+    if (fault != NULL) {
+        return qvt_error_field(error, field, "\"%s\" %s", UTF8_SHORT(address), fault);
+    }
+    return QVT_OK;
 }
 
 qvt_status validate_port(uint32_t port, const char *field, qvt_error *error)
@@ -156,7 +165,10 @@ qvt_status validate_port(uint32_t port, const char *field, qvt_error *error)
 
 qvt_status validate_count(size_t count, uint32_t max, const char *things, const char *field, qvt_error *error)
 {
-    return count <= max ? QVT_OK : qvt_error_field(error, field, "%zu %s: at most %" PRIu32, count, things, max);
+    if (count <= max) {
+        return QVT_OK;
+    }
+    return qvt_error_field(error, field, "%zu %s: at most %" PRIu32 " are allowed", count, things, max);
 }
 
 qvt_status validate_label_count(size_t count, const struct registry_limits *limits, const char *field, qvt_error *error)
@@ -181,13 +193,15 @@ qvt_status validate_new_type(qvt_slice actor_type, uint32_t max, const char *fie
 
 qvt_status validate_registration_size(size_t bytes, uint32_t max, qvt_error *error)
 {
-    return bytes <= max ? QVT_OK
-                        : qvt_error_field(error, "silo",
-                                          "%zu bytes: a registration is at most %" PRIu32 " (--max-registration-bytes)",
-                                          bytes, max);
+    if (bytes <= max) {
+        return QVT_OK;
+    }
+    return qvt_error_field(error, "silo", "%zu bytes: a registration is at most %" PRIu32 " (--max-registration-bytes)",
+                           bytes, max);
 }
 
-/* A document, such as JSON or several lines in an annotation of Kubernetes, may end with a line end. A single word must not. */
+/* A document, such as JSON or several lines in an annotation of Kubernetes, may end with a line end. A single word must
+ * not. */
 static qvt_slice without_last_line_end(qvt_slice text)
 {
     if (text.len < 2 || text.data[text.len - 1] != '\n') {
@@ -212,6 +226,7 @@ qvt_status validate_label(qvt_slice key, qvt_slice value, uint32_t max, const ch
                                " bytes of UTF-8, not %zu (--max-label-bytes)",
                                UTF8_SHORT(key), max, value.len);
     }
+
     QVT_TRY(validate_ends(key, field, error));
     if (validate_ends(without_last_line_end(value), field, NULL) == QVT_OK) {
         return QVT_OK;
@@ -225,9 +240,10 @@ qvt_status validate_version(const char *text, const char *field, qvt_error *erro
 {
     struct semver version;
     const char *why;
-    return semver_parse(&version, qvt_slice_text(text), &why) == QVT_OK
-               ? QVT_OK
-               : qvt_error_field(error, field, "\"%s\" is no version: %s", UTF8_SHORT_TEXT(text), why);
+    if (semver_parse(&version, qvt_slice_text(text), &why) == QVT_OK) {
+        return QVT_OK;
+    }
+    return qvt_error_field(error, field, "\"%s\" is no version: %s", UTF8_SHORT_TEXT(text), why);
 }
 
 static qvt_status refuse_version(const char *actor_type, qvt_slice text, const char *why, const char *field,
@@ -257,7 +273,7 @@ qvt_status validate_text(const char *text, size_t max, const char *field, qvt_er
 {
     qvt_slice slice = qvt_slice_text(text);
     if (slice.len > 0 && (slice.len > max || !utf8_is_valid(slice))) {
-        return qvt_error_field(error, field, "%zu bytes: at most %zu bytes of UTF-8", slice.len, max);
+        return qvt_error_field(error, field, "%zu bytes: at most %zu bytes of UTF-8 are allowed", slice.len, max);
     }
     return QVT_OK;
 }

@@ -15,7 +15,7 @@
 
 enum { CLUSTER_NAME_MAX = 64 };
 
-/* All: OK or INVALID_ARGUMENT with *error; `field` is the path to report. error may be NULL. Pure. */
+/* Each check returns OK, or INVALID_ARGUMENT with *error. `field` is the path to report. error may be NULL. Pure. */
 
 /* ---- names, for reads too: the message begins with the field ---- */
 
@@ -28,7 +28,7 @@ QVT_MUST_CHECK qvt_status validate_silo_id(qvt_slice silo_id, const char *field,
 /* 1 to 65536 bytes of UTF-8. */
 QVT_MUST_CHECK qvt_status validate_actor_type(qvt_slice actor_type, const char *field, qvt_error *error);
 
-/* As a silo id. */
+/* The name of a service has the same rules as a silo id. */
 QVT_MUST_CHECK qvt_status validate_service(qvt_slice service, const char *field, qvt_error *error);
 
 /* Whether the name of a service has blanks or quotes at its ends. Such a name is valid, but probably a mistake. Then
@@ -44,7 +44,7 @@ static inline bool actor_id_is_valid(qvt_slice actor_id)
     return actor_id.len <= ACTOR_ID_MAX && (utf8_is_ascii(actor_id) || utf8_is_valid(actor_id));
 }
 
-/* As an actor type, but it may be left out. */
+/* An actor id has the same rules as an actor type, but it may be empty. */
 QVT_MUST_CHECK qvt_status validate_actor_id(qvt_slice actor_id, const char *field, qvt_error *error);
 
 /* ---- the rest of a request ---- */

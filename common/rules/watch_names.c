@@ -31,6 +31,7 @@ qvt_status watch_names_check(const struct watch_names names[WATCH_NAME_KINDS], q
         }
         count += names[kind].count;
     }
+
     if (count > NAMES_MAX) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
                              "a watch names at most %d actor types, silos and prefixes", NAMES_MAX);
@@ -49,6 +50,7 @@ void watch_names_sort(struct watch_names *names)
     if (names->count > 1) {
         qsort(names->entries, names->count, sizeof(qvt_slice), compare_names);
     }
+
     for (size_t i = 0; i < names->count; i++) {
         if (i == 0 || !qvt_slice_equal(names->entries[i], names->entries[kept - 1])) {
             names->entries[kept++] = names->entries[i];

@@ -28,14 +28,15 @@ bool watch_names_silo(const struct watch_names names[WATCH_NAME_KINDS], qvt_slic
 /* A silo whose record was put or deleted. */
 struct watch_silo {
     qvt_slice id;
-    bool exists;   /* after the change */
-    bool has_type; /* after the change: an actor type that the watch names */
-    bool had_type; /* before the change, or perhaps */
+    bool exists;   /* the silo has a record after the change */
+    bool has_type; /* after the change, it has an actor type that the watch names */
+    bool had_type; /* it had such a type before the change, or may have had one */
 };
 
 enum watch_report { WATCH_REPORTS_NOTHING, WATCH_REPORTS_PUT, WATCH_REPORTS_DELETE };
 
-/* What the watch reports of the silo. A silo that no longer has the type is deleted for the watch. The names are sorted. */
+/* What the watch reports of the silo. A silo that no longer has the type is deleted for the watch. The names are
+ * sorted. */
 enum watch_report watch_names_report(const struct watch_names names[WATCH_NAME_KINDS], const struct watch_silo *silo);
 
 #endif

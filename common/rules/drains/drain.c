@@ -31,6 +31,7 @@ enum proto_drain_phase drain_next(const struct drain_facts *facts)
     if (facts->is_late) {
         return DRAIN_PHASE_TIMED_OUT;
     }
+
     if (facts->phase == DRAIN_PHASE_ANNOUNCED && facts->is_unreachable) {
         return DRAIN_PHASE_UNREACHABLE;
     }

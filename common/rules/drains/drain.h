@@ -7,7 +7,7 @@
 
 #include "quark/version/v1/upgrade.fields.h"
 
-#define DRAIN_TIMEOUT_US INT64_C(60000000) /* unless the request names another */
+#define DRAIN_TIMEOUT_US INT64_C(60000000) /* the default, unless the request names another timeout */
 #define DRAIN_TIMEOUT_MAX_S INT64_C(86400)
 
 /* A silo with this label keeps its pins in a drain, until it ends them with DrainSilo. */
@@ -28,7 +28,8 @@ static inline bool drain_is_open(enum proto_drain_phase phase)
 /* The phase's name in the contract without its prefix, such as "EMPTYING"; "" for an unknown one. Static. */
 const char *drain_phase_name(enum proto_drain_phase phase);
 
-/* How many silos may drain when another drain that can wait begins, the new one included. living: silos that are not DEAD. */
+/* A drain that can wait begins only if at most this many silos drain then, its own included. living: the silos that are
+ * not DEAD. */
 uint32_t drain_most_at_once(uint32_t living);
 
 /* What is known of a silo whose drain runs. */
@@ -38,8 +39,8 @@ struct drain_facts {
     bool is_draining;    /* its scheduling is still DRAINING */
     bool is_unreachable; /* no caller that respects the cache time calls it any more */
     bool is_told;        /* the silo was told that it is UNREACHABLE */
-    bool is_empty;       /* it said so after it had become UNREACHABLE */
-    bool is_late;        /* its time is over */
+    bool is_empty;       /* the silo has reported that it is empty, after it had become UNREACHABLE */
+    bool is_late;        /* the drain's time is over */
 };
 
 /* The phase that follows from the facts; the present one if nothing changes. */

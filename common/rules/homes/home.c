@@ -46,6 +46,7 @@ static qvt_status write_group(struct buf *out, uint32_t members, const struct ho
         [SLOT_GROUP_FIELD_FROM_STORAGE] = slot->is_from_storage,
         [SLOT_GROUP_FIELD_COUNTS_FOR] = slot->counts_for,
     };
+
     size_t offset;
     QVT_TRY(wire_open(out, HOME_BLOCK_FIELD_GROUPS, &offset));
     for (uint32_t number = SLOT_GROUP_FIELD_SLOTS; number < GROUP_FIELDS; number++) {
@@ -59,10 +60,12 @@ const struct home_groups *home_groups_make(union home_groups_room *room, const s
     struct home_groups *groups = &room->groups;
     uint32_t grouped = 0;
     groups->count = 0;
+
     for (uint32_t first = 0; first < HOME_BLOCK_SLOTS; first++) {
         if ((grouped >> first & 1u) != 0 || slots[first].term == 0) {
             continue;
         }
+
         uint32_t members = 0;
         for (uint32_t i = first; i < HOME_BLOCK_SLOTS; i++) {
             members |= (uint32_t)home_slot_equal(&slots[first], &slots[i]) << i;
@@ -107,6 +110,7 @@ static bool read_group(qvt_slice group, struct home_slot slots[HOME_BLOCK_SLOTS]
             values[field.number] = field.value;
         }
     }
+
     const struct home_slot slot = {
         .holder = values[SLOT_GROUP_FIELD_HOLDER],
         .term = values[SLOT_GROUP_FIELD_TERM],
@@ -140,10 +144,12 @@ enum proto_empty_reason home_judge(const struct placement_question *question, co
     if (holder == NULL || holder->status == SILO_STATUS_DEAD) {
         return EMPTY_REASON_NO_HOME;
     }
+
     struct placement_candidate serving = *holder;
     serving.status = SILO_STATUS_ACTIVE;
     serving.scheduling = SCHEDULING_SCHEDULABLE;
     serving.has_schema = false;
+
     uint32_t order, chosen;
     enum proto_drop_reason drop;
     enum proto_empty_reason empty;

@@ -1,4 +1,5 @@
-/* The slots of an actor type with homes (docs/actors/homes.md), and their encoding as the contract's HomeBlock. Pure. */
+/* The slots of an actor type with homes (docs/actors/homes.md), and their encoding as the contract's HomeBlock.
+ * Pure. */
 #ifndef QVT_RULES_HOMES_HOME_H
 #define QVT_RULES_HOMES_HOME_H
 
@@ -71,7 +72,7 @@ static inline size_t home_groups_size(const struct home_groups *groups)
 const struct home_groups *home_groups_make(union home_groups_room *room,
                                            const struct home_slot slots[HOME_BLOCK_SLOTS]);
 
-/* The reverse. groups may be NULL: no slot ever had a holder. */
+/* Expands the groups into slots. groups may be NULL: no slot ever had a holder. */
 void home_groups_spread(const struct home_groups *groups, struct home_slot slots[HOME_BLOCK_SLOTS]);
 
 /* Appends the groups of a HomeBlock. NO_MEMORY. */
@@ -80,8 +81,9 @@ QVT_MUST_CHECK qvt_status home_block_write(struct buf *out, const struct home_sl
 /* Reads an encoded HomeBlock. False: it is malformed. */
 bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS]);
 
-/* Why a find does not get the holder of the actor's slot; UNSPECIFIED if it gets it. A holder serves until it has released
- * the slot, so its scheduling does not matter. holder is NULL if no silo on record has the slot's incarnation. */
+/* Why a find does not get the holder of the actor's slot; UNSPECIFIED if it gets it. A holder serves until it has
+ * released the slot, so its scheduling does not matter. holder is NULL if no silo on record has the slot's
+ * incarnation. */
 enum proto_empty_reason home_judge(const struct placement_question *question, const struct placement_candidate *holder);
 
 #endif

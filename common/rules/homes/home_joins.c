@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
+
 /* A replacement is over if no silo has left for so long. */
 #define REPLACING_US INT64_C(300000000)
 
@@ -20,7 +22,7 @@ void home_joins_deinit(struct home_joins *joins)
     *joins = (struct home_joins){.members = NULL};
 }
 
-static void note_leavers(struct home_joins *joins, const struct home_scene *scene, int64_t now_us)
+static void detect_leavers(struct home_joins *joins, const struct home_scene *scene, int64_t now_us)
 {
     joins->is_replacing = joins->is_replacing && now_us - joins->left_us < REPLACING_US;
     for (uint32_t i = 0; i < joins->count; i++) {
@@ -49,9 +51,14 @@ qvt_status home_joins_follow(struct home_joins *joins, struct home_scene *scene,
     if (members == NULL) {
         return QVT_NO_MEMORY;
     }
-    note_leavers(joins, scene, now_us);
-    const int64_t longest_us = awaits_lease(scene) && wait_us < LEASE_WAIT_US ? LEASE_WAIT_US : wait_us;
+
+    detect_leavers(joins, scene, now_us);
+    int64_t longest_us = wait_us;
+    if (awaits_lease(scene)) {
+        longest_us = longer_of(wait_us, LEASE_WAIT_US);
+    }
     uint32_t count = 0, old = 0;
+
     for (struct home_silo *silo = scene->silos; silo < scene->silos + scene->silo_count; silo++) {
         while (old < joins->count && joins->members[old].incarnation < silo->incarnation) {
             old++;
@@ -60,15 +67,21 @@ qvt_status home_joins_follow(struct home_joins *joins, struct home_scene *scene,
         if (silo->role >= HOME_LEAVES || (silo->role == HOME_KEEPS && !is_member)) {
             continue;
         }
+
         struct home_member *member = &members[count++];
-        *member = is_member ? joins->members[old]
-                            : (struct home_member){silo->incarnation, now_us, joins->is_replacing && wait_us > 0};
+        if (is_member) {
+            *member = joins->members[old];
+        } else {
+            *member = (struct home_member){silo->incarnation, now_us, joins->is_replacing && wait_us > 0};
+        }
+
         const int64_t end_us = member->joined_us + longest_us;
         silo->is_waiting = member->is_waiting = member->is_waiting && end_us > now_us;
         if (member->is_waiting && end_us < *due_us) {
             *due_us = end_us;
         }
     }
+
     free(joins->members);
     joins->members = members;
     joins->count = count;

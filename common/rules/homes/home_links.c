@@ -20,7 +20,7 @@ const char *move_failure_text(enum proto_move_failure failure)
     }
 }
 
-/* links->count: there is no such link. */
+/* Returns links->count if there is no such link. */
 static uint32_t index_of(const struct home_links *links, uint64_t holder, uint64_t target)
 {
     uint32_t i = 0;
@@ -54,7 +54,9 @@ void home_links_put(struct home_links *links, struct home_link link)
     const uint32_t at = index_of(links, link.holder, link.target);
     if (at < HOME_LINKS_MAX) {
         links->list[at] = link;
-        links->count += at == links->count;
+        if (at == links->count) {
+            links->count++;
+        }
     }
 }
 
@@ -71,6 +73,7 @@ void home_links_prune(struct home_links *links, bool (*lives)(const void *data, 
             remove_link(links, i);
         }
     }
+
     for (uint32_t i = links->count; i-- > 0;) {
         if (!has_failed_link(links, links->list[i].target)) {
             remove_link(links, i);

@@ -1,8 +1,8 @@
 /* Which silos cannot send actors to which: the contract's PeerLinks of one actor type. Pure.
  *
  * A link fails when a holder gives a move up because of the way to the target. Other holders probably cannot reach that
- * target either, and a move would make their callers wait. So the target is barred for all holders. Each of them pings it,
- * and lifts the bar for itself when the target answers. */
+ * target either, and a move would make their callers wait. So the target is barred for all holders. Each of them pings
+ * it, and lifts the bar for itself when the target answers. */
 #ifndef QVT_RULES_HOMES_HOME_LINKS_H
 #define QVT_RULES_HOMES_HOME_LINKS_H
 
@@ -20,7 +20,7 @@ struct home_links {
     } list[HOME_LINKS_MAX];
 };
 
-/* Whether the way to the target caused the failure. */
+/* Whether the connection to the target caused the failure. */
 static inline bool move_failure_is_of_link(enum proto_move_failure failure)
 {
     return failure == MOVE_FAILURE_UNREACHABLE || failure == MOVE_FAILURE_NO_PROGRESS;

@@ -3,8 +3,8 @@
  * An unhealthy silo keeps half of its share of the slots. That needs no report, because the log says who is unhealthy.
  *
  * For load, the rule compares *levels*: a silo's load by weight, divided by the mean. The fullest silo gives to the
- * emptiest one, and each move is the one that lowers the sum of the squared loads most. A silo begins to give above TOO_BUSY,
- * and goes on down to ENOUGH. The gap between the two keeps steady load from moving anything.
+ * emptiest one, and each move is the one that lowers the sum of the squared loads most. A silo begins to give above
+ * TOO_BUSY, and goes on down to ENOUGH. The gap between the two keeps steady load from moving anything.
  *
  * If no slot of a busy silo fits elsewhere, a large one goes to a silo that has mostly small ones. That silo then gives
  * its small ones away. The only error is NO_MEMORY. */
@@ -30,72 +30,79 @@
 
 #define NOBODY UINT32_MAX
 
-struct tally {
-    uint32_t held; /* when all moves have ended */
+struct load_tally {
+    uint32_t held; /* how many slots the silo holds when all moves have ended */
     uint32_t leaving;
     uint32_t arriving;
-    double small_load; /* of its small slots that may move */
-    bool has_given;    /* less than REST_US ago, before this plan */
+    double small_load; /* the load of its small slots that may move */
+    bool has_given;    /* it gave a slot away less than REST_US ago, before this plan */
     bool is_done;      /* it has nothing more to give */
 };
 
 /* Silos are named by their index in the scene. */
-struct plan {
+struct load_plan {
     const struct home_scene *scene;
     const struct home_loads *loads;
     struct home_slot *slots;
     uint32_t givers[HOME_SLOTS]; /* the holder of each slot that may move; else NOBODY */
-    enum home_rank rank;         /* of the silos that are compared now */
+    enum home_rank rank;         /* the rank of the silos that are compared now */
     double mean;                 /* their load by weight */
-    struct tally tallies[];
+    struct load_tally tallies[];
 };
 
 /* ---- how things stand ---- */
 
-static struct tally *tally_of(struct plan *plan, uint64_t incarnation)
+static struct load_tally *tally_of(struct load_plan *plan, uint64_t incarnation)
 {
-    const struct home_silo *silo = incarnation == 0 ? NULL : home_scene_find(plan->scene, incarnation);
+    if (incarnation == 0) {
+        return NULL;
+    }
+
+    const struct home_silo *silo = home_scene_find(plan->scene, incarnation);
     return silo == NULL ? NULL : &plan->tallies[silo - plan->scene->silos];
 }
 
 /* A term is the time of the slot's last move. It lies in the future if the clock was set back. */
-static bool has_just_moved(const struct plan *plan, const struct home_slot *slot)
+static bool has_just_moved(const struct load_plan *plan, const struct home_slot *slot)
 {
     const uint64_t now = (uint64_t)plan->loads->now_us;
     return slot->counts_for != 0 && (slot->term > now ? slot->term - now : now - slot->term) < (uint64_t)REST_US;
 }
 
-static void count_slot(struct plan *plan, uint32_t index)
+static void count_slot(struct load_plan *plan, uint32_t index)
 {
     const struct home_slot *slot = &plan->slots[index];
-    struct tally *holder = tally_of(plan, slot->holder), *target = tally_of(plan, slot->target);
-    struct tally *giver = has_just_moved(plan, slot) ? tally_of(plan, slot->counts_for) : NULL;
+    struct load_tally *holder = tally_of(plan, slot->holder), *target = tally_of(plan, slot->target);
+    struct load_tally *giver = has_just_moved(plan, slot) ? tally_of(plan, slot->counts_for) : NULL;
     plan->givers[index] = NOBODY;
     if (holder == NULL) {
         return;
     }
+
     if (giver != NULL && giver != holder) {
         giver->has_given = true;
     }
+
     if (target != NULL) {
         holder->leaving++;
         target->arriving++;
         target->held++;
         return;
     }
+
     holder->held++;
     if (!slot->is_pinned && !plan->scene->rests[index] && !has_just_moved(plan, slot)) {
         plan->givers[index] = (uint32_t)(holder - plan->tallies);
     }
 }
 
-static bool is_compared(const struct plan *plan, uint32_t silo)
+static bool is_compared(const struct load_plan *plan, uint32_t silo)
 {
     const struct home_silo *planned = &plan->scene->silos[silo];
     return planned->role == HOME_TAKES && planned->rank == plan->rank && !planned->is_waiting;
 }
 
-static bool may_move(const struct plan *plan, uint32_t giver, uint32_t taker)
+static bool may_move(const struct load_plan *plan, uint32_t giver, uint32_t taker)
 {
     const struct home_scene *scene = plan->scene;
     return taker != giver && is_compared(plan, taker) && !scene->silos[taker].is_unhealthy &&
@@ -103,10 +110,11 @@ static bool may_move(const struct plan *plan, uint32_t giver, uint32_t taker)
            home_plan_may_give(scene, &scene->silos[giver], &scene->silos[taker]);
 }
 
-static void begin_move(struct plan *plan, uint32_t index, uint32_t taker)
+static void begin_move(struct load_plan *plan, uint32_t index, uint32_t taker)
 {
     struct home_slot *slot = &plan->slots[index];
     const uint32_t giver = plan->givers[index];
+
     plan->givers[index] = NOBODY;
     plan->tallies[giver].held--;
     plan->tallies[giver].leaving++;
@@ -114,15 +122,18 @@ static void begin_move(struct plan *plan, uint32_t index, uint32_t taker)
     plan->tallies[taker].arriving++;
     plan->loads->silos[giver]->load -= plan->loads->slots[index];
     plan->loads->silos[taker]->load += plan->loads->slots[index];
+
     slot->target = plan->scene->silos[taker].incarnation;
     slot->target_term = HOME_TERM_NEW;
-    slot->counts_for = slot->counts_for != 0 ? slot->counts_for : slot->holder;
+    if (slot->counts_for == 0) {
+        slot->counts_for = slot->holder;
+    }
 }
 
 /* ---- unhealthy silos ---- */
 
 /* The healthy silo with the fewest slots, if it has fewer than `most`; else NOBODY. */
-static uint32_t find_helper(const struct plan *plan, uint32_t giver, uint32_t most)
+static uint32_t find_helper(const struct load_plan *plan, uint32_t giver, uint32_t most)
 {
     uint32_t best = NOBODY;
     for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
@@ -135,20 +146,24 @@ static uint32_t find_helper(const struct plan *plan, uint32_t giver, uint32_t mo
 }
 
 /* A helper gets at most half of its share in addition. So a fault of many silos does not crush the few others. */
-static void relieve_unhealthy(struct plan *plan)
+static void relieve_unhealthy(struct load_plan *plan)
 {
     uint32_t silos = 0, slots = 0;
     for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
-        silos += is_compared(plan, i);
-        slots += is_compared(plan, i) ? plan->tallies[i].held : 0;
+        if (is_compared(plan, i)) {
+            silos++;
+            slots += plan->tallies[i].held;
+        }
     }
     const uint32_t share = silos == 0 ? 0 : (slots + silos - 1) / silos, half = (share + 1) / 2;
+
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         const uint32_t giver = plan->givers[slot];
         if (giver == NOBODY || !plan->scene->silos[giver].is_unhealthy || !is_compared(plan, giver) ||
             plan->tallies[giver].held <= half) {
             continue;
         }
+
         const uint32_t helper = find_helper(plan, giver, share + half);
         if (helper != NOBODY) {
             begin_move(plan, slot, helper);
@@ -158,34 +173,35 @@ static void relieve_unhealthy(struct plan *plan)
 
 /* ---- who is far from the mean ---- */
 
-static bool has_level(const struct plan *plan, uint32_t silo)
+static bool has_level(const struct load_plan *plan, uint32_t silo)
 {
     return is_compared(plan, silo) && plan->loads->silos[silo]->is_known;
 }
 
-static bool is_measured(const struct plan *plan, uint32_t silo)
+static bool is_measured(const struct load_plan *plan, uint32_t silo)
 {
     return has_level(plan, silo) && plan->loads->silos[silo]->measured_us >= MEASURED_US;
 }
 
 /* The level that this load has on this silo. */
-static double level_on(const struct plan *plan, uint32_t silo, double load)
+static double level_on(const struct load_plan *plan, uint32_t silo, double load)
 {
     return load / plan->loads->silos[silo]->weight / plan->mean;
 }
 
-static double level_of(const struct plan *plan, uint32_t silo)
+static double level_of(const struct load_plan *plan, uint32_t silo)
 {
     return level_on(plan, silo, plan->loads->silos[silo]->load);
 }
 
-/* Sets plan.mean, and returns the calls a minute of the mean silo. Returns 0 if the silos are idle, or if most of them are
- * not known. Unhealthy silos do not count for the mean, because they take nothing. */
-static double find_mean(struct plan *plan)
+/* Sets plan.mean, and returns the calls a minute of the mean silo. Returns 0 if the silos are idle, or if most of them
+ * are not known. Unhealthy silos do not count for the mean, because they take nothing. */
+static double find_mean(struct load_plan *plan)
 {
     uint32_t healthy = 0, known = 0;
     double load = 0, weight = 0, calls = 0;
     bool is_idle = true;
+
     for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
         const struct home_load *silo = plan->loads->silos[i];
         if (!is_compared(plan, i) || plan->scene->silos[i].is_unhealthy) {
@@ -200,6 +216,7 @@ static double find_mean(struct plan *plan)
             is_idle = is_idle && silo->load < HOME_LOAD_IDLE;
         }
     }
+
     if (is_idle || load <= 0 || 2 * known <= healthy) {
         return 0;
     }
@@ -207,8 +224,9 @@ static double find_mean(struct plan *plan)
     return calls / known;
 }
 
-/* By chance alone, the load of n calls differs from its mean by about 1/sqrt(n). A difference counts if it is four times that. */
-static void judge_silo(const struct plan *plan, uint32_t index, double calls)
+/* By chance alone, the load of n calls differs from its mean by about 1/sqrt(n). A difference counts if it is four
+ * times that. */
+static void judge_silo(const struct load_plan *plan, uint32_t index, double calls)
 {
     struct home_load *silo = plan->loads->silos[index];
     const double level = level_of(plan, index);
@@ -219,8 +237,9 @@ static void judge_silo(const struct plan *plan, uint32_t index, double calls)
     }
 }
 
-/* If one silo gives, those that are nearly too busy give too. Otherwise chance would soon push one of them over the limit. */
-static void judge_silos(const struct plan *plan, double calls)
+/* If one silo gives, those that are nearly too busy give too. Otherwise chance would soon push one of them over the
+ * limit. */
+static void judge_silos(const struct load_plan *plan, double calls)
 {
     struct home_load *const *silos = plan->loads->silos;
     bool has_giver = false;
@@ -230,6 +249,7 @@ static void judge_silos(const struct plan *plan, double calls)
             has_giver |= silos[i]->gives && plan->tallies[i].small_load > 0;
         }
     }
+
     for (uint32_t i = 0; has_giver && i < plan->scene->silo_count; i++) {
         silos[i]->gives |= has_level(plan, i) && level_of(plan, i) > FITS;
     }
@@ -237,18 +257,18 @@ static void judge_silos(const struct plan *plan, double calls)
 
 /* ---- moves because of load ---- */
 
-static bool is_small(const struct plan *plan, uint32_t slot)
+static bool is_small(const struct load_plan *plan, uint32_t slot)
 {
     return level_on(plan, plan->givers[slot], plan->loads->slots[slot]) <= SMALL;
 }
 
 /* is_firm: without the small slots, which the silo could pass on. */
-static double level_by(const struct plan *plan, uint32_t silo, bool is_firm)
+static double level_by(const struct load_plan *plan, uint32_t silo, bool is_firm)
 {
     return level_of(plan, silo) - (is_firm ? level_on(plan, silo, plan->tallies[silo].small_load) : 0);
 }
 
-static uint32_t fullest_giver(const struct plan *plan)
+static uint32_t fullest_giver(const struct load_plan *plan)
 {
     uint32_t best = NOBODY;
     double most = 1;
@@ -262,7 +282,7 @@ static uint32_t fullest_giver(const struct plan *plan)
     return best;
 }
 
-static uint32_t emptiest_taker(const struct plan *plan, uint32_t giver, bool is_firm)
+static uint32_t emptiest_taker(const struct load_plan *plan, uint32_t giver, bool is_firm)
 {
     uint32_t best = NOBODY;
     double least = 1;
@@ -277,16 +297,18 @@ static uint32_t emptiest_taker(const struct plan *plan, uint32_t giver, bool is_
 }
 
 /* The giver's slot whose move lowers the sum of squares most, or NOBODY. */
-static uint32_t best_slot(const struct plan *plan, uint32_t giver, uint32_t taker, bool is_firm)
+static uint32_t best_slot(const struct load_plan *plan, uint32_t giver, uint32_t taker, bool is_firm)
 {
     const double high = level_by(plan, giver, is_firm), low = level_by(plan, taker, is_firm);
     const double limit = is_firm || high - MARGIN < FITS ? high - MARGIN : FITS;
+
     uint32_t best = NOBODY;
     double best_gain = 0;
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         if (plan->givers[slot] != giver || (is_firm && is_small(plan, slot))) {
             continue;
         }
+
         const double load = plan->loads->slots[slot];
         const double falls = level_on(plan, giver, load), rises = level_on(plan, taker, load);
         const double gain = load * (2 * (high - low) - falls - rises);
@@ -299,41 +321,55 @@ static uint32_t best_slot(const struct plan *plan, uint32_t giver, uint32_t take
 }
 
 /* False: the giver has nothing to give in this way. */
-static bool give_slot(struct plan *plan, uint32_t giver, bool is_firm)
+static bool give_slot(struct load_plan *plan, uint32_t giver, bool is_firm)
 {
     struct home_load *const *silos = plan->loads->silos;
     const uint32_t taker = emptiest_taker(plan, giver, is_firm);
     if (taker == NOBODY) {
         return false;
     }
+
     const bool must_give = silos[giver]->gives && level_by(plan, giver, is_firm) > (is_firm ? TOO_BUSY : ENOUGH);
     const bool must_feed = !is_firm && silos[taker]->starves && level_of(plan, taker) < FED;
-    const uint32_t slot = must_give || must_feed ? best_slot(plan, giver, taker, is_firm) : NOBODY;
+    if (!must_give && !must_feed) {
+        return false;
+    }
+
+    const uint32_t slot = best_slot(plan, giver, taker, is_firm);
     if (slot == NOBODY) {
         return false;
     }
-    plan->tallies[giver].small_load -= is_small(plan, slot) ? plan->loads->slots[slot] : 0;
+
+    if (is_small(plan, slot)) {
+        plan->tallies[giver].small_load -= plan->loads->slots[slot];
+    }
     begin_move(plan, slot, taker);
     silos[taker]->gives |= level_of(plan, taker) > FITS;
     plan->tallies[taker].is_done = false;
     return true;
 }
 
-/* It ends, because a slot moves only once. */
-static void even_out_load(struct plan *plan)
+/* The last loop ends, because a slot moves only once. */
+static void even_out_load(struct load_plan *plan)
 {
     const double calls = find_mean(plan);
     if (calls == 0) {
         return;
     }
+
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         if (plan->givers[slot] != NOBODY && has_level(plan, plan->givers[slot]) && is_small(plan, slot)) {
             plan->tallies[plan->givers[slot]].small_load += plan->loads->slots[slot];
         }
     }
     judge_silos(plan, calls);
+
     for (uint32_t giver = fullest_giver(plan); giver != NOBODY; giver = fullest_giver(plan)) {
-        plan->tallies[giver].is_done = !give_slot(plan, giver, false) && !give_slot(plan, giver, true);
+        bool has_given = give_slot(plan, giver, false);
+        if (!has_given) {
+            has_given = give_slot(plan, giver, true);
+        }
+        plan->tallies[giver].is_done = !has_given;
     }
 }
 
@@ -343,20 +379,24 @@ qvt_status home_load_plan(const struct home_scene *scene, const struct home_load
     if (scene->counts_only) {
         return QVT_OK;
     }
-    struct plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);
+
+    struct load_plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);
     if (plan == NULL) {
         return QVT_NO_MEMORY;
     }
     plan->scene = scene;
     plan->loads = loads;
     plan->slots = slots;
+
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         count_slot(plan, slot);
     }
+
     for (plan->rank = 0; plan->rank < HOME_RANKS; plan->rank++) {
         relieve_unhealthy(plan);
         even_out_load(plan);
     }
+
     free(plan);
     return QVT_OK;
 }

@@ -1,7 +1,8 @@
 /* Moves slots away from silos that are busier than the others, or unhealthy (docs/actors/balance.md). Pure.
  *
- * It runs after home_plan, and only between silos that take slots and have the same rank. So rollouts, drains and cordons
- * come first. A slot that it moves still counts for its old holder (home_slot.counts_for), so home_plan does not move it back. */
+ * It runs after home_plan, and only between silos that take slots and have the same rank. So rollouts, drains and
+ * cordons come first. A slot that it moves still counts for its old holder (home_slot.counts_for), so home_plan does
+ * not move it back. */
 #ifndef QVT_RULES_HOMES_HOME_LOAD_H
 #define QVT_RULES_HOMES_HOME_LOAD_H
 
@@ -18,25 +19,25 @@
 /* No slot moves because of load while all silos have less than this. */
 #define HOME_LOAD_IDLE (0.02 * HOME_LOAD_THREAD)
 
-/* Not a number is invalid. 0 stands for 1. */
+/* NaN is invalid. 0 stands for 1. */
 static inline bool home_weight_is_valid(double weight)
 {
     return weight == 0 || (weight >= HOME_WEIGHT_MIN && weight <= HOME_WEIGHT_MAX);
 }
 
-/* The load of one silo, over all its types. In one round, the rule gets the same struct for each type. All zero: nothing
- * is known, so the silo neither gives nor takes slots because of load. */
+/* The load of one silo, over all its types. In one round, the rule gets the same struct for each type. All zero:
+ * nothing is known, so the silo neither gives nor takes slots because of load. */
 struct home_load {
     bool is_known; /* the report is recent, and it is about the slots that the silo holds now */
     double load;   /* the rule changes it with each move */
     double weight;
     double calls_per_minute;
-    int64_t measured_us; /* since the silo last got a slot */
+    int64_t measured_us; /* the time since the silo last got a slot */
     int64_t uneven_us;   /* for how long all rounds have set is_uneven */
     /* The rule sets these: */
     bool is_uneven; /* the silo is far from the mean */
     bool gives;     /* it has been far above the mean for long enough */
-    bool starves;   /* the same for far below */
+    bool starves;   /* it has been far below the mean for long enough */
 };
 
 struct home_loads {

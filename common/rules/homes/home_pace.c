@@ -1,13 +1,16 @@
-/* A silo gets HOME_PACE_LEAST moves, and one more for each move that it has finished in the last period. So callers wait for
- * about that period and the saves of HOME_PACE_LEAST slots. If moves are quick, their number soon reaches HOME_PACE_MOST.
+/* A silo gets HOME_PACE_LEAST moves, and one more for each move that it has finished in the last period. So callers
+ * wait for about that period and the saves of HOME_PACE_LEAST slots. If moves are quick, their number soon reaches
+ * HOME_PACE_MOST.
  *
- * A move can also be slow although the holder has idle threads, as with a slow store or a slow save. More moves at a time would
- * then cost nothing. So the period is longer than the silo's first moves took, which had no queue in front of them. */
+ * A move can also be slow although the holder has idle threads, as with a slow store or a slow save. More moves at a
+ * time would then cost nothing. So the period is longer than the silo's first moves took, which had no queue in front
+ * of them. */
 #include "rules/homes/home_pace.h"
 
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 
 #define PERIOD_LEAST_US INT64_C(100000)
 
@@ -19,11 +22,11 @@ struct home_timed_move {
     bool is_finished;
 };
 
-/* What the moves of one silo tell. */
+/* A summary of the moves of one silo. */
 struct giver {
     bool has_moves;
     int64_t first_began_us;
-    uint32_t first_count;      /* of the moves that began then, those that are finished */
+    uint32_t first_count;      /* how many of the moves that began then are finished */
     int64_t first_took_us;     /* their times, added up */
     int64_t finished_began_us; /* when the youngest of all finished moves began */
 };
@@ -34,12 +37,13 @@ void home_pace_deinit(struct home_pace *pace)
     pace->moves = NULL;
 }
 
-static void note_move(struct home_timed_move *move, const struct home_slot *slot, int64_t now_us)
+static void record_move(struct home_timed_move *move, const struct home_slot *slot, int64_t now_us)
 {
     const bool was_moving = move->giver != 0 && !move->is_finished;
     if (was_moving && slot->target != 0 && slot->term == move->term) {
         return;
     }
+
     if (slot->target != 0) {
         *move = (struct home_timed_move){.giver = slot->holder, .term = slot->term, .began_us = now_us};
     } else if (was_moving && slot->holder == move->giver) {
@@ -50,12 +54,12 @@ static void note_move(struct home_timed_move *move, const struct home_slot *slot
     }
 }
 
-/* Notes which moves have begun or ended. Returns whether any slot moves. */
-static bool note_moves(struct home_pace *pace, const struct home_slot slots[HOME_SLOTS], int64_t now_us)
+/* Records which moves have begun or ended. Returns whether any slot moves. */
+static bool record_moves(struct home_pace *pace, const struct home_slot slots[HOME_SLOTS], int64_t now_us)
 {
     bool has_moves = false;
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        note_move(&pace->moves[i], &slots[i], now_us);
+        record_move(&pace->moves[i], &slots[i], now_us);
         has_moves |= slots[i].target != 0;
     }
     return has_moves;
@@ -69,6 +73,7 @@ static void add_to_giver(struct giver *giver, const struct home_timed_move *move
         giver->first_count = 0;
         giver->first_took_us = 0;
     }
+
     if (move->is_finished && move->began_us == giver->first_began_us) {
         giver->first_count++;
         giver->first_took_us += move->finished_us - move->began_us;
@@ -81,11 +86,11 @@ static void add_to_giver(struct giver *giver, const struct home_timed_move *move
 static int64_t period_us(const struct giver *giver)
 {
     const int64_t mean_us = giver->first_count == 0 ? 0 : giver->first_took_us / giver->first_count;
-    return mean_us * 3 / 2 > PERIOD_LEAST_US ? mean_us * 3 / 2 : PERIOD_LEAST_US;
+    return longer_of(mean_us * 3 / 2, PERIOD_LEAST_US);
 }
 
-/* Whether the giver may have one more move because of this one. A move that a younger one has overtaken probably waits for a
- * long call. One that has failed before may well fail again. Neither must hold up the other slots. */
+/* Whether the giver may have one more move because of this one. A move that a younger one has overtaken probably waits
+ * for a long call. One that has failed before may well fail again. Neither must hold up the other slots. */
 static bool makes_room(const struct home_timed_move *move, const struct home_slot *slot, const struct giver *giver,
                        int64_t now_us)
 {
@@ -104,11 +109,13 @@ static qvt_status set_paces(const struct home_pace *pace, struct home_scene *sce
     if (givers == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         const struct home_silo *silo = home_scene_find(scene, pace->moves[i].giver);
         indexes[i] = silo == NULL ? scene->silo_count : (uint32_t)(silo - scene->silos);
         add_to_giver(&givers[indexes[i]], &pace->moves[i]);
     }
+
     for (uint32_t i = 0; i < scene->silo_count; i++) {
         scene->silos[i].pace = scene->silos[i].awaits_proxies ? HOME_PACE_BEHIND_PROXIES : HOME_PACE_LEAST;
     }
@@ -117,6 +124,7 @@ static qvt_status set_paces(const struct home_pace *pace, struct home_scene *sce
             scene->silos[indexes[i]].pace++;
         }
     }
+
     free(givers);
     return QVT_OK;
 }
@@ -127,17 +135,20 @@ qvt_status home_pace_plan(struct home_pace *pace, struct home_scene *scene, stru
     if (!scene->is_paced) {
         return home_plan(scene, slots);
     }
+
     if (pace->moves == NULL) {
         pace->moves = calloc(HOME_SLOTS, sizeof *pace->moves);
     }
     if (pace->moves == NULL) {
         return QVT_NO_MEMORY;
     }
-    (void)note_moves(pace, slots, now_us);
+
+    (void)record_moves(pace, slots, now_us);
     QVT_TRY(set_paces(pace, scene, slots, now_us));
     QVT_TRY(home_plan(scene, slots));
-    /* The new moves are noted at once, so that their times include the write to the store. */
-    if (!note_moves(pace, slots, now_us)) {
+
+    /* The new moves are recorded at once, so that their times include the write to the store. */
+    if (!record_moves(pace, slots, now_us)) {
         home_pace_deinit(pace);
     }
     return QVT_OK;

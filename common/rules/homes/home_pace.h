@@ -1,7 +1,7 @@
 /* Limits how many slots move away from a silo at a time, by how fast the silo finishes its moves. Pure.
  *
- * Callers of a slot wait from the beginning of its move, and the holder saves the actors of one slot after the other. So a
- * holder should get enough moves to stay busy, and no more. */
+ * Callers of a slot wait from the beginning of its move, and the holder saves the actors of one slot after the other.
+ * So a holder should get enough moves to stay busy, and no more. */
 #ifndef QVT_RULES_HOMES_HOME_PACE_H
 #define QVT_RULES_HOMES_HOME_PACE_H
 
@@ -13,7 +13,7 @@
 /* The same for a silo whose moves wait for proxies. They wait together, so more of them should begin at once. */
 #define HOME_PACE_BEHIND_PROXIES 16u
 
-/* A silo never gets more. */
+/* A silo never gets more moves at a time. */
 #define HOME_PACE_MOST 128u
 
 /* The moves of one actor type. Start from {0}. */
@@ -23,7 +23,8 @@ struct home_pace {
 
 void home_pace_deinit(struct home_pace *pace);
 
-/* As home_plan. If scene.is_paced, it first compares the slots with those of the last call, and sets the pace of each silo. */
+/* As home_plan. If scene.is_paced, it first compares the slots with those of the last call, and sets the pace of each
+ * silo. */
 QVT_MUST_CHECK qvt_status home_pace_plan(struct home_pace *pace, struct home_scene *scene,
                                          struct home_slot slots[HOME_SLOTS], int64_t now_us);
 

@@ -1,15 +1,16 @@
 /* Decides which silo holds which slot of an actor type.
  *
- * The plan first decides where each slot should be in the end, as if any number of slots could move at once. Slots
- * that cannot stay get the best silo that can take them. Then the numbers of slots are evened out. Last, the plan
- * begins as many moves as the limits allow. A moving slot counts for its target, so the next plan has the same aim. A slot
- * that home_load.c has moved counts for the silo that gave it, so neither rule undoes the work of the other.
+ * The plan first decides where each slot should be in the end, as if any number of slots could move at once. Slots that
+ * cannot stay get the best silo that can take them. Then the numbers of slots are evened out. Last, the plan begins as
+ * many moves as the limits allow. A moving slot counts for its target, so the next plan has the same aim. A slot that
+ * home_load.c has moved counts for the silo that gave it, so neither rule undoes the work of the other.
  *
  * If no silo can take a slot, it stays where it is, or without a holder. The only error is NO_MEMORY. */
 #include "rules/homes/home_plan.h"
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "rules/homes/home_share.h"
 
 /* ---- silos and slots ---- */
@@ -31,10 +32,12 @@ static enum home_rank rank_of(const struct placement_candidate *silo, const stru
     const struct semver *version = silo->version;
     const struct placement_build *build = silo->build;
     if (build != NULL && build->trust > 0) {
-        return build->standing == STANDING_PROVEN     ? HOME_OTHER
-               : build->standing == STANDING_REJECTED ? HOME_ROLLED_BACK
-                                                      : HOME_THIRD;
+        if (build->standing == STANDING_PROVEN) {
+            return HOME_OTHER;
+        }
+        return build->standing == STANDING_REJECTED ? HOME_ROLLED_BACK : HOME_THIRD;
     }
+
     if (state == NULL || !placement_follows_type(silo)) {
         return HOME_CURRENT;
     }
@@ -97,18 +100,18 @@ void home_slot_stay(struct home_slot *slot)
 #define NOBODY UINT32_MAX
 
 /* The slots of one silo. */
-struct tally {
-    uint32_t load;    /* that will count for it in the end */
-    uint32_t lent;    /* that count for it, but are elsewhere */
-    uint32_t spare;   /* that it may give away for the sake of balance */
-    uint32_t resting; /* that it would have given away, but for a move that it gave up */
+struct slot_tally {
+    uint32_t load;    /* the slots that will count for the silo in the end */
+    uint32_t lent;    /* the slots that count for it, but are elsewhere */
+    uint32_t spare;   /* the slots that it may give away for the sake of balance */
+    uint32_t resting; /* the spare slots that stay, because it has just given their move up */
     uint32_t blocks;  /* a bit for each block that may have one of its spare slots */
     uint32_t leaving;
     uint32_t arriving;
 };
 
 /* Silos are named by their index in the scene. */
-struct plan {
+struct slot_plan {
     const struct home_scene *scene;
     struct home_slot *slots;
     uint32_t holders[HOME_SLOTS];
@@ -120,7 +123,7 @@ struct plan {
     uint32_t takers[(HOME_RANKS + 2) * HOME_SLOTS];
     uint32_t taker_count;
     uint32_t blocks; /* a bit for each block that the plan changes for the sake of balance */
-    struct tally tallies[];
+    struct slot_tally tallies[];
 };
 
 /* Lower is better. */
@@ -129,7 +132,8 @@ static int cost_of(const struct home_silo *silo, enum home_rank wanted)
     return silo->rank == wanted ? -1 : (int)silo->rank;
 }
 
-/* The schema of the wanted version does not count, because the rollout checked it when it started. holder may be NULL. */
+/* The schema of the wanted version does not count, because the rollout checked it when it started. holder may be
+ * NULL. */
 static bool can_take(const struct home_silo *taker, const struct home_silo *holder, enum home_rank wanted)
 {
     if (holder == NULL || !holder->has_schema || !taker->has_schema || holder->schema.writes == 0) {
@@ -145,6 +149,7 @@ bool home_plan_allows(const struct home_scene *scene, const struct home_slot slo
     enum home_rank of_slots[HOME_SLOTS];
     home_share_choose(scene, slots, of_slots);
     const enum home_rank wanted = of_slots[slot];
+
     for (uint32_t i = 0; i < scene->silo_count; i++) {
         const struct home_silo *other = &scene->silos[i];
         if (other->role == HOME_TAKES && cost_of(other, wanted) < cost_of(taker, wanted) &&
@@ -163,40 +168,47 @@ bool home_plan_may_give(const struct home_scene *scene, const struct home_silo *
 
 /* ---- how things stand ---- */
 
-static uint32_t index_of(const struct plan *plan, uint64_t incarnation)
+static uint32_t index_of(const struct slot_plan *plan, uint64_t incarnation)
 {
-    const struct home_silo *silo = incarnation == 0 ? NULL : home_scene_find(plan->scene, incarnation);
+    if (incarnation == 0) {
+        return NOBODY;
+    }
+
+    const struct home_silo *silo = home_scene_find(plan->scene, incarnation);
     return silo == NULL ? NOBODY : (uint32_t)(silo - plan->scene->silos);
 }
 
-static enum home_role role_of(const struct plan *plan, uint32_t silo)
+static enum home_role role_of(const struct slot_plan *plan, uint32_t silo)
 {
     return silo == NOBODY ? HOME_GONE : plan->scene->silos[silo].role;
 }
 
 /* A holder that is gone sends no packets, so it needs no link. */
-static bool can_reach(const struct plan *plan, uint32_t holder, uint32_t taker)
+static bool can_reach(const struct slot_plan *plan, uint32_t holder, uint32_t taker)
 {
     const struct home_scene *scene = plan->scene;
     return role_of(plan, holder) == HOME_GONE ||
            !home_links_bar(&scene->links, scene->silos[holder].incarnation, scene->silos[taker].incarnation);
 }
 
-static void end_broken_move(const struct plan *plan, struct home_slot *slot)
+static void end_broken_move(const struct slot_plan *plan, struct home_slot *slot)
 {
     enum home_role holder = role_of(plan, index_of(plan, slot->holder));
     enum home_role target = role_of(plan, index_of(plan, slot->target));
     if (holder == HOME_GONE && target < HOME_ENDED) {
         home_slot_hand_over(slot);
-        /* The store may have lost that the holder gave the move up and went on. Under a new term, the target drops its packets. */
-        slot->term = slot->term <= plan->scene->doubtful_term ? HOME_TERM_NEW : slot->term;
+        /* The store may have lost that the holder gave the move up and went on. Under a new term, the target drops its
+         * packets. */
+        if (slot->term <= plan->scene->doubtful_term) {
+            slot->term = HOME_TERM_NEW;
+        }
     } else if (target == HOME_GONE && holder != HOME_ENDED) {
         home_slot_stay(slot);
     }
 }
 
 /* Clears counts_for if the silo that it names has left, or if the policy ignores load. */
-static uint32_t find_counted(const struct plan *plan, struct home_slot *slot, uint32_t goal)
+static uint32_t find_counted(const struct slot_plan *plan, struct home_slot *slot, uint32_t goal)
 {
     const struct home_scene *scene = plan->scene;
     const uint32_t giver = index_of(plan, slot->counts_for);
@@ -208,19 +220,21 @@ static uint32_t find_counted(const struct plan *plan, struct home_slot *slot, ui
     return giver;
 }
 
-static void count_slot(struct plan *plan, uint32_t index)
+static void count_slot(struct slot_plan *plan, uint32_t index)
 {
     struct home_slot *slot = &plan->slots[index];
     bool was_moving = slot->target != 0;
     if (was_moving) {
         end_broken_move(plan, slot);
     }
+
     uint32_t holder = plan->holders[index] = index_of(plan, slot->holder);
     uint32_t goal = plan->goals[index] = slot->target != 0 ? index_of(plan, slot->target) : holder;
     /* A move over a barred link will probably be given up, so no other slot moves to make up for it. */
     uint32_t likely = slot->target != 0 && !can_reach(plan, holder, goal) ? holder : goal;
     uint32_t counted = plan->counted[index] = find_counted(plan, slot, likely);
     plan->is_settled[index] = slot->target != 0;
+
     if (goal != NOBODY) {
         plan->tallies[counted].load++;
         plan->tallies[counted].lent += counted != likely;
@@ -231,20 +245,28 @@ static void count_slot(struct plan *plan, uint32_t index)
     }
 }
 
-static bool is_unhealthy(const struct plan *plan, uint32_t silo)
+static bool is_unhealthy(const struct slot_plan *plan, uint32_t silo)
 {
     return plan->scene->silos[silo].is_unhealthy && !plan->scene->counts_only;
 }
 
 /* Lists the silos that take slots. Of those without slots, it lists no more in each rank than there are slots. */
-static void list_takers(struct plan *plan)
+static void list_takers(struct slot_plan *plan)
 {
     uint32_t idle[HOME_RANKS] = {0};
     for (uint32_t i = 0; i < plan->scene->silo_count; i++) {
         const struct home_silo *silo = &plan->scene->silos[i];
-        if (silo->role == HOME_TAKES && (plan->tallies[i].load > 0 || idle[silo->rank]++ < HOME_SLOTS)) {
-            plan->takers[plan->taker_count++] = i;
+        if (silo->role != HOME_TAKES) {
+            continue;
         }
+
+        if (plan->tallies[i].load == 0) {
+            if (idle[silo->rank] == HOME_SLOTS) {
+                continue;
+            }
+            idle[silo->rank]++;
+        }
+        plan->takers[plan->taker_count++] = i;
     }
 }
 
@@ -252,12 +274,13 @@ static void list_takers(struct plan *plan)
 
 /* The silo with the best version for the slot, and of those the one with the fewest slots; or NOBODY. The slots of an
  * unhealthy silo count twice. */
-static uint32_t best_taker(const struct plan *plan, uint32_t slot)
+static uint32_t best_taker(const struct slot_plan *plan, uint32_t slot)
 {
     const struct home_silo *silos = plan->scene->silos;
     const struct home_silo *holder = plan->holders[slot] == NOBODY ? NULL : &silos[plan->holders[slot]];
     uint32_t best = NOBODY;
     int best_score = 0;
+
     for (uint32_t i = 0; i < plan->taker_count; i++) {
         uint32_t taker = plan->takers[i];
         int load = (int)plan->tallies[taker].load * (is_unhealthy(plan, taker) ? 2 : 1);
@@ -271,24 +294,32 @@ static uint32_t best_taker(const struct plan *plan, uint32_t slot)
     return best;
 }
 
-static bool must_move(const struct plan *plan, uint32_t slot)
+static bool must_move(const struct slot_plan *plan, uint32_t slot)
 {
     enum home_role role = role_of(plan, plan->holders[slot]);
-    uint32_t best = role == HOME_KEEPS || role == HOME_ENDED ? NOBODY : best_taker(plan, slot);
-    if (best == NOBODY || role != HOME_TAKES) {
-        return best != NOBODY;
+    if (role == HOME_KEEPS || role == HOME_ENDED) {
+        return false;
     }
+
+    uint32_t best = best_taker(plan, slot);
+    if (best == NOBODY) {
+        return false;
+    }
+    if (role != HOME_TAKES) {
+        return true;
+    }
+
     const struct home_silo *silos = plan->scene->silos;
     return cost_of(&silos[best], plan->wanted[slot]) < cost_of(&silos[plan->holders[slot]], plan->wanted[slot]);
 }
 
-static bool are_alike(const struct plan *plan, uint32_t a, uint32_t b)
+static bool are_alike(const struct slot_plan *plan, uint32_t a, uint32_t b)
 {
     return plan->holders[a] == plan->holders[b] && plan->wanted[a] == plan->wanted[b];
 }
 
 /* Finds the slots that must move and can. Only these stay unsettled, and they no longer count for their holders. */
-static void find_displaced(struct plan *plan)
+static void find_displaced(struct slot_plan *plan)
 {
     uint32_t judged = NOBODY;
     bool moves = false;
@@ -296,10 +327,12 @@ static void find_displaced(struct plan *plan)
         if (plan->is_settled[slot]) {
             continue;
         }
+
         if (judged == NOBODY || !are_alike(plan, judged, slot)) {
             judged = slot;
             moves = must_move(plan, slot);
         }
+
         plan->is_settled[slot] = !moves;
         if (moves && plan->holders[slot] != NOBODY) {
             plan->tallies[plan->counted[slot]].load--;
@@ -313,8 +346,9 @@ static int compare_gifts(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* Finds goals for this slot and all that are like it. Each taker gets neighbouring slots, which keeps the records small. */
-static void spread_alike(struct plan *plan, uint32_t first)
+/* Finds goals for this slot and all that are like it. Each taker gets neighbouring slots, which keeps the records
+ * small. */
+static void spread_alike(struct slot_plan *plan, uint32_t first)
 {
     uint32_t members[HOME_SLOTS];
     uint32_t count = 0;
@@ -327,6 +361,7 @@ static void spread_alike(struct plan *plan, uint32_t first)
             members[count++] = slot;
         }
     }
+
     qsort(plan->gifts, count, sizeof plan->gifts[0], compare_gifts);
     for (uint32_t i = 0; i < count; i++) {
         plan->goals[members[i]] = (uint32_t)plan->gifts[i];
@@ -335,7 +370,7 @@ static void spread_alike(struct plan *plan, uint32_t first)
 
 /* ---- balance ---- */
 
-static bool is_spare(const struct plan *plan, uint32_t slot)
+static bool is_spare(const struct slot_plan *plan, uint32_t slot)
 {
     return plan->goals[slot] == plan->holders[slot] && plan->goals[slot] != NOBODY &&
            plan->counted[slot] == plan->holders[slot] && !plan->slots[slot].is_pinned;
@@ -343,11 +378,11 @@ static bool is_spare(const struct plan *plan, uint32_t slot)
 
 /* The fullest silo that has a spare slot. Among equally full ones, it prefers a silo with a slot in a block that
  * changes anyway, because watchers get each changed block whole. */
-static uint32_t fullest_giver(const struct plan *plan)
+static uint32_t fullest_giver(const struct slot_plan *plan)
 {
     uint32_t best = NOBODY, best_score = 0;
     for (uint32_t i = 0; i < plan->taker_count; i++) {
-        const struct tally *tally = &plan->tallies[plan->takers[i]];
+        const struct slot_tally *tally = &plan->tallies[plan->takers[i]];
         uint32_t score = 2 * tally->load + ((tally->blocks & plan->blocks) != 0);
         if (tally->spare > 0 && tally->load > 1 && score > best_score) {
             best = plan->takers[i];
@@ -358,15 +393,16 @@ static uint32_t fullest_giver(const struct plan *plan)
 }
 
 /* The bit of the unchanged block in which most silos with this load have a spare slot. */
-static uint32_t richest_block(const struct plan *plan, uint32_t load)
+static uint32_t richest_block(const struct slot_plan *plan, uint32_t load)
 {
     uint32_t best = 0, most = 0;
     for (uint32_t bit = 1; bit != 0; bit <<= 1) {
         uint32_t count = 0;
         for (uint32_t i = 0; i < plan->taker_count; i++) {
-            const struct tally *tally = &plan->tallies[plan->takers[i]];
+            const struct slot_tally *tally = &plan->tallies[plan->takers[i]];
             count += tally->spare > 0 && tally->load == load && (tally->blocks & bit & ~plan->blocks) != 0;
         }
+
         if (count > most) {
             best = bit;
             most = count;
@@ -376,11 +412,12 @@ static uint32_t richest_block(const struct plan *plan, uint32_t load)
 }
 
 /* The emptiest silo of the giver's rank, if it has at least two slots fewer; else NOBODY. */
-static uint32_t emptiest_peer(const struct plan *plan, uint32_t giver)
+static uint32_t emptiest_peer(const struct slot_plan *plan, uint32_t giver)
 {
     const struct home_silo *silos = plan->scene->silos;
     uint32_t best = NOBODY;
     uint32_t below = plan->tallies[giver].load - 1;
+
     for (uint32_t i = 0; i < plan->taker_count; i++) {
         uint32_t taker = plan->takers[i];
         if (plan->tallies[taker].load < below && silos[taker].rank == silos[giver].rank && !silos[taker].is_waiting &&
@@ -394,11 +431,11 @@ static uint32_t emptiest_peer(const struct plan *plan, uint32_t giver)
 
 /* Lists the gifts that even out the numbers, and returns their number. A gift is one slot from a giver to a taker. If
  * a slot rests, no other slot moves instead, because that move would probably fail for the same reason. */
-static uint32_t list_gifts(struct plan *plan)
+static uint32_t list_gifts(struct slot_plan *plan)
 {
     uint32_t count = 0;
     for (uint32_t giver = fullest_giver(plan); giver != NOBODY; giver = fullest_giver(plan)) {
-        struct tally *tally = &plan->tallies[giver];
+        struct slot_tally *tally = &plan->tallies[giver];
         uint32_t taker = emptiest_peer(plan, giver);
         if (taker == NOBODY) {
             tally->spare = 0;
@@ -408,6 +445,7 @@ static uint32_t list_gifts(struct plan *plan)
             plan->blocks |= richest_block(plan, tally->load);
             continue;
         }
+
         tally->spare--;
         tally->load--;
         plan->tallies[taker].load++;
@@ -420,27 +458,29 @@ static uint32_t list_gifts(struct plan *plan)
     return count;
 }
 
-/* The giver has a spare slot that does not rest. */
-static uint32_t pick_spare(struct plan *plan, uint32_t giver)
+/* Returns one of the giver's spare slots that does not rest. The giver must have one. */
+static uint32_t pick_spare(struct slot_plan *plan, uint32_t giver)
 {
-    struct tally *tally = &plan->tallies[giver];
+    struct slot_tally *tally = &plan->tallies[giver];
     for (;;) {
         uint32_t choice = (tally->blocks & plan->blocks) != 0 ? tally->blocks & plan->blocks : tally->blocks;
         uint32_t block = 0;
         while (block + 1 < HOME_BLOCKS && (choice >> block & 1u) == 0) {
             block++;
         }
+
         for (uint32_t slot = block * HOME_BLOCK_SLOTS; slot < (block + 1) * HOME_BLOCK_SLOTS; slot++) {
             if (plan->holders[slot] == giver && is_spare(plan, slot) && !plan->scene->rests[slot]) {
                 plan->blocks |= 1u << block;
                 return slot;
             }
         }
+
         tally->blocks &= ~(1u << block);
     }
 }
 
-static void balance(struct plan *plan)
+static void balance(struct slot_plan *plan)
 {
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         if (is_spare(plan, slot)) {
@@ -449,10 +489,13 @@ static void balance(struct plan *plan)
             plan->tallies[plan->holders[slot]].resting += plan->scene->rests[slot];
         }
     }
-    /* A silo that has given many slots away because of load keeps the others, because these are probably the hot ones. */
-    for (struct tally *tally = plan->tallies; tally < plan->tallies + plan->scene->silo_count; tally++) {
-        tally->spare -= tally->lent < tally->spare ? tally->lent : tally->spare;
+
+    /* A silo that has given many slots away because of load keeps the others, because these are probably the hot
+     * ones. */
+    for (struct slot_tally *tally = plan->tallies; tally < plan->tallies + plan->scene->silo_count; tally++) {
+        tally->spare -= min_u32(tally->lent, tally->spare);
     }
+
     uint32_t count = list_gifts(plan);
     qsort(plan->gifts, count, sizeof plan->gifts[0], compare_gifts);
     for (uint32_t i = 0; i < count; i++) {
@@ -462,7 +505,7 @@ static void balance(struct plan *plan)
 
 /* ---- the step towards the goals ---- */
 
-static bool has_room_for_move(const struct plan *plan, uint32_t holder, uint32_t goal)
+static bool has_room_for_move(const struct slot_plan *plan, uint32_t holder, uint32_t goal)
 {
     const struct home_scene *scene = plan->scene;
     const uint32_t leaving = plan->tallies[holder].leaving;
@@ -471,11 +514,12 @@ static bool has_room_for_move(const struct plan *plan, uint32_t holder, uint32_t
 }
 
 /* was_moving: a move of the slot runs, or this plan has ended it. Silos see that end before the next move begins. */
-static void step_slot(struct plan *plan, uint32_t index, bool was_moving)
+static void step_slot(struct slot_plan *plan, uint32_t index, bool was_moving)
 {
     const struct home_scene *scene = plan->scene;
     struct home_slot *slot = &plan->slots[index];
     uint32_t holder = plan->holders[index], goal = plan->goals[index];
+
     if (slot->target == 0 && role_of(plan, holder) == HOME_GONE) {
         uint64_t heir = goal == holder ? 0 : scene->silos[goal].incarnation;
         if (heir != slot->holder) {
@@ -498,16 +542,18 @@ static void step_slot(struct plan *plan, uint32_t index, bool was_moving)
 qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME_SLOTS])
 {
     bool was_moving[HOME_SLOTS];
-    struct plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);
+    struct slot_plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);
     if (plan == NULL) {
         return QVT_NO_MEMORY;
     }
     plan->scene = scene;
     plan->slots = slots;
+
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         was_moving[slot] = slots[slot].target != 0;
         count_slot(plan, slot);
     }
+
     home_share_choose(scene, slots, plan->wanted);
     list_takers(plan);
     find_displaced(plan);
@@ -517,9 +563,11 @@ qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME
         }
     }
     balance(plan);
+
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         step_slot(plan, slot, was_moving[slot]);
     }
+
     free(plan);
     return QVT_OK;
 }

@@ -1,4 +1,5 @@
-/* Which silo should hold which slot of an actor type: the tracker's rules of docs/actors/moves.md as a pure function. */
+/* Which silo should hold which slot of an actor type: the tracker's rules of docs/actors/moves.md as a pure
+ * function. */
 #ifndef QVT_RULES_HOMES_HOME_PLAN_H
 #define QVT_RULES_HOMES_HOME_PLAN_H
 
@@ -19,8 +20,9 @@ enum home_role {
 /* So many versions or builds can have a share of their own. The current one has the other slots. */
 #define HOME_SHARES 8
 
-/* How much a slot prefers a version or a build, best first. The one with share i has the rank HOME_TARGET + i, and the slots of that
- * share prefer it to all others. While a rollout is open, any version but the current one and the target is a third one. */
+/* How much a slot prefers a version or a build, best first. The one with share i has the rank HOME_TARGET + i, and the
+ * slots of that share prefer it to all others. While a rollout is open, any version but the current one and the target
+ * is a third one. */
 enum home_rank {
     HOME_CURRENT,
     HOME_OTHER,
@@ -53,19 +55,19 @@ struct home_scene {
     bool is_paced;                /* the pace of each silo limits its moves too */
     bool counts_only;             /* the policy says that load and health do not matter */
     bool rests[HOME_SLOTS];       /* the holder gave a move of the slot up a short time ago, so no move of it begins */
-    struct home_links links;      /* no move begins that they bar */
+    struct home_links links;      /* no move begins over a link that is barred */
 };
 
-/* Describes a silo for the plan. A DEAD one is HOME_ENDED. state is NULL if the type had no rollout. If the silo's build has a
- * share, the caller gives it the rank of that share. */
+/* Describes a silo for the plan. A DEAD one is HOME_ENDED. state is NULL if the type had no rollout. If the silo's
+ * build has a share, the caller gives it the rank of that share. */
 struct home_silo home_silo_make(uint64_t incarnation, const struct placement_candidate *candidate,
                                 const struct placement_state *state);
 
 /* The silo with this incarnation, or NULL. */
 const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t incarnation);
 
-/* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. If holder is
- * NULL, the schema of its states does not count. */
+/* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. If holder
+ * is NULL, the schema of its states does not count. */
 bool home_plan_allows(const struct home_scene *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
                       const struct home_silo *holder, const struct home_silo *taker);
 

@@ -6,8 +6,8 @@
 /* In the order in which slots get into the share. */
 enum claim { CLAIM_IS_THERE, CLAIM_MUST_MOVE, CLAIM_NONE, CLAIMS };
 
-/* A slot in the share of another build is beyond that share, because the slots within it were chosen first. A slot of a build
- * without a share moves too. If it went to the current build, that one would get more than its share. */
+/* A slot in the share of another build is beyond that share, because the slots within it were chosen first. A slot of a
+ * build without a share moves too. If it went to the current build, that one would get more than its share. */
 static enum claim claim_of(const struct home_scene *scene, const struct home_slot *slot, enum home_rank rank)
 {
     const struct home_silo *silo = home_scene_find(scene, slot->target != 0 ? slot->target : slot->holder);
@@ -18,7 +18,8 @@ static enum claim claim_of(const struct home_scene *scene, const struct home_slo
     return must_move ? CLAIM_MUST_MOVE : CLAIM_NONE;
 }
 
-/* How many slots the silos of this rank that are waiting (rules/homes/home_joins.h) can expect from the next silos that leave. */
+/* How many slots the silos of this rank that are waiting (rules/homes/home_joins.h) can expect from the next silos that
+ * leave. */
 static uint32_t count_expected(const struct home_scene *scene, enum home_rank rank)
 {
     uint32_t waiting = 0, serving = 0;
@@ -38,6 +39,7 @@ void home_share_choose(const struct home_scene *scene, const struct home_slot sl
         order[rollout_rank(scene->rollout, slot)] = slot;
         wanted[slot] = HOME_CURRENT;
     }
+
     for (enum claim claim = 0; claim < CLAIMS; claim++) {
         for (unsigned share = 0; share < HOME_SHARES; share++) {
             const enum home_rank rank = HOME_TARGET + share;

@@ -1,7 +1,7 @@
 /* Which slots of a type with homes make up the share of a rollout, an overflow or a build. Pure.
  *
- * A share is a number of slots. Slots that its version or build has keep their place in it. Next come the slots that must move anyway.
- * The rollout's own order (rules/rollouts/rollout.h) fills the rest. */
+ * A share is a number of slots. Slots that its version or build has keep their place in it. Next come the slots that
+ * must move anyway. The rollout's own order (rules/rollouts/rollout.h) fills the rest. */
 #ifndef QVT_RULES_HOMES_HOME_SHARE_H
 #define QVT_RULES_HOMES_HOME_SHARE_H
 

@@ -5,7 +5,11 @@
 
 static void add_text(struct build_key *key, qvt_slice text)
 {
-    key->value = text.data == NULL ? XXH64("", 0, key->value) : XXH64(text.data, text.len, key->value);
+    if (text.data == NULL) {
+        key->value = XXH64("", 0, key->value);
+    } else {
+        key->value = XXH64(text.data, text.len, key->value);
+    }
 }
 
 struct build_key build_key_begin(qvt_slice service, qvt_slice build_id)

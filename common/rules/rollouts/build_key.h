@@ -1,5 +1,5 @@
-/* Computes the key that identifies a build. Every program that places actors must compute the same key: docs/reference/services.md has the rule and test
- * vectors. Pure. */
+/* Computes the key that identifies a build. Every program that places actors must compute the same key:
+ * docs/reference/services.md has the rule and test vectors. Pure. */
 #ifndef QVT_RULES_ROLLOUTS_BUILD_KEY_H
 #define QVT_RULES_ROLLOUTS_BUILD_KEY_H
 
@@ -20,11 +20,12 @@ struct build_key {
 /* If service is empty, only the names of the types count. */
 struct build_key build_key_begin(qvt_slice service, qvt_slice build_id);
 
-/* Call it for each type, in the byte order of their names. version: without `v` and leading zeros, as answers have it. */
+/* Call it for each type, in the byte order of their names. version: without `v` and leading zeros, as answers have
+ * it. */
 void build_key_add(struct build_key *key, qvt_slice actor_type, qvt_slice version);
 
-/* Whether a person who types `name` means this build: by its id, by the part of the id that QVT_BUILD gave, or by its version if it has
- * no id. */
+/* Whether a person who types `name` means this build: by its id, by the part of the id that QVT_BUILD gave, or by its
+ * version if it has no id. */
 bool build_is_called(qvt_slice build_id, qvt_slice version, qvt_slice name);
 
 #endif

@@ -1,11 +1,12 @@
 /* The rules for the standing of builds and for the start of rollouts.
  *
- * A build changes its standing only when a rollout ends, or when the current build is gone. An untried build gets a rollout when its
- * silos show that somebody deploys it. No function here can fail. */
+ * A build changes its standing only when a rollout ends, or when the current build is gone. An untried build gets a
+ * rollout when its silos show that somebody deploys it. No function here can fail. */
 #include "rules/rollouts/builds.h"
 
 #include <string.h>
 
+#include "base/minmax.h"
 #include "rules/routes.h"
 
 /* ---- the list ---- */
@@ -19,7 +20,7 @@ void lineup_init(struct lineup *lineup, int64_t gone_after_us)
     lineup->gone_after_us = gone_after_us;
 }
 
-/* count: there is no such build. */
+/* Returns lineup->count if there is no such build. */
 static uint32_t find_index(const struct lineup *lineup, uint64_t key)
 {
     uint32_t i = 0;
@@ -58,14 +59,23 @@ static bool may_forget(const struct lineup *lineup, const struct build *build)
 }
 
 /* An untried build is forgotten before any rejected one. */
+static bool is_forgotten_before(const struct build *build, const struct build *other)
+{
+    if (build->standing == other->standing) {
+        return build->left_us < other->left_us;
+    }
+    return build->standing == STANDING_UNTRIED;
+}
+
 static void make_room(struct lineup *lineup)
 {
     const struct build *oldest = NULL;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        bool is_older = oldest == NULL || (build->standing == oldest->standing ? build->left_us < oldest->left_us
-                                                                               : build->standing == STANDING_UNTRIED);
-        oldest = is_older && may_forget(lineup, build) ? build : oldest;
+        if ((oldest == NULL || is_forgotten_before(build, oldest)) && may_forget(lineup, build)) {
+            oldest = build;
+        }
     }
+
     if (oldest != NULL) {
         forget_build(lineup, (uint32_t)(oldest - lineup->builds));
     }
@@ -79,6 +89,7 @@ struct build *lineup_add(struct lineup *lineup, uint64_t key, qvt_slice name)
     if (lineup->count == LINEUP_BUILDS_MAX) {
         return NULL;
     }
+
     lineup->builds[lineup->count] =
         (struct build){.key = key, .name = name, .standing = lineup->is_settling ? STANDING_PROVEN : STANDING_UNTRIED};
     return &lineup->builds[lineup->count++];
@@ -91,7 +102,11 @@ const struct build *lineup_current(const struct lineup *lineup)
 
 const struct build *lineup_target(const struct lineup *lineup)
 {
-    uint32_t i = lineup_is_open(lineup) ? find_index(lineup, lineup->rollout.target) : lineup->count;
+    if (!lineup_is_open(lineup)) {
+        return NULL;
+    }
+
+    uint32_t i = find_index(lineup, lineup->rollout.target);
     return i < lineup->count ? &lineup->builds[i] : NULL;
 }
 
@@ -128,12 +143,17 @@ const struct build *lineup_fallback(const struct lineup *lineup)
 static int trust_of(const struct lineup *lineup, const struct build *build)
 {
     enum { PROVEN, UNTRIED, TARGET, REJECTED, ABSOLUTE };
-    if (build->standing != STANDING_UNTRIED) {
-        return build->standing == STANDING_PROVEN ? PROVEN : build->is_absolute ? ABSOLUTE : REJECTED;
+
+    if (build->standing == STANDING_PROVEN) {
+        return PROVEN;
     }
-    return !lineup_is_target(lineup, build)                ? UNTRIED
-           : lineup->rollout.state == ROLLOUT_STATE_FROZEN ? REJECTED
-                                                           : TARGET;
+    if (build->standing != STANDING_UNTRIED) {
+        return build->is_absolute ? ABSOLUTE : REJECTED;
+    }
+    if (!lineup_is_target(lineup, build)) {
+        return UNTRIED;
+    }
+    return lineup->rollout.state == ROLLOUT_STATE_FROZEN ? REJECTED : TARGET;
 }
 
 /* Equally trusted builds keep their order. */
@@ -165,16 +185,20 @@ void build_tick(struct build *build, const struct lineup *lineup, int64_t elapse
     struct build_clock *clock = &build->clock;
     bool is_absent = build->silos.running == 0 && has_running_silos(lineup);
     clock->absent_us = is_absent ? clock->absent_us + elapsed_us : 0;
-    clock->gain_left_us -= elapsed_us < clock->gain_left_us ? elapsed_us : clock->gain_left_us;
+
+    clock->gain_left_us -= shorter_of(elapsed_us, clock->gain_left_us);
     if (build->silos.living > clock->living) {
         clock->gain_left_us = lineup->gone_after_us;
     }
     clock->living = build->silos.living;
+
     if (build != lineup->builds || lineup->size >= lineup->remembered_size || lineup->size < clock->least_size) {
         clock->shrunk_us = 0;
         clock->least_size = lineup->size;
     } else {
-        clock->least_size = clock->shrunk_us == 0 ? lineup->size : clock->least_size;
+        if (clock->shrunk_us == 0) {
+            clock->least_size = lineup->size;
+        }
         clock->shrunk_us += elapsed_us;
     }
 }
@@ -199,7 +223,7 @@ bool lineup_is_stuck(const struct lineup *lineup)
 
 void build_leave(struct build *build, int64_t now_us)
 {
-    build->left_us = now_us != 0 && now_us < build->started_us ? build->started_us : now_us;
+    build->left_us = now_us == 0 ? 0 : later_of(now_us, build->started_us);
 }
 
 static void set_standing(struct build *build, enum proto_standing standing, int64_t now_us)
@@ -221,10 +245,12 @@ void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us)
     move_build(lineup, find_index(lineup, key), 0);
     set_standing(&lineup->builds[0], STANDING_PROVEN, now_us);
     close_rollout(lineup);
+
     for (uint32_t i = lineup->count; i-- > 1;) {
         struct build *build = &lineup->builds[i];
-        if (build->standing == STANDING_PROVEN ? i >= LINEUP_PROVEN_MAX
-                                               : build->standing == STANDING_UNTRIED && build->left_us != 0) {
+        const bool is_too_old = build->standing == STANDING_PROVEN && i >= LINEUP_PROVEN_MAX;
+        const bool has_left = build->standing == STANDING_UNTRIED && build->left_us != 0;
+        if (is_too_old || has_left) {
             set_standing(build, STANDING_UNTRIED, now_us);
         }
         if (build->standing == STANDING_UNTRIED && build->silos.running == 0) {
@@ -246,18 +272,27 @@ static void sort_in_proven(struct lineup *lineup, const struct build *build, boo
 
 void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed claimed, int64_t decided_us)
 {
-    struct build told = *build;
-    told.standing = claimed >= CLAIMED_REJECTED ? STANDING_REJECTED
-                    : claimed >= CLAIMED_DUE    ? STANDING_UNTRIED
-                                                : STANDING_PROVEN;
-    told.left_us = decided_us > 0 ? decided_us : 1;
-    told.is_absolute = claimed == CLAIMED_ABSOLUTE;
-    told.is_due = claimed == CLAIMED_DUE;
-    if (told.left_us == build->left_us ? trust_of(lineup, &told) < trust_of(lineup, build)
-                                       : told.left_us < build->left_us) {
+    struct build updated = *build;
+    if (claimed >= CLAIMED_REJECTED) {
+        updated.standing = STANDING_REJECTED;
+    } else if (claimed >= CLAIMED_DUE) {
+        updated.standing = STANDING_UNTRIED;
+    } else {
+        updated.standing = STANDING_PROVEN;
+    }
+    updated.left_us = later_of(decided_us, 1);
+    updated.is_absolute = claimed == CLAIMED_ABSOLUTE;
+    updated.is_due = claimed == CLAIMED_DUE;
+
+    /* The later decision wins. In a tie, the less trusted standing wins. */
+    if (updated.left_us < build->left_us) {
         return;
     }
-    *build = told;
+    if (updated.left_us == build->left_us && trust_of(lineup, &updated) < trust_of(lineup, build)) {
+        return;
+    }
+
+    *build = updated;
     if (build->standing == STANDING_PROVEN) {
         sort_in_proven(lineup, build, claimed == CLAIMED_CURRENT);
     }
@@ -271,19 +306,22 @@ void lineup_settle(struct lineup *lineup, int64_t now_us)
     if (lineup->count == 0 || chosen->standing == STANDING_REJECTED) {
         return;
     }
+
     const bool is_claimed = chosen->standing == STANDING_PROVEN && chosen->left_us != 0;
     for (const struct build *build = chosen; !is_claimed && build < lineup->builds + lineup->count; build++) {
         if (build->standing == chosen->standing && build->silos.living > chosen->silos.living && !build->is_newcomer) {
             chosen = build;
         }
     }
+
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         const bool was_deployed_again = build->standing == STANDING_UNTRIED && build->started_us > build->left_us;
         if (build->left_us == 0 || build->is_due || was_deployed_again) {
             set_standing(build, STANDING_UNTRIED, 0);
         }
-        build->left_us = build->left_us < now_us ? build->left_us : now_us;
+        build->left_us = earlier_of(build->left_us, now_us);
     }
+
     lineup->is_settling = false;
     lineup_complete(lineup, chosen->key, now_us);
 }
@@ -295,11 +333,13 @@ void lineup_reject(struct lineup *lineup, uint64_t key, bool is_absolute, int64_
         move_build(lineup, (uint32_t)(fallback - lineup->builds), 0);
         set_standing(lineup->builds, STANDING_PROVEN, now_us);
     }
+
     struct build *build = lineup_find(lineup, key);
     if (build != NULL) {
         set_standing(build, STANDING_REJECTED, now_us);
         build->is_absolute = is_absolute;
     }
+
     if (lineup->rollout.target == key) {
         close_rollout(lineup);
     }
@@ -341,12 +381,14 @@ bool lineup_follow_current(struct lineup *lineup, int64_t now_us)
     if (current == NULL || !build_is_gone(current, lineup)) {
         return false;
     }
+
     while (next < lineup->count && !may_be_current(lineup, &lineup->builds[next])) {
         next++;
     }
     if (next == lineup->count) {
         return false;
     }
+
     for (uint32_t i = 0; i < next; i++) {
         set_standing(&lineup->builds[i], STANDING_UNTRIED, now_us);
     }
@@ -369,18 +411,26 @@ bool build_starts(const struct build *build, const struct lineup *lineup)
         lineup->rollout.state == ROLLOUT_STATE_PAUSED || lineup->rollout.is_one_way) {
         return false;
     }
+
     bool takes_over = !lineup_is_open(lineup) || (lineup_is_stuck(lineup) && build->clock.gain_left_us > 0);
     return build->left_us == 0 || (build->started_us > build->left_us && takes_over);
+}
+
+static bool starts_before(const struct build *build, const struct build *other)
+{
+    if ((build->left_us == 0) == (other->left_us == 0)) {
+        return build->started_us > other->started_us;
+    }
+    return build->left_us == 0;
 }
 
 const struct build *lineup_next_start(const struct lineup *lineup)
 {
     const struct build *best = NULL;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        bool is_better =
-            best == NULL || ((build->left_us == 0) == (best->left_us == 0) ? build->started_us > best->started_us
-                                                                           : build->left_us == 0);
-        best = is_better && build_starts(build, lineup) ? build : best;
+        if ((best == NULL || starts_before(build, best)) && build_starts(build, lineup)) {
+            best = build;
+        }
     }
     return best;
 }

@@ -1,7 +1,8 @@
 /* The standing of builds, and when a rollout starts or is undone. docs/how/builds.md has the rules. Pure.
  *
- * A lineup has the builds of one service. For silos without a service, it has the versions of one actor type. shares.h gives the
- * builds of a lineup their actors, and readiness.h lets their silos in. Times are microseconds of one clock. */
+ * A lineup has the builds of one service. For silos without a service, it has the versions of one actor type. shares.h
+ * gives the builds of a lineup their actors, and readiness.h lets their silos in. Times are microseconds of one
+ * clock. */
 #ifndef QVT_RULES_ROLLOUTS_BUILDS_H
 #define QVT_RULES_ROLLOUTS_BUILDS_H
 
@@ -37,11 +38,11 @@ static inline void build_silos_add(struct build_silos *sum, const struct build_s
 
 /* What a tracker has seen of a build's silos. Start from all zero. */
 struct build_clock {
-    int64_t absent_us;    /* for so long it has had no silo, while another build had one */
-    int64_t gain_left_us; /* its last gain of a silo counts for so long */
-    uint32_t living;      /* at the last tick */
+    int64_t absent_us;    /* how long the build has had no silo, while another build had one */
+    int64_t gain_left_us; /* how much longer its last gain of a silo counts */
+    uint32_t living;      /* its living silos at the last tick */
     /* These two are about the whole lineup, and only the current build keeps them. */
-    uint32_t least_size; /* since the size fell below the remembered one */
+    uint32_t least_size; /* the smallest size since the size fell below the remembered one */
     int64_t shrunk_us;   /* the time since it fell to least_size */
 };
 
@@ -70,8 +71,8 @@ struct build {
 struct lineup_rollout {
     uint64_t target;                /* the key of its build */
     enum proto_rollout_state state; /* UNSPECIFIED: none is open */
-    uint32_t basis_points;          /* that its step gives the target; 0: it takes no overflow either */
-    int64_t lacked_us;              /* for so long the target has had fewer silos than it needs */
+    uint32_t basis_points;          /* the share that the step gives the target; 0: it takes no overflow either */
+    int64_t lacked_us;              /* how long the target has had fewer silos than it needs */
     bool is_one_way;
     bool is_by_hand;
     bool is_for_testers; /* its step is 0 %, and testers may reach the target */
@@ -97,8 +98,8 @@ void lineup_init(struct lineup *lineup, int64_t gone_after_us);
 /* NULL: the lineup has no such build. */
 struct build *lineup_find(struct lineup *lineup, uint64_t key);
 
-/* Appends an untried build, or a proven one while the lineup settles. If the lineup is full, it first forgets the oldest build without silos that is neither proven nor the
- * target. NULL: there is no such build. */
+/* Appends an untried build, or a proven one while the lineup settles. If the lineup is full, it first forgets the
+ * oldest build without silos that is neither proven nor the target. NULL: there is no such build. */
 struct build *lineup_add(struct lineup *lineup, uint64_t key, qvt_slice name);
 
 /* NULL: no build is proven. */
@@ -124,13 +125,15 @@ static inline bool lineup_is_earlier(const struct lineup *lineup, const struct b
 /* NULL: no rollout is open. */
 const struct build *lineup_target(const struct lineup *lineup);
 
-/* Whether some proven build that can read the saved states has a living silo. The build with the key `but` does not count; 0: all do. */
+/* Whether some proven build that can read the saved states has a living silo. The build with the key `but` does not
+ * count; 0: all do. */
 bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but);
 
 /* Whether the build was current earlier, and nobody deploys it again. */
 bool build_is_standby(const struct build *build, const struct lineup *lineup);
 
-/* The build that would be current if the current one were rejected: the last proven one that can read the saved states. NULL: none. */
+/* The build that would be current if the current one were rejected: the last proven one that can read the saved states.
+ * NULL: none. */
 const struct build *lineup_fallback(const struct lineup *lineup);
 
 /* Sorts the builds by trust: proven ones, untried ones, the target, and then a frozen target and rejected builds. */
@@ -151,16 +154,17 @@ bool lineup_is_stuck(const struct lineup *lineup);
 
 /* ---- standing ---- */
 
-/* The build becomes current. Each untried build then needs a new silo for its next rollout, and those without silos are forgotten. */
+/* The build becomes current. Each untried build then needs a new silo for its next rollout, and those without silos are
+ * forgotten. */
 void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us);
 
-/* Gives a build of a settling lineup the standing that a silo claims, unless a later decision is known. A rejection wins a tie. While
- * a lineup settles, left_us is the time of that decision, or 0 for a build without a claim. */
+/* Gives a build of a settling lineup the standing that a silo claims, unless a later decision is known. A rejection
+ * wins a tie. While a lineup settles, left_us is the time of that decision, or 0 for a build without a claim. */
 void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed claimed, int64_t decided_us);
 
-/* Ends the settling. Builds keep their claimed standing. If no claim names a current build, the one with the most living silos becomes
- * current, and of several the first. A newcomer is passed over. The other builds without a claim wait for their first rollout.
- * If all builds are rejected, the lineup goes on settling. */
+/* Ends the settling. Builds keep their claimed standing. If no claim names a current build, the one with the most
+ * living silos becomes current, and of several the first. A newcomer is passed over. The other builds without a claim
+ * wait for their first rollout. If all builds are rejected, the lineup goes on settling. */
 void lineup_settle(struct lineup *lineup, int64_t now_us);
 
 /* Rejects the build. If it is the current one, lineup_fallback becomes current. */
@@ -187,7 +191,8 @@ bool lineup_is_undone(const struct lineup *lineup);
 /* Whether a rollout of the build starts now. It replaces the open one. */
 bool build_starts(const struct build *build, const struct lineup *lineup);
 
-/* Of the builds that start: one that waits for its first rollout, or else the one with the youngest silo. NULL: none starts. */
+/* Chooses among the builds whose rollout may start: one that waits for its first rollout, or else the one with the
+ * youngest silo. NULL: none starts. */
 const struct build *lineup_next_start(const struct lineup *lineup);
 
 #endif

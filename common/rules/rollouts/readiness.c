@@ -1,9 +1,11 @@
 #include "rules/rollouts/readiness.h"
 
+#include "base/minmax.h"
+
 uint32_t readiness_places(uint32_t needed, uint32_t admitted, bool is_held)
 {
     uint32_t places = needed > 0 ? needed - 1 : 0;
-    return is_held && admitted < places ? admitted : places;
+    return is_held ? min_u32(admitted, places) : places;
 }
 
 enum readiness readiness_judge(const struct lineup *lineup, const struct build *build, bool was_ready, uint32_t places)
@@ -18,14 +20,17 @@ enum readiness readiness_judge(const struct lineup *lineup, const struct build *
     if (build->standing == STANDING_PROVEN || must_serve) {
         return READINESS_READY;
     }
+
     if (!lineup_is_target(lineup, build)) {
         /* The deployment may have gone back to this build. It can only go on if these silos are ready again. */
         return was_ready && (!lineup_is_open(lineup) || lineup_is_stuck(lineup)) ? READINESS_READY : READINESS_UNTRIED;
     }
+
     if (was_ready && !lineup->rollout.is_for_testers) {
         return READINESS_READY;
     }
-    return lineup->keeps_current         ? READINESS_KEEPS_CURRENT
-           : build->silos.ready < places ? READINESS_READY
-                                         : READINESS_NO_PLACE;
+    if (lineup->keeps_current) {
+        return READINESS_KEEPS_CURRENT;
+    }
+    return build->silos.ready < places ? READINESS_READY : READINESS_NO_PLACE;
 }

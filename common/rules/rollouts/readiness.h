@@ -13,9 +13,10 @@ enum readiness {
     READINESS_NO_PLACE /* the target has as many ready silos as it may have */
 };
 
-/* How many silos of the target may be ready. needed: for the step that runs, or for the next one if that has passed. admitted: the most
- * that were ready at a time. is_held: the rollout lets no further silo in, for example because it is paused.
- * It is one less than needed, because a deployment removes an old silo for each ready one and then starts the next. */
+/* How many silos of the target may be ready. needed: for the step that runs, or for the next one if that has passed.
+ * admitted: the most that were ready at a time. is_held: the rollout lets no further silo in, for example because it is
+ * paused. It is one less than needed, because a deployment removes an old silo for each ready one and then starts the
+ * next. */
 uint32_t readiness_places(uint32_t needed, uint32_t admitted, bool is_held);
 
 /* Judges a silo of the build. The lineup has its shares. places: as readiness_places says. */

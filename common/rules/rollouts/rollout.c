@@ -3,6 +3,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/minmax.h"
 #include "base/word.h"
 #include "rules/slot_hash.h"
 
@@ -26,7 +27,7 @@ uint32_t rollout_rank(uint64_t number, uint32_t slot)
 uint32_t rollout_share(uint32_t basis_points)
 {
     uint64_t slots = ((uint64_t)basis_points * ROLLOUT_SLOTS + ROLLOUT_BASIS_POINTS_ALL - 1) / ROLLOUT_BASIS_POINTS_ALL;
-    return slots < ROLLOUT_SLOTS ? (uint32_t)slots : ROLLOUT_SLOTS;
+    return (uint32_t)min_u64(slots, ROLLOUT_SLOTS);
 }
 
 bool rollout_takes(uint64_t number, uint32_t basis_points, uint32_t slot)

@@ -1,5 +1,5 @@
-/* Which actors belong to the target version of a rollout. Every program that places actors must come to the same result:
- * docs/reference/versions.md has the rule and test vectors. */
+/* Which actors belong to the target version of a rollout. Every program that places actors must come to the same
+ * result: docs/reference/versions.md has the rule and test vectors. */
 #ifndef QVT_RULES_ROLLOUTS_ROLLOUT_H
 #define QVT_RULES_ROLLOUTS_ROLLOUT_H
 

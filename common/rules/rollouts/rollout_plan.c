@@ -1,10 +1,12 @@
 #include "rules/rollouts/rollout_plan.h"
 
+#include "base/minmax.h"
+
 uint32_t rollout_silos_needed(const struct rollout_plan_type *type, uint32_t basis_points)
 {
     uint32_t share = shares_needed(type->size, basis_points);
-    uint32_t least = type->min_ready < type->size ? type->min_ready : type->size;
-    uint32_t needed = share > least ? share : least;
+    uint32_t least = min_u32(type->min_ready, type->size);
+    uint32_t needed = max_u32(share, least);
     return needed > 0 && basis_points > 0 ? needed : 1;
 }
 
@@ -17,8 +19,8 @@ uint32_t rollout_silos_counted(const struct rollout_plan_type *type)
     return is_no_better && target->eligible > 0 ? target->offered : target->healthy;
 }
 
-/* Names the type that lacks the most silos for this share; if none lacks any, the one that has the fewest. Returns how many it
- * lacks. */
+/* Names the type that lacks the most silos for this share; if none lacks any, the one that has the fewest. Returns how
+ * many it lacks. */
 static uint32_t find_scarcest(const struct rollout_plan_question *question, uint32_t basis_points,
                               struct rollout_plan *plan)
 {
@@ -27,6 +29,7 @@ static uint32_t find_scarcest(const struct rollout_plan_question *question, uint
         uint32_t needed = rollout_silos_needed(&question->types[i], basis_points);
         uint32_t silos = rollout_silos_counted(&question->types[i]);
         uint32_t lacking = silos < needed ? needed - silos : 0;
+
         if (i == 0 || lacking > most || (lacking == most && silos < plan->silos)) {
             plan->type = i;
             plan->silos = silos;
@@ -38,14 +41,14 @@ static uint32_t find_scarcest(const struct rollout_plan_question *question, uint
 }
 
 /* The share that the target's silos of all types can carry, up to that of the next step. It never shrinks. */
-static uint32_t follow_silos(const struct rollout_plan_question *question)
+static uint32_t find_carried_share(const struct rollout_plan_question *question)
 {
     uint32_t share = question->next_basis_points;
     for (size_t i = 0; i < question->count; i++) {
         uint32_t carried = shares_carried(question->types[i].size, rollout_silos_counted(&question->types[i]));
-        share = carried < share ? carried : share;
+        share = min_u32(carried, share);
     }
-    return share > question->basis_points ? share : question->basis_points;
+    return max_u32(share, question->basis_points);
 }
 
 /* Names the first type that has one of the flags. */
@@ -100,6 +103,7 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (question->lacks_reports) {
         return ROLLOUT_WAITS_FOR_REPORTS;
     }
+
     if (find_flagged(question, ROLLOUT_UNHEARD, plan)) {
         return ROLLOUT_WAITS_FOR_EXPIRY;
     }
@@ -109,6 +113,7 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (find_flagged(question, ROLLOUT_SUSPECTED, plan)) {
         return ROLLOUT_WAITS_FOR_FRESH_CALLS;
     }
+
     if (!question->has_passed && lacks_silos) {
         return ROLLOUT_WAITS_FOR_SILOS;
     }
@@ -118,6 +123,7 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (question->is_held) {
         return ROLLOUT_WAITS_FOR_HOLDER;
     }
+
     const bool expects_calls = question->step_basis_points > 0;
     if (expects_calls && find_flagged(question, ROLLOUT_SILENT, plan)) {
         return ROLLOUT_WAITS_FOR_ANSWERS;
@@ -132,6 +138,7 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (question->lacks_votes && !question->has_passed) {
         return ROLLOUT_WAITS_FOR_VOTES;
     }
+
     /* The approval comes last, so that nobody is asked for it while the step still lacks evidence. */
     return question->lacks_approval ? ROLLOUT_WAITS_FOR_APPROVAL : ROLLOUT_WAITS_FOR_NOTHING;
 }
@@ -142,8 +149,9 @@ static void pass_step(const struct rollout_plan_question *question, struct rollo
         plan->next = ROLLOUT_STEPS;
         return;
     }
+
     plan->waits_for = ROLLOUT_WAITS_FOR_SILOS;
-    plan->basis_points = follow_silos(question);
+    plan->basis_points = find_carried_share(question);
     plan->next = !question->has_passed || plan->basis_points > question->basis_points ? ROLLOUT_GROWS : ROLLOUT_STAYS;
 }
 
@@ -152,19 +160,21 @@ uint32_t rollout_share_ahead(const struct rollout_plan_question *question)
     return question->has_passed ? question->next_basis_points : question->step_basis_points;
 }
 
-/* Each silo of the current version gets its even share. The target keeps some actors, because its calls are needed too. A version
- * that cannot read the target's states gets none. */
+/* Each silo of the current version gets its even share. The target keeps some actors, because its calls are needed too.
+ * A version that cannot read the target's states gets none. */
 uint32_t rollout_control_share(const struct rollout_plan_question *question)
 {
     uint32_t least = 0;
     for (size_t i = 0; question->step_basis_points == ROLLOUT_BASIS_POINTS_ALL && i < question->count; i++) {
         const struct rollout_plan_type *type = &question->types[i];
         uint32_t silos = type->current.eligible + type->target.eligible;
-        uint32_t share = shares_carried(silos > type->size ? silos : type->size, type->current.eligible);
+        uint32_t share = shares_carried(max_u32(silos, type->size), type->current.eligible);
         if ((type->flags & ROLLOUT_UNREADABLE) != 0 || share == ROLLOUT_BASIS_POINTS_ALL) {
             return 0;
         }
-        least = share > 0 && (least == 0 || share < least) ? share : least;
+        if (share > 0 && (least == 0 || share < least)) {
+            least = share;
+        }
     }
     return least;
 }
@@ -176,9 +186,11 @@ struct rollout_plan rollout_plan_make(const struct rollout_plan_question *questi
     if (!rollout_is_open(question->state)) {
         return plan;
     }
+
     if (question->is_asking && find_objection(question, &plan) && plan.next == ROLLOUT_FREEZES) {
         plan.next = ROLLOUT_STAYS; /* it is frozen already, but it may still roll back */
     }
+
     if (question->state == ROLLOUT_STATE_FROZEN || find_objection(question, &plan)) {
         plan.waits_for = ROLLOUT_WAITS_FOR_OPERATOR;
     } else if (question->state == ROLLOUT_STATE_PAUSED) {

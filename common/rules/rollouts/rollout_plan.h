@@ -25,8 +25,8 @@ static inline bool rollout_is_open(enum proto_rollout_state state)
     return state >= ROLLOUT_STATE_RUNNING && state <= ROLLOUT_STATE_FROZEN;
 }
 
-/* Whether the rollout is frozen without a finding. That happens if a build cannot read the saved states, or if the rollout could not
- * begin. Its target then gets neither actors nor testers. */
+/* Whether the rollout is frozen without a finding. That happens if a build cannot read the saved states, or if the
+ * rollout could not begin. Its target then gets neither actors nor testers. */
 static inline bool rollout_bars_target(enum proto_rollout_state state, bool has_decision)
 {
     return state == ROLLOUT_STATE_FROZEN && !has_decision;
@@ -50,7 +50,7 @@ enum rollout_flag {
 /* One actor type of the rollout. */
 struct rollout_plan_type {
     uint32_t size;      /* rules/rollouts/shares.h */
-    uint32_t min_ready; /* of the type's policy */
+    uint32_t min_ready; /* comes from the type's policy */
     struct build_silos target;
     struct build_silos current;
     unsigned flags; /* enum rollout_flag */
@@ -58,8 +58,8 @@ struct rollout_plan_type {
 
 struct rollout_plan_question {
     enum proto_rollout_state state;
-    uint32_t step_basis_points; /* of this step */
-    uint32_t next_basis_points; /* of the next step; 0: the last one runs */
+    uint32_t step_basis_points; /* the share of this step */
+    uint32_t next_basis_points; /* the share of the next step; 0: the last one runs */
     uint32_t basis_points;      /* the share now; it lies between these two */
     bool has_passed;            /* this step needs nothing more, and the next one lacks silos */
     int64_t left_us;            /* the rest of this step's time; 0 or less: it is over */
@@ -72,7 +72,7 @@ struct rollout_plan_question {
     bool is_asking;             /* a question has frozen the rollout */
     bool one_way;
     bool require_comparison;
-    bool rolls_back; /* after a finding; else the rollout freezes */
+    bool rolls_back; /* a finding rolls the rollout back; otherwise it freezes */
     const struct rollout_plan_type *types;
     size_t count; /* at least 1 */
 };
@@ -96,7 +96,7 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_FRESH_CALLS, /* there is a suspicion */
     ROLLOUT_WAITS_FOR_RECOVERY,    /* both versions are harmed */
     ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent */
-    ROLLOUT_WAITS_FOR_CALLERS,     /* of a type that the target lacks */
+    ROLLOUT_WAITS_FOR_CALLERS,     /* callers still use a type that the target lacks */
     ROLLOUT_WAITS_FOR_COMPARISON,
     ROLLOUT_WAITS_FOR_VOTES, /* this wait ends by itself */
     ROLLOUT_WAITS_FOR_APPROVAL,
@@ -123,23 +123,25 @@ struct rollout_plan {
     enum rollout_wait waits_for;
     enum rollout_flag objection; /* for FREEZES and ROLLS_BACK */
     size_t type;                 /* the index of the type that decides */
-    uint32_t silos;              /* of the target, for the type that lacks the most */
+    uint32_t silos;              /* the target's silos, for the type that lacks the most */
     uint32_t needed;             /* how many of them that type needs now */
     uint32_t basis_points;       /* the share after GROWS */
     bool time_runs;
 };
 
-/* How many silos of the target a share needs: that share of the size, and at least min_ready. A type that is smaller than
- * min_ready needs only its size. Every type needs one silo, and a share of 0 needs no more. */
+/* How many silos of the target a share needs: that share of the size, and at least min_ready. A type that is smaller
+ * than min_ready needs only its size. Every type needs one silo, and a share of 0 needs no more. */
 uint32_t rollout_silos_needed(const struct rollout_plan_type *type, uint32_t basis_points);
 
-/* How many silos of the target count. Suspect and unhealthy ones do not, unless the current version's silos are no better. */
+/* How many silos of the target count. Suspect and unhealthy ones do not, unless the current version's silos are no
+ * better. */
 uint32_t rollout_silos_counted(const struct rollout_plan_type *type);
 
 /* The share that the target needs silos for: that of the step, or that of the next one if the step has passed. */
 uint32_t rollout_share_ahead(const struct rollout_plan_question *question);
 
-/* The share that the current version gets back as a control if there is a suspicion. It is 0 except in the step of 100 %. */
+/* The share that the current version gets back as a control if there is a suspicion. It is 0 except in the step of
+ * 100 %. */
 uint32_t rollout_control_share(const struct rollout_plan_question *question);
 
 struct rollout_plan rollout_plan_make(const struct rollout_plan_question *question);

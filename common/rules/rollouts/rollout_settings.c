@@ -37,7 +37,10 @@ static const rollout_policy_message NOTHING;
 
 static bool is_same_time(const Google__Protobuf__Duration *a, const Google__Protobuf__Duration *b)
 {
-    return a == NULL || b == NULL ? a == b : a->seconds == b->seconds && a->nanos == b->nanos;
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return a->seconds == b->seconds && a->nanos == b->nanos;
 }
 
 static bool has_same_steps(const rollout_policy_message *a, const rollout_policy_message *b)
@@ -92,6 +95,7 @@ static bool copy_value(struct rollout_settings *to, const rollout_policy_message
     if (!has_value(from, key)) {
         return false;
     }
+
     switch (key) {
     case SETTING_STEPS:
         to->values.steps = from->steps;
@@ -108,6 +112,7 @@ static bool copy_value(struct rollout_settings *to, const rollout_policy_message
         to->tolerance.n_endpoints = tolerance_of(from)->n_endpoints;
         break;
     }
+
     if (key == SETTING_FAILURES || key == SETTING_LATENCY || key == SETTING_ENDPOINTS) {
         to->values.tolerate = &to->tolerance;
     }
@@ -170,6 +175,7 @@ void rollout_settings_resolve(struct rollout_settings *out, const Quark__Version
                                          .zero_keys = request->zero_keys};
         sources[SOURCE_REQUEST] = &asked;
     }
+
     clear_settings(out);
     for (enum rollout_setting key = 0; key < ROLLOUT_SETTINGS; key++) {
         const bool skips_default = key != SETTING_STEPS && !policy_inherits(own);
@@ -179,6 +185,7 @@ void rollout_settings_resolve(struct rollout_settings *out, const Quark__Version
             source++;
         }
         out->sources[key] = source;
+
         /* A key that is set to false or 0 has the built-in value. */
         if (!copy_value(out, sources[source], key)) {
             (void)copy_value(out, built_in, key);
@@ -192,9 +199,19 @@ rollout_policy_message *rollout_settings_inherited(struct rollout_settings *room
     bool has_some = false;
     clear_settings(room);
     for (enum rollout_setting key = 0; key < ROLLOUT_SETTINGS; key++) {
-        has_some |= settings->sources[key] == SOURCE_DEFAULT && copy_value(room, &settings->values, key);
+        if (settings->sources[key] == SOURCE_DEFAULT) {
+            has_some |= copy_value(room, &settings->values, key);
+        }
     }
     return has_some ? &room->values : NULL;
+}
+
+static bool is_own_key(const policy_message *policy, enum rollout_setting key)
+{
+    if (has_value(policy->inherited, key)) {
+        return !has_same_value(policy->rollout, policy->inherited, key);
+    }
+    return sets_key(policy->rollout, key);
 }
 
 rollout_policy_message *rollout_settings_own(struct rollout_settings *room, const policy_message *policy)
@@ -202,10 +219,12 @@ rollout_policy_message *rollout_settings_own(struct rollout_settings *room, cons
     clear_settings(room);
     google__protobuf__field_mask__init(&room->zero_keys);
     room->zero_keys.paths = room->zero_paths;
+
     for (enum rollout_setting key = 0; key < ROLLOUT_SETTINGS; key++) {
-        const bool is_own = has_value(policy->inherited, key) ? !has_same_value(policy->rollout, policy->inherited, key)
-                                                              : sets_key(policy->rollout, key);
-        if (is_own && !copy_value(room, policy->rollout, key) && ZERO_PATHS[key][0] != '\0') {
+        if (!is_own_key(policy, key)) {
+            continue;
+        }
+        if (!copy_value(room, policy->rollout, key) && ZERO_PATHS[key][0] != '\0') {
             room->zero_paths[room->zero_keys.n_paths++] = ZERO_PATHS[key];
             room->values.zero_keys = &room->zero_keys;
         }

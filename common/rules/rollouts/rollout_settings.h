@@ -1,5 +1,6 @@
-/* The settings of a rollout, key by key: the request, then the own policy, then the cluster's default, then what is built in.
- * docs/reference/policies.md has the rules. All functions are pure, and their results borrow from their arguments. */
+/* The settings of a rollout, key by key: the request, then the own policy, then the cluster's default, then what is
+ * built in. docs/reference/policies.md has the rules. All functions are pure, and their results borrow from their
+ * arguments. */
 #ifndef QVT_RULES_ROLLOUTS_ROLLOUT_SETTINGS_H
 #define QVT_RULES_ROLLOUTS_ROLLOUT_SETTINGS_H
 
@@ -31,7 +32,7 @@ enum setting_source { SOURCE_REQUEST, SOURCE_OWN, SOURCE_DEFAULT, SOURCE_BUILT_I
 /* The steps for actor types are those of a start by hand. They start no rollout. */
 extern const rollout_policy_message ROLLOUT_BUILT_IN_SERVICE, ROLLOUT_BUILT_IN_TYPE;
 
-/* Do not copy it, because `values` points into it. */
+/* Do not copy this struct, because `values` points into it. */
 struct rollout_settings {
     rollout_policy_message values;
     enum setting_source sources[ROLLOUT_SETTINGS];
@@ -56,15 +57,16 @@ void rollout_settings_resolve(struct rollout_settings *out, const Quark__Version
                               const policy_message *own, const policy_message *general,
                               const rollout_policy_message *built_in);
 
-/* Copies the values that come from the cluster's default into `room`, and returns them. Returns NULL if there are none. */
+/* Copies the values that come from the cluster's default into `room`, and returns them. Returns NULL if there are
+ * none. */
 rollout_policy_message *rollout_settings_inherited(struct rollout_settings *room,
                                                    const struct rollout_settings *settings);
 
-/* The policy's `rollout` without the values that are the same in its `inherited`. Each zero key is listed once, and only if it has no
- * other value. The policy must have a `rollout`. The result lives in `room`. */
+/* The policy's `rollout` without the values that are the same in its `inherited`. Each zero key is listed once, and
+ * only if it has no other value. The policy must have a `rollout`. The result lives in `room`. */
 rollout_policy_message *rollout_settings_own(struct rollout_settings *room, const policy_message *policy);
 
-/* Whether it sets no key, not even to false or 0. */
+/* Whether the policy sets no key, not even to false or 0. */
 bool rollout_settings_are_empty(const rollout_policy_message *values);
 
 /* Whether `zero_keys` may list this name. */

@@ -1,10 +1,11 @@
 /* Gives the actors of a lineup to the most trusted builds that can carry them.
  *
- * The builds are served in rounds, and each round gives some of them as much as is left and their silos may carry. If actors are
- * left after the last round, the limit of load cannot be kept, and all builds that may have actors share these. No function here can
- * fail. */
+ * The builds are served in rounds, and each round gives some of them as much as is left and their silos may carry. If
+ * actors are left after the last round, the limit of load cannot be kept, and all builds that may have actors share
+ * these. No function here can fail. */
 #include "rules/rollouts/shares.h"
 
+#include "base/minmax.h"
 #include "rules/rollouts/rollout.h"
 
 #define ALL ROLLOUT_BASIS_POINTS_ALL
@@ -34,11 +35,12 @@ bool shares_is_short(uint32_t size, uint32_t basis_points, uint32_t silos)
 /* The size by which the limit of load is measured. */
 static uint32_t load_size_of(const struct lineup *lineup)
 {
-    return lineup->remembered_size > lineup->size ? lineup->remembered_size : lineup->size;
+    return max_u32(lineup->remembered_size, lineup->size);
 }
 
-/* An earlier build may have one silo more than now and stay a standby, so that a restart does not look like a revert. */
-static void follow_standby(struct build *build, const struct lineup *lineup)
+/* An earlier build may have one silo more than now and stay a standby, so that a restart does not look like a
+ * revert. */
+static void update_standby_silos(struct build *build, const struct lineup *lineup)
 {
     const uint32_t running = build->silos.running;
     if (!lineup_is_earlier(lineup, build) || running == 0) {
@@ -51,8 +53,10 @@ static void follow_standby(struct build *build, const struct lineup *lineup)
 /* Whether the build's silos tell how many silos the actors need. */
 static bool raises_size(const struct lineup *lineup, const struct build *build, bool has_actors)
 {
-    return build->standing == STANDING_PROVEN ? !build_is_standby(build, lineup)
-                                              : has_actors || lineup_is_target(lineup, build);
+    if (build->standing == STANDING_PROVEN) {
+        return !build_is_standby(build, lineup);
+    }
+    return has_actors || lineup_is_target(lineup, build);
 }
 
 void shares_follow_size(struct lineup *lineup)
@@ -60,17 +64,25 @@ void shares_follow_size(struct lineup *lineup)
     const uint32_t size_before = lineup->size;
     uint32_t largest = 0, all = 0;
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        follow_standby(build, lineup);
+        update_standby_silos(build, lineup);
         if (build->silos.eligible > largest && raises_size(lineup, build, !build->is_idle)) {
             largest = build->silos.eligible;
         }
-        all += build->is_idle && build_is_standby(build, lineup) ? 0 : build->silos.offered;
+        if (!build->is_idle || !build_is_standby(build, lineup)) {
+            all += build->silos.offered;
+        }
     }
-    lineup->size = lineup->keeps_current && largest > 0 ? largest : shares_size(size_before, largest, all);
+
+    if (lineup->keeps_current && largest > 0) {
+        lineup->size = largest;
+    } else {
+        lineup->size = shares_size(size_before, largest, all);
+    }
+
     if (lineup_current(lineup) != NULL) {
         struct build *current = lineup->builds;
-        current->size =
-            shares_size(current->size > 0 ? current->size : size_before, current->silos.eligible, load_size_of(lineup));
+        const uint32_t own_before = current->size > 0 ? current->size : size_before;
+        current->size = shares_size(own_before, current->silos.eligible, load_size_of(lineup));
     }
 }
 
@@ -83,7 +95,7 @@ uint32_t shares_lasting_size(const struct lineup *lineup, uint32_t size_before)
             size = build->silos.eligible;
         }
     }
-    return size < load_size_of(lineup) ? size : load_size_of(lineup);
+    return min_u32(size, load_size_of(lineup));
 }
 
 /* Whether so many silos of the build have carried all actors before. */
@@ -122,18 +134,25 @@ static unsigned part_of(const struct lineup *lineup, const struct build *build)
         (lineup->is_settling && build->standing == STANDING_REJECTED && lineup_current(lineup) != NULL)) {
         return 0;
     }
+
     if (lineup_is_target(lineup, build)) {
-        bool is_barred = lineup->rollout.basis_points == 0 || (build->is_barred && !lineup->rollout.is_one_way);
-        return lineup->rollout.is_for_testers                  ? FOR_TESTERS
-               : is_barred                                     ? LAST_RESORT
-               : lineup->rollout.state == ROLLOUT_STATE_FROZEN ? FROZEN
-                                                               : TARGET;
+        if (lineup->rollout.is_for_testers) {
+            return FOR_TESTERS;
+        }
+        if (lineup->rollout.basis_points == 0 || (build->is_barred && !lineup->rollout.is_one_way)) {
+            return LAST_RESORT;
+        }
+        return lineup->rollout.state == ROLLOUT_STATE_FROZEN ? FROZEN : TARGET;
     }
+
     if (build->is_absolute || (build->is_barred && build != lineup_current(lineup))) {
         return LAST_RESORT;
     }
     if (build->standing == STANDING_PROVEN) {
-        return build == lineup->builds ? CURRENT : build_is_standby(build, lineup) ? STANDBY : REVERTED_TO;
+        if (build == lineup->builds) {
+            return CURRENT;
+        }
+        return build_is_standby(build, lineup) ? STANDBY : REVERTED_TO;
     }
     return build->standing == STANDING_UNTRIED ? UNTRIED : REJECTED;
 }
@@ -148,6 +167,7 @@ static void begin(struct giving *giving, struct lineup *lineup)
         giving->parts[i] = part_of(lineup, &lineup->builds[i]);
         has_eligible = has_eligible || (giving->parts[i] != 0 && lineup->builds[i].silos.eligible > 0);
     }
+
     for (uint32_t i = 0; i < lineup->count; i++) {
         giving->silos[i] = has_eligible ? lineup->builds[i].silos.eligible : lineup->builds[i].silos.offered;
     }
@@ -157,7 +177,9 @@ static uint32_t count_silos(const struct giving *giving, unsigned parts)
 {
     uint32_t silos = 0;
     for (uint32_t i = 0; i < giving->lineup->count; i++) {
-        silos += (giving->parts[i] & parts) != 0 ? giving->silos[i] : 0;
+        if ((giving->parts[i] & parts) != 0) {
+            silos += giving->silos[i];
+        }
     }
     return silos;
 }
@@ -165,7 +187,7 @@ static uint32_t count_silos(const struct giving *giving, unsigned parts)
 /* The largest share that so many silos may get, rounded up. */
 static uint32_t capacity_of(const struct lineup *lineup, uint32_t silos)
 {
-    double exact = lineup->max_load * silos * ALL / (load_size_of(lineup) > 0 ? load_size_of(lineup) : 1);
+    double exact = lineup->max_load * silos * ALL / max_u32(load_size_of(lineup), 1);
     return exact >= ALL ? ALL : (uint32_t)exact + (exact > (uint32_t)exact);
 }
 
@@ -195,15 +217,18 @@ static void give(struct giving *giving, unsigned parts, uint32_t most)
 {
     uint32_t room = capacity_of(giving->lineup, count_silos(giving, parts));
     for (uint32_t i = 0; i < giving->lineup->count; i++) {
-        room = (giving->parts[i] & parts) != 0 && has_carried_all(&giving->lineup->builds[i], giving->silos[i]) ? ALL
-                                                                                                                : room;
+        if ((giving->parts[i] & parts) != 0 && has_carried_all(&giving->lineup->builds[i], giving->silos[i])) {
+            room = ALL;
+        }
     }
+
     for (uint32_t i = 0; i < giving->lineup->count; i++) {
-        uint32_t has = (giving->parts[i] & parts) != 0 ? giving->lineup->builds[i].basis_points : 0;
-        room -= has < room ? has : room;
+        if ((giving->parts[i] & parts) != 0) {
+            room -= min_u32(giving->lineup->builds[i].basis_points, room);
+        }
     }
-    most = most < room ? most : room;
-    divide(giving, parts, most < giving->left ? most : giving->left);
+
+    divide(giving, parts, min_u32(min_u32(most, room), giving->left));
 }
 
 /* Actors of a one-way rollout cannot go back, so its target keeps its share whatever the load. */
@@ -215,6 +240,7 @@ static void give_rounds(struct giving *giving)
     } else {
         give(giving, TARGET | FROZEN, lineup->rollout.basis_points);
     }
+
     bool is_short =
         lineup->is_settling || shares_is_short(load_size_of(lineup), giving->left, count_silos(giving, CURRENT));
     give(giving, is_short ? CURRENT | REVERTED_TO : CURRENT, ALL);
@@ -222,6 +248,8 @@ static void give_rounds(struct giving *giving)
     give(giving, UNTRIED, ALL);
     give(giving, TARGET, ALL);
     give(giving, FROZEN | REJECTED, ALL);
+
+    /* If actors are still left, the limit of load cannot be kept. */
     divide(giving, ~(unsigned)(LAST_RESORT | FOR_TESTERS), giving->left);
     divide(giving, LAST_RESORT, giving->left);
     divide(giving, FOR_TESTERS, giving->left);
@@ -239,13 +267,14 @@ void shares_give(struct lineup *lineup)
 
 /* ---- two builds ---- */
 
-/* Returns the index of the most trusted build that can carry the actors outside the target's share. If none can, it is that of the build
- * with the most silos. Returns lineup->count if no other build may get actors. */
+/* Returns the index of the most trusted build that can carry the actors outside the target's share. If none can, it is
+ * that of the build with the most silos. Returns lineup->count if no other build may get actors. */
 static uint32_t pick_carrier(const struct giving *giving)
 {
     const struct lineup *lineup = giving->lineup;
     uint32_t taken = capacity_of(lineup, count_silos(giving, TARGET | FROZEN));
-    uint32_t rest = ALL - (taken < lineup->rollout.basis_points ? taken : lineup->rollout.basis_points);
+    uint32_t rest = ALL - min_u32(taken, lineup->rollout.basis_points);
+
     uint32_t largest = lineup->count;
     for (uint32_t i = 0; i < lineup->count; i++) {
         if ((giving->parts[i] & (PROVEN | UNTRIED | REJECTED)) == 0) {
@@ -256,29 +285,36 @@ static uint32_t pick_carrier(const struct giving *giving)
             capacity_of(lineup, giving->silos[largest] + count_silos(giving, TARGET)) == ALL) {
             break;
         }
+
         if (capacity_of_build(lineup, &lineup->builds[i], giving->silos[i]) >= rest) {
             return i;
         }
-        largest = largest == lineup->count || giving->silos[i] > giving->silos[largest] ? i : largest;
+        if (largest == lineup->count || giving->silos[i] > giving->silos[largest]) {
+            largest = i;
+        }
     }
     return largest;
 }
 
-/* Of the builds that can carry all actors together with the current one, the one that takes most from it. If none can, the one with the
- * most silos. The builds have their shares. count: the current build needs no help. */
+/* Looks at the builds that can carry all actors together with the current one, and returns the index of the one with
+ * the largest share. If none can, it chooses the build with the most silos. The builds must have their shares. Returns
+ * lineup->count if the current build needs no help. */
 static uint32_t pick_helper(const struct giving *giving)
 {
     const struct lineup *lineup = giving->lineup;
     const bool has_current = lineup_current(lineup) != NULL;
     uint32_t best = lineup->count;
     uint64_t most = 0;
+
     for (uint32_t i = has_current; i < lineup->count && !(has_current && lineup->builds[0].basis_points == ALL); i++) {
         const uint32_t share = lineup->builds[i].basis_points;
         const uint32_t silos = share > 0 || (giving->parts[i] & ~(unsigned)LAST_RESORT) != 0 ? giving->silos[i] : 0;
         const bool carries = silos > 0 && capacity_of(lineup, count_silos(giving, CURRENT) + silos) == ALL;
         const uint64_t merit = carries ? (uint64_t)UINT32_MAX + 1 + share : silos;
-        best = merit > most ? i : best;
-        most = merit > most ? merit : most;
+        if (merit > most) {
+            best = i;
+            most = merit;
+        }
     }
     return best;
 }
@@ -289,10 +325,19 @@ const struct build *shares_give_to_two(struct lineup *lineup)
     const struct build *first = lineup_is_open(lineup) ? lineup_target(lineup) : lineup_current(lineup);
     begin(&giving, lineup);
     give_rounds(&giving);
-    const uint32_t second = lineup_is_open(lineup) ? pick_carrier(&giving) : pick_helper(&giving);
+    uint32_t second;
+    if (lineup_is_open(lineup)) {
+        second = pick_carrier(&giving);
+    } else {
+        second = pick_helper(&giving);
+    }
+
+    /* The second pass gives shares only to these two builds. */
     begin(&giving, lineup);
     for (uint32_t i = 0; i < lineup->count; i++) {
-        giving.parts[i] = i == second || &lineup->builds[i] == first ? giving.parts[i] : 0;
+        if (i != second && &lineup->builds[i] != first) {
+            giving.parts[i] = 0;
+        }
     }
     give_rounds(&giving);
     return second < lineup->count ? &lineup->builds[second] : NULL;
@@ -306,7 +351,10 @@ static int64_t precedence_of(const struct lineup *lineup, const struct build *bu
     if (lineup_is_target(lineup, build)) {
         return INT64_MAX;
     }
-    return build->standing != STANDING_PROVEN ? build->left_us : build == lineup->builds ? -2 : -1;
+    if (build->standing != STANDING_PROVEN) {
+        return build->left_us;
+    }
+    return build == lineup->builds ? -2 : -1;
 }
 
 void shares_rank(const struct lineup *lineup, struct shares_ranks out[LINEUP_BUILDS_MAX])
@@ -317,8 +365,11 @@ void shares_rank(const struct lineup *lineup, struct shares_ranks out[LINEUP_BUI
         uint32_t before = 0;
         for (uint32_t k = 0; builds[i].basis_points > 0 && k < lineup->count; k++) {
             const int64_t other = precedence_of(lineup, &builds[k]);
-            before += other > own || (other == own && k < i) ? builds[k].basis_points : 0;
+            if (other > own || (other == own && k < i)) {
+                before += builds[k].basis_points;
+            }
         }
+
         out[i].first = rollout_share(before);
         out[i].count = rollout_share(before + builds[i].basis_points) - out[i].first;
     }
@@ -338,8 +389,9 @@ uint32_t shares_unproven(const struct lineup *lineup)
     uint32_t share = 0;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         uint32_t allowed = lineup_is_target(lineup, build) ? lineup->rollout.basis_points : 0;
-        share +=
-            build->standing != STANDING_PROVEN && build->basis_points > allowed ? build->basis_points - allowed : 0;
+        if (build->standing != STANDING_PROVEN && build->basis_points > allowed) {
+            share += build->basis_points - allowed;
+        }
     }
     return share;
 }
@@ -348,10 +400,12 @@ uint32_t shares_silos_missing(const struct lineup *lineup)
 {
     uint32_t share = shares_unproven(lineup), silos = 0, missing = 0;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        bool carries = (part_of(lineup, build) & PROVEN) != 0;
-        share += carries ? build->basis_points : 0;
-        silos += carries ? build->silos.eligible : 0;
+        if ((part_of(lineup, build) & PROVEN) != 0) {
+            share += build->basis_points;
+            silos += build->silos.eligible;
+        }
     }
+
     while (share > 0 && share <= ALL && capacity_of_build(lineup, lineup->builds, silos + missing) < share) {
         missing++;
     }
@@ -360,7 +414,10 @@ uint32_t shares_silos_missing(const struct lineup *lineup)
 
 uint32_t shares_size(uint32_t size_before, uint32_t least, uint32_t all)
 {
-    return size_before < least ? least : size_before > all ? all : size_before;
+    if (size_before < least) {
+        return least;
+    }
+    return min_u32(size_before, all);
 }
 
 uint32_t shares_overflow(uint32_t size, uint32_t current, uint32_t later)
@@ -368,6 +425,6 @@ uint32_t shares_overflow(uint32_t size, uint32_t current, uint32_t later)
     if (current == 0 || !shares_is_short(size, ROLLOUT_BASIS_POINTS_ALL, current)) {
         return 0;
     }
-    uint32_t helping = later < size - current ? later : size - current;
+    uint32_t helping = min_u32(later, size - current);
     return shares_carried(current + helping, helping);
 }
