@@ -123,8 +123,8 @@ qvt_mutant(one_crash_stops common/rules/guard/crashes.c
     "target->count >= CRASHES_TO_STOP +"
     "target->count >= 1 +" --releases)
 qvt_mutant(share_without_silos common/rules/rollouts/rollout_plan.c
-    "carried < share ? carried : share"
-    "carried > share ? carried : share" --releases)
+    "min_u32(carried, share)"
+    "max_u32(carried, share)" --releases)
 qvt_mutant(crash_shrinks_share server/propose/guard/crashes.c
     "rollout->step_state->passed = false"
     "rollout->step_state = NULL" --releases)

@@ -69,7 +69,7 @@ ALLOWED = {
     ("server/control/guard/traffic.c", "tell_baselines"): TOLD,
     ("server/control/guard/traffic.c", "traffic_forget"): TOLD,
     ("server/control/guard/traffic.c", "traffic_to_wall_us"): CLOCK,
-    ("server/control/guard/traffic.c", "tell_totals"): CHARTED,
+    ("server/control/guard/traffic.c", "encode_totals"): CHARTED,
     ("server/control/guard/traffic.c", "read_time_us"): CHARTED,
     ("server/control/guard/recordings.c", "find_rollout"): AGE,
     ("server/api/methods/traffic.c", "encode_period"): SHOWN,
