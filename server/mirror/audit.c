@@ -24,7 +24,10 @@ static struct wire_field field_of(qvt_slice message, uint32_t number)
 static qvt_slice value_of(qvt_slice record)
 {
     struct wire_field field;
-    return wire_next(&record, &field) && field.type == WIRE_BYTES ? field.bytes : qvt_slice_make(NULL, 0);
+    if (!wire_next(&record, &field) || field.type != WIRE_BYTES) {
+        return qvt_slice_make(NULL, 0);
+    }
+    return field.bytes;
 }
 
 struct audit_view audit_view(const struct image *entry)
@@ -41,6 +44,7 @@ struct audit_view audit_view(const struct image *entry)
         .before = value_of(fields[AUDIT_ENTRY_FIELD_BEFORE].bytes),
         .after = value_of(fields[AUDIT_ENTRY_FIELD_AFTER].bytes),
     };
+
     uint64_t change = table_hash(fields[AUDIT_ENTRY_FIELD_TIME].bytes, fields[AUDIT_ENTRY_FIELD_REVISION].value);
     view.identity = table_hash(view.key, change + view.kind);
     return view;
@@ -54,6 +58,7 @@ struct audit_summary audit_summarize(const struct image *entry)
     if (view.kind != RECORD_KIND_ROLLOUT) {
         return summary;
     }
+
     summary.rollout = audit_rollout_identity(view.after);
     summary.names = table_hash(audit_rollout_service(view.after), 0);
     summary.lacks_types = field_of(view.after, ROLLOUT_FIELD_ACTOR_TYPES_LEFT_OUT).value > 0;
@@ -63,12 +68,13 @@ struct audit_summary audit_summarize(const struct image *entry)
     return summary;
 }
 
-/* record: NULL is fine. */
+/* record may be NULL. */
 static struct audit_cursor cursor_at(const struct record *record)
 {
-    return record == NULL || record->kind != RECORD_KIND_AUDIT
-               ? (struct audit_cursor){.entry = NULL}
-               : (struct audit_cursor){record->image, record->audit, record};
+    if (record == NULL || record->kind != RECORD_KIND_AUDIT) {
+        return (struct audit_cursor){.entry = NULL};
+    }
+    return (struct audit_cursor){record->image, record->audit, record};
 }
 
 struct audit_cursor audit_cursor_after(const struct registry *registry, qvt_slice key)
@@ -118,6 +124,7 @@ enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
     if (entry->kind != RECORD_KIND_ROLLOUT) {
         return AUDIT_LEAVES;
     }
+
     uint64_t after = field_of(entry->after, ROLLOUT_FIELD_STATE).value;
     if (entry->event == CHANGE_EVENT_ROLLOUT_STARTED || audit_is_about_waiting(entry) || is_paused_or_frozen(after) ||
         after == ROLLOUT_STATE_ROLLED_BACK) {
@@ -129,8 +136,10 @@ enum audit_effect audit_effect_on_rollout(const struct audit_view *entry)
 /* The scheduling that an operator gave a silo; 0: the entry is about something else. */
 static uint64_t scheduling_set(const struct audit_view *entry)
 {
-    bool sets_it = entry->kind == RECORD_KIND_SILO && entry->event != CHANGE_EVENT_SILO_LEFT;
-    return sets_it ? field_of(entry->after, SILO_INFO_FIELD_SCHEDULING).value : 0;
+    if (entry->kind != RECORD_KIND_SILO || entry->event == CHANGE_EVENT_SILO_LEFT) {
+        return 0;
+    }
+    return field_of(entry->after, SILO_INFO_FIELD_SCHEDULING).value;
 }
 
 enum audit_effect audit_effect_on_scheduling(const struct audit_view *entry)
@@ -148,10 +157,12 @@ enum audit_effect audit_effect_on_drain(const struct audit_view *entry)
     if (entry->kind == RECORD_KIND_DRAIN) {
         return field_of(entry->after, DRAIN_FIELD_PHASE).value == DRAIN_PHASE_CANCELLED ? AUDIT_LIFTS : AUDIT_DECIDES;
     }
+
     uint64_t scheduling = scheduling_set(entry);
     if (scheduling == SCHEDULING_DRAINING) {
         return AUDIT_DECIDES;
     }
+
     bool drained = scheduling != 0 && field_of(entry->before, SILO_INFO_FIELD_SCHEDULING).value == SCHEDULING_DRAINING;
     return drained || scheduling == SCHEDULING_SCHEDULABLE ? AUDIT_LIFTS : AUDIT_LEAVES;
 }
@@ -212,6 +223,7 @@ bool audit_targets_next(struct audit_targets *targets)
         targets->rest.len = 0;
         return is_first;
     }
+
     const qvt_slice type = next_type(&targets->rest);
     const qvt_slice own_version = field_of(type, ROLLOUT_TYPE_FIELD_TARGET_VERSION).bytes;
     targets->owner.name = field_of(type, ROLLOUT_TYPE_FIELD_ACTOR_TYPE).bytes;

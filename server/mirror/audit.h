@@ -21,7 +21,7 @@ struct audit_view {
 
 struct audit_view audit_view(const struct image *entry);
 
-/* What an entry is about, as far as searches ask. The mirror keeps it beside each entry, so that they need not read the log. */
+/* What an entry is about. The mirror keeps this beside each entry, so that a search need not decode the entries. */
 struct audit_summary {
     uint64_t rollout; /* as audit_rollout_identity; 0: the entry is about something else */
     uint64_t names;   /* a hash of the rollout's service and of the types that the entry lists */
@@ -41,7 +41,7 @@ struct audit_cursor {
 struct audit_cursor audit_cursor_after(const struct registry *registry, qvt_slice key);
 void audit_cursor_advance(struct audit_cursor *cursor);
 
-/* Fills an empty table with the registry's entries, which it borrows. Call table_deinit also after NO_MEMORY. */
+/* Fills an empty table with the registry's entries, which it borrows. Call table_deinit even after NO_MEMORY. */
 QVT_MUST_CHECK qvt_status audit_index_new(struct table *index, const struct registry *registry);
 
 /* The entry with the same identity, or NULL. */
@@ -57,8 +57,8 @@ enum audit_effect audit_effect_on_rollout(const struct audit_view *entry);
 enum audit_effect audit_effect_on_scheduling(const struct audit_view *entry);
 enum audit_effect audit_effect_on_drain(const struct audit_view *entry);
 
-/* A hash that tells an encoded Rollout from others. Its number cannot do that, because a store that lost the start
- * gives the number again. */
+/* A hash that identifies an encoded Rollout. Its number cannot do that, because a store that lost the start gives the
+ * number again. */
 uint64_t audit_rollout_identity(qvt_slice rollout);
 
 /* Reads the next actor type of an encoded Rollout; false: no more. */
@@ -67,13 +67,13 @@ bool audit_next_rollout_type(qvt_slice *rest, qvt_slice *actor_type);
 /* The service of an encoded Rollout; empty: it has none. */
 qvt_slice audit_rollout_service(qvt_slice rollout);
 
-/* Whether it started by itself. */
+/* Whether the encoded Rollout started by itself. */
 bool audit_rollout_is_automatic(qvt_slice rollout);
 
 /* Reads the targets of an encoded Rollout: the build of its service, or else a version of each of its actor types. */
 struct audit_targets {
     struct owner owner;
-    uint64_t key;   /* of the build or the version */
+    uint64_t key;   /* the key of the build or the version */
     qvt_slice rest; /* private, like `version` */
     qvt_slice version;
 };

@@ -1,6 +1,7 @@
 #include "server/mirror/cluster.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/state.h"
@@ -16,7 +17,11 @@ static qvt_status put_state(const struct registry *registry, struct buf *out)
 
 qvt_status cluster_info_encode(const struct registry *registry, const struct cluster_info *info, struct buf *out)
 {
-    const struct change *last = registry == NULL ? NULL : registry_change(registry, registry->head.revision);
+    const struct change *last = NULL;
+    if (registry != NULL) {
+        last = registry_change(registry, registry->head.revision);
+    }
+
     QVT_TRY(wire_put_text(out, CLUSTER_INFO_FIELD_CLUSTER, qvt_slice_text(info->name)));
     if (registry != NULL) {
         char text[POSITION_TEXT_MAX] = "";
@@ -26,15 +31,17 @@ qvt_status cluster_info_encode(const struct registry *registry, const struct clu
     if (last != NULL) {
         QVT_TRY(wire_put_time_us(out, CLUSTER_INFO_FIELD_CHANGED_AT, last->time_us));
     }
+
     if (registry != NULL) {
         QVT_TRY(put_state(registry, out));
     }
+
     if (info->age_ms > 0) {
         QVT_TRY(wire_put_time_us(out, CLUSTER_INFO_FIELD_AGE, (int64_t)info->age_ms * 1000));
     }
     if (last != NULL) {
         int64_t ago_us = info->now_us - last->time_us;
-        QVT_TRY(wire_put_time_us(out, CLUSTER_INFO_FIELD_CHANGED_AGO, ago_us < 0 ? 0 : ago_us));
+        QVT_TRY(wire_put_time_us(out, CLUSTER_INFO_FIELD_CHANGED_AGO, longer_of(ago_us, 0)));
     }
     return QVT_OK;
 }

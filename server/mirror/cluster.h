@@ -11,7 +11,7 @@ struct cluster_info {
     uint32_t age_ms; /* 0: the store answers */
 };
 
-/* Appends an encoded `quark.version.v1.ClusterInfo`. registry NULL: its records cannot be read yet. NO_MEMORY. */
+/* Appends an encoded `quark.version.v1.ClusterInfo`. registry is NULL if the records cannot be read yet. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status cluster_info_encode(const struct registry *registry, const struct cluster_info *info,
                                               struct buf *out);
 

@@ -1,6 +1,6 @@
 /* Finds three conflicts between silos. The service logs and counts them.
  *
- * Two processes may register one silo id by turns, and so end each other. A silo that is deployed anew takes over
+ * Two processes may register one silo id by turns, and so end each other. A silo that is deployed again takes over
  * from the old process only once. If the old process comes back, both are alive. A new process at the same address
  * counts as a restart, until the old one shows that it lives.
  *
@@ -21,12 +21,13 @@
  * that. */
 #define SHORT_TIME_US INT64_C(600000000)
 
-/* So many takeovers in a row are contested even if nobody came back: more than two processes may use the id. */
+/* This many takeovers in a row are contested even if nobody came back: more than two processes may use the id. */
 #define MANY_TAKEOVERS 4
 
-/* Notes that one process has superseded another one whose record was alive, and decides whether the id is contested. */
-static void takeover_note(struct takeover *takeover, const struct takeover_side *before,
-                          const struct takeover_side *now, int64_t now_us)
+/* Records that one process has superseded another one whose record was alive, and decides whether the id is
+ * contested. */
+static void takeover_record(struct takeover *takeover, const struct takeover_side *before,
+                            const struct takeover_side *now, int64_t now_us)
 {
     bool had_not_crashed = now->instance != 0 && now->instance == takeover->restarted.instance &&
                            now_us - takeover->restarted_us < SHORT_TIME_US;
@@ -37,20 +38,28 @@ static void takeover_note(struct takeover *takeover, const struct takeover_side 
         takeover->restarted_us = now_us;
         return;
     }
+
     bool is_soon = had_not_crashed || (takeover->count > 0 && now_us - takeover->at_us < SHORT_TIME_US);
     comes_back = comes_back || now->address_hash == takeover->from.address_hash;
     takeover->count = is_soon ? takeover->count + 1 : 1;
     takeover->from = *before;
     takeover->at_us = now_us;
     takeover->is_contested = is_soon && (comes_back || takeover->count >= MANY_TAKEOVERS);
+
     takeover->should_log =
-        takeover->is_contested && (takeover->told_us == 0 || now_us - takeover->told_us >= SHORT_TIME_US);
-    takeover->told_us = takeover->should_log ? now_us : takeover->told_us;
+        takeover->is_contested && (takeover->logged_us == 0 || now_us - takeover->logged_us >= SHORT_TIME_US);
+    if (takeover->should_log) {
+        takeover->logged_us = now_us;
+    }
 }
 
 static struct takeover_side side_of(const struct registry_silo *silo)
 {
-    uint64_t instance = silo->instance_id.len == 0 ? 0 : table_hash(silo->instance_id, 0);
+    uint64_t instance = 0;
+    if (silo->instance_id.len > 0) {
+        instance = table_hash(silo->instance_id, 0);
+    }
+
     bool is_leaving = silo->status == SILO_STATUS_SHUTTING_DOWN || silo->scheduling == SCHEDULING_DRAINING;
     return (struct takeover_side){silo->address_hash, instance, is_leaving ? 0 : silo->incarnation};
 }
@@ -60,15 +69,16 @@ bool registry_was_taken_for_crashed(const struct registry_silo *silo, uint64_t i
     return incarnation != 0 && incarnation == silo_entry(silo)->takeover.restarted.incarnation;
 }
 
-void conflict_note(struct silo *silo, const struct silo *old)
+void conflict_detect(struct silo *silo, const struct silo *old)
 {
     const struct takeover_side before = side_of(&old->view);
     const struct takeover_side now = side_of(&silo->view);
     silo->takeover = old->takeover;
     silo->takeover.is_contested = silo->takeover.should_log = false;
     if (old->view.status != SILO_STATUS_DEAD && old->view.incarnation != silo->view.incarnation) {
-        takeover_note(&silo->takeover, &before, &now, image_origin(silo->view.image).time_us);
+        takeover_record(&silo->takeover, &before, &now, image_origin(silo->view.image).time_us);
     }
+
     silo->returns = address_is_displaced(old->view.scheduling, old->view.displaced_by) &&
                     silo->view.displaced_by.len == 0 && silo->view.incarnation == old->view.incarnation &&
                     silo->view.address_hash == old->view.address_hash;
@@ -107,7 +117,10 @@ bool silo_is_open(const struct registry_silo *silo)
 
 const struct silo *addresses_first(const struct registry *registry, const struct registry_silo *at)
 {
-    return at->address_hash == 0 ? NULL : table_find(&registry->addresses, at->address_hash, has_same_address, at);
+    if (at->address_hash == 0) {
+        return NULL;
+    }
+    return table_find(&registry->addresses, at->address_hash, has_same_address, at);
 }
 
 const struct silo *addresses_next(const struct silo *first, const struct silo *silo)
@@ -120,6 +133,7 @@ void addresses_join(struct registry *registry, struct silo *silo)
     if (!silo_is_open(&silo->view)) {
         return;
     }
+
     struct silo *first = table_find(&registry->addresses, silo->view.address_hash, has_same_address, &silo->view);
     if (first == NULL) {
         table_add(&registry->addresses, silo->view.address_hash, silo);
@@ -167,9 +181,16 @@ const struct registry_silo *registry_other_build_at_address(const struct registr
                                                             const struct registry_silo *silo)
 {
     const struct silo *own = silo_entry(silo), *next = next_at_address(own);
-    const struct placement_build *build = next == own || silo->suspect ? NULL : set_build(registry, own->set);
+    if (next == own || silo->suspect) {
+        return NULL;
+    }
+
+    const struct placement_build *build = set_build(registry, own->set);
     for (; build != NULL && next != own; next = next_at_address(next)) {
-        const struct placement_build *other = next->view.suspect ? NULL : set_build(registry, next->set);
+        if (next->view.suspect) {
+            continue;
+        }
+        const struct placement_build *other = set_build(registry, next->set);
         if (other != NULL && build_service(other) == build_service(build)) {
             return other == build ? NULL : &next->view;
         }
@@ -187,10 +208,15 @@ bool registry_conflict(const struct registry_silo *silo, struct registry_conflic
         out->other = *image_silo(inner->rival);
         return true;
     }
-    const struct registry_silo *other = inner->returns ? find_neighbour(inner) : NULL;
+
+    if (!inner->returns) {
+        return false;
+    }
+    const struct registry_silo *other = find_neighbour(inner);
     if (other == NULL) {
         return false;
     }
+
     out->kind = REGISTRY_CONFLICT_ADDRESS;
     out->should_log = true;
     out->other = *other;
@@ -199,7 +225,7 @@ bool registry_conflict(const struct registry_silo *silo, struct registry_conflic
 
 /* ---- two contracts for one version ---- */
 
-/* The search for the log looks at so many sets at most. If each of many silos had versions of its own, a full search
+/* The search for the log looks at this many sets at most. If each of many silos had versions of its own, a full search
  * would make every registration slow. */
 enum { SETS_MAX = 256 };
 
@@ -227,7 +253,9 @@ const struct registry_silo *contents_find_other(const struct actor_type *type, c
     for (uint32_t i = 0; other == NULL && i < type->set_count && i < most_sets; i++) {
         const struct version_entry *entry = type->sets[i].version;
         const struct version_contents its = {&entry->semver, entry->fingerprint, entry->has_fingerprint};
-        other = contents_differ(own, &its) ? find_living(type->sets[i].set, counts, data) : NULL;
+        if (contents_differ(own, &its)) {
+            other = find_living(type->sets[i].set, counts, data);
+        }
     }
     return other;
 }
@@ -243,6 +271,7 @@ bool registry_other_contents(const struct registry_silo *silo, struct registry_o
     if (set == NULL || set->silos.living > 1 || silo->status == SILO_STATUS_DEAD) {
         return false;
     }
+
     for (uint32_t i = 0; i < set->type_count; i++) {
         const struct actor_type *type = set->types[i].type;
         const struct version_entry *entry = set->types[i].version;

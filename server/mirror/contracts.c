@@ -19,15 +19,23 @@ static int compare_contents(const void *left, const void *right)
 {
     const struct version_entry *a = ((const struct type_set *)left)->version;
     const struct version_entry *b = ((const struct type_set *)right)->version;
-    const int order = a == b ? 0 : semver_compare(&a->semver, &b->semver);
-    return order != 0 ? order : (a->fingerprint > b->fingerprint) - (a->fingerprint < b->fingerprint);
+    if (a == b) {
+        return 0;
+    }
+
+    const int order = semver_compare(&a->semver, &b->semver);
+    if (order != 0) {
+        return order;
+    }
+    return (a->fingerprint > b->fingerprint) - (a->fingerprint < b->fingerprint);
 }
 
-/* sets: those of one version, sorted. */
+/* Finds the usual fingerprint among the sets of one version. They must be sorted by fingerprint. */
 static struct contract_conflict judge_version(qvt_slice actor_type, const struct type_set *sets, size_t count)
 {
     struct contract_conflict conflict = {
         .actor_type = actor_type, .version = sets[0].version->shown.text, .sets = sets, .set_count = count};
+
     struct build_silos same = {.living = 0};
     uint32_t most = 0;
     for (size_t i = 0; i < count; i++) {
@@ -35,6 +43,7 @@ static struct contract_conflict judge_version(qvt_slice actor_type, const struct
         if (i + 1 < count && sets[i + 1].version->fingerprint == sets[i].version->fingerprint) {
             continue;
         }
+
         if (conflict.usual_silos == 0 || same.living > most) {
             most = same.living;
             conflict.usual_fingerprint = sets[i].version->fingerprint;
@@ -55,7 +64,9 @@ static bool has_several_fingerprints(const struct actor_type *type)
     for (uint32_t i = 0; i < type->set_count; i++) {
         const struct version_entry *version = type->sets[i].version;
         if (version->has_fingerprint && type->sets[i].set->silos.running > 0) {
-            first = first == NULL ? version : first;
+            if (first == NULL) {
+                first = version;
+            }
             if (version->fingerprint != first->fingerprint) {
                 return true;
             }
@@ -71,17 +82,20 @@ qvt_status registry_visit_contract_conflicts(const struct registry *registry, qv
     if (type == NULL || !has_several_fingerprints(type)) {
         return QVT_OK;
     }
+
     struct type_set *sets = malloc((type->set_count + 1) * sizeof *sets);
     size_t count = 0;
     if (sets == NULL) {
         return QVT_NO_MEMORY;
     }
+
     for (uint32_t i = 0; i < type->set_count; i++) {
         if (is_compared(registry, &type->sets[i])) {
             sets[count++] = type->sets[i];
         }
     }
     qsort(sets, count, sizeof *sets, compare_contents);
+
     for (size_t first = 0, last = 0; last < count; last++) {
         if (last + 1 < count && semver_compare(&sets[last + 1].version->semver, &sets[first].version->semver) == 0) {
             continue;
@@ -92,6 +106,7 @@ qvt_status registry_visit_contract_conflicts(const struct registry *registry, qv
         }
         first = last + 1;
     }
+
     free(sets);
     return QVT_OK;
 }

@@ -9,16 +9,16 @@ struct contract_conflict {
     qvt_slice actor_type;
     qvt_slice version;
     uint64_t usual_fingerprint;  /* the one that most schedulable silos have */
-    uint32_t usual_silos;        /* that have it and are not DEAD */
+    uint32_t usual_silos;        /* how many silos have that fingerprint and are not DEAD */
     bool is_tie;                 /* as many schedulable silos have another one */
-    const struct type_set *sets; /* private: those with the version */
+    const struct type_set *sets; /* private: the sets with the version */
     size_t set_count;
 };
 
 typedef void (*contract_conflict_visitor)(void *data, const struct contract_conflict *conflict);
 
-/* Calls the function for each such version. Of a service, only the current build counts, because its builds need no versions of their
- * own. NO_MEMORY. */
+/* Calls the function for each such version. Only the current build of a service counts, because its builds need no
+ * versions of their own. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_visit_contract_conflicts(const struct registry *registry, qvt_slice actor_type,
                                                             contract_conflict_visitor visit, void *data);
 

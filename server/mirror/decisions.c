@@ -2,7 +2,7 @@
  *
  * When a tracker loads a cluster again, decisions_compare compares the old registry with the new one. It keeps the
  * policies, rollouts, schedulings and drains that the new one lacks. Each later change passes
- * decisions_follow, which drops the decisions that the change overrules.
+ * decisions_on_change, which drops the decisions that the change overrules.
  *
  * If decisions_compare runs out of memory, the caller repeats it with the next registry. The other functions report
  * no failure. Without memory, they may forget that a silo was ready, or that a drain waits for it. */
@@ -36,7 +36,7 @@ static struct lost_silo *decisions_find_silo(const struct decisions *decisions, 
     return table_find(&decisions->silos, table_hash(silo_id, 0), has_id, &silo_id);
 }
 
-/* Replaces a record of a lost silo. If image is NULL, the record before stays. */
+/* Replaces a record of a lost silo. If image is NULL, the previous record stays. */
 static void lost_silo_hold(struct image **held, struct image *image)
 {
     if (image != NULL) {
@@ -52,11 +52,16 @@ static struct lost_silo *decisions_keep_silo(struct decisions *decisions, struct
     qvt_slice silo_id = image_key(silo != NULL ? silo : drain);
     struct lost_silo *lost = decisions_find_silo(decisions, silo_id);
     if (lost == NULL) {
-        if (table_reserve(&decisions->silos, 1) != QVT_OK || (lost = calloc(1, sizeof *lost)) == NULL) {
+        if (table_reserve(&decisions->silos, 1) != QVT_OK) {
+            return NULL;
+        }
+        lost = calloc(1, sizeof *lost);
+        if (lost == NULL) {
             return NULL;
         }
         table_add(&decisions->silos, table_hash(silo_id, 0), lost);
     }
+
     lost_silo_hold(&lost->silo, silo);
     lost_silo_hold(&lost->drain, drain);
     return lost;
@@ -90,10 +95,12 @@ static struct lost_rollout *decisions_keep_rollout(struct decisions *decisions, 
         return NULL;
     }
     decisions->rollouts = rollouts;
+
     struct lost_rollout *older = decisions_find_rollout(decisions, identity);
     if (older != NULL) {
         drop_rollout(decisions, older);
     }
+
     rollouts[decisions->rollout_count] = (struct lost_rollout){.image = image_ref(image), .identity = identity};
     return &rollouts[decisions->rollout_count++];
 }
@@ -119,12 +126,14 @@ void decisions_keep_awaited(struct decisions *decisions)
         image_unref(lost->drain);
         free(lost);
     }
+
     while (decisions->rollout_count > 0) {
         drop_rollout(decisions, &decisions->rollouts[decisions->rollout_count - 1]);
     }
     for (size_t i = 0; i < decisions->entry_count; i++) {
         image_unref(decisions->entries[i]);
     }
+
     images_deinit(&decisions->records);
     table_deinit(&decisions->silos);
     free(decisions->rollouts);
@@ -146,7 +155,7 @@ bool decisions_are_waiting(const struct decisions *decisions)
 
 /* ---- what overrules a lost decision ---- */
 
-/* Notes an entry about another rollout, and returns whether nothing is left to put back. A later rollout overrules a
+/* Applies an entry about another rollout, and returns whether nothing is left to put back. A later rollout overrules a
  * lost rollback only where it tries the same target again. If that target was rejected, an operator must have started
  * or resumed the later rollout. */
 static bool overrule_by_another(struct lost_rollout *lost, const struct audit_view *entry)
@@ -162,6 +171,7 @@ static bool overrule_by_another(struct lost_rollout *lost, const struct audit_vi
             images_remove(&lost->rejections, target.owner.kind->record_kind, target.owner.name);
         }
     }
+
     lost->is_followed = lost->is_followed || follows;
     if (rollout_state_of(lost->image) != ROLLOUT_STATE_ROLLED_BACK) {
         return follows;
@@ -169,7 +179,7 @@ static bool overrule_by_another(struct lost_rollout *lost, const struct audit_vi
     return tries_again && lost->states.table.count == 0 && lost->rejections.table.count == 0;
 }
 
-/* Notes an entry that is not older than the rollout's last one. Returns whether nothing is left to put back. */
+/* Applies an entry that is not older than the rollout's last one. Returns whether nothing is left to put back. */
 static bool overrule_rollout(struct lost_rollout *lost, const struct audit_view *entry)
 {
     if (entry->event == CHANGE_EVENT_STATE_FLOOR_SET) {
@@ -181,19 +191,26 @@ static bool overrule_rollout(struct lost_rollout *lost, const struct audit_view 
         lost->is_followed = lost->is_followed || entry->event == CHANGE_EVENT_BUILD_REJECTED;
         return entry->event == CHANGE_EVENT_SERVICE_DELETED;
     }
+
     /* An approval or a skip overrides nothing, so a freeze that the store had lost still comes back. */
     if (entry->kind != RECORD_KIND_ROLLOUT || audit_is_about_waiting(entry)) {
         return false;
     }
+
     enum audit_effect effect = audit_effect_on_rollout(entry);
     if (audit_rollout_identity(entry->after) != lost->identity) {
-        return effect != AUDIT_LEAVES && overrule_by_another(lost, entry);
+        if (effect == AUDIT_LEAVES) {
+            return false;
+        }
+        return overrule_by_another(lost, entry);
     }
+
     bool is_rolled_back = rollout_state_of(lost->image) == ROLLOUT_STATE_ROLLED_BACK;
     return effect == AUDIT_LIFTS || (effect == AUDIT_DECIDES && !is_rolled_back);
 }
 
-/* Forgets what this entry of the store's audit log overrules. The tracker did not know it when it kept its decisions. */
+/* Forgets what this entry of the store's audit log overrules. The tracker did not know the entry when it kept its
+ * decisions. */
 static void apply_new_entry(struct decisions *decisions, struct image *image)
 {
     const struct audit_view entry = audit_view(image);
@@ -202,12 +219,14 @@ static void apply_new_entry(struct decisions *decisions, struct image *image)
     if (record != NULL && is_deletion && entry.time_us >= image_origin(record).time_us) {
         images_remove(&decisions->records, entry.kind, entry.key);
     }
+
     for (size_t i = decisions->rollout_count; i-- > 0;) {
         struct lost_rollout *lost = &decisions->rollouts[i];
         if (entry.time_us >= lost->trail.last_us && overrule_rollout(lost, &entry)) {
             drop_rollout(decisions, lost);
         }
     }
+
     struct lost_silo *lost = decisions_find_silo(decisions, entry.key);
     if (lost != NULL && entry.time_us >= lost->scheduling_trail.last_us &&
         audit_effect_on_scheduling(&entry) != AUDIT_LEAVES) {
@@ -221,7 +240,10 @@ static void apply_new_entry(struct decisions *decisions, struct image *image)
 /* What operators set for the silo of this record. image may be NULL. */
 static enum proto_scheduling operator_scheduling_of(struct image *image)
 {
-    const struct registry_silo *silo = image == NULL ? NULL : image_silo(image);
+    if (image == NULL) {
+        return SCHEDULING_UNSPECIFIED;
+    }
+    const struct registry_silo *silo = image_silo(image);
     return silo == NULL ? SCHEDULING_UNSPECIFIED : silo->operator_scheduling;
 }
 
@@ -231,6 +253,7 @@ static void drop_rewritten_records(struct images *records, const struct change *
     if (records->table.count == 0 || (change->event == CHANGE_EVENT_CLUSTER_CREATED && change->previous_token == 0)) {
         return;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         images_remove(records, image_kind(change->puts[i]), image_key(change->puts[i]));
     }
@@ -242,10 +265,14 @@ static void drop_rewritten_records(struct images *records, const struct change *
 void decisions_drop_rewritten(struct decisions *decisions, const struct change *change)
 {
     drop_rewritten_records(&decisions->records, change);
+
     for (size_t i = 0; decisions->silos.count > 0 && i < change->put_count; i++) {
         struct image *image = change->puts[i];
-        struct lost_silo *lost =
-            image_kind(image) == RECORD_KIND_SILO ? decisions_find_silo(decisions, image_key(image)) : NULL;
+        if (image_kind(image) != RECORD_KIND_SILO) {
+            continue;
+        }
+
+        struct lost_silo *lost = decisions_find_silo(decisions, image_key(image));
         if (lost != NULL && lost->has_scheduling && change->time_us >= image_origin(lost->silo).time_us &&
             operator_scheduling_of(image) != SCHEDULING_UNSPECIFIED &&
             operator_scheduling_of(image) == operator_scheduling_of(lost->silo)) {
@@ -256,26 +283,36 @@ void decisions_drop_rewritten(struct decisions *decisions, const struct change *
 
 /* ---- what waits for a registration ---- */
 
-/* Notes that the silo is to be ready again, if it was ready with the same versions before the loss. Without memory, it
- * has to pass the readiness check again. */
+/* Records that the silo is to be ready again, if it was ready with the same versions before the loss. If memory runs
+ * out, the silo has to pass the readiness check again. */
 static void keep_awaited_readiness(struct decisions *decisions, const struct registry_silo *now)
 {
     struct image *known = images_find(&decisions->awaited, RECORD_KIND_SILO, now->id);
-    const struct registry_silo *before = known == NULL ? NULL : image_silo(known);
-    bool is_due = before != NULL && !now->was_ready && silo_view_same_versions(before, now);
-    struct lost_silo *lost = is_due ? decisions_keep_silo(decisions, known, NULL) : NULL;
+    if (known == NULL) {
+        return;
+    }
+    const struct registry_silo *before = image_silo(known);
+    if (before == NULL || now->was_ready || !silo_view_same_versions(before, now)) {
+        return;
+    }
+
+    struct lost_silo *lost = decisions_keep_silo(decisions, known, NULL);
     if (lost != NULL) {
         lost->has_ready = true;
     }
 }
 
-/* Notes that the silo's drain is to be put back again, if the registration did not take it over. Older trackers do not
- * do that. */
+/* Records that the silo's drain is to be put back again, if the registration did not take it over. A registration
+ * through an older tracker does not take it over. */
 static void keep_awaited_drain(struct decisions *decisions, const struct registry_silo *now)
 {
     struct image *known = images_find(&decisions->awaited, RECORD_KIND_DRAIN, now->id);
     bool is_due = drain_view(known).awaited_until_us > image_origin(now->image).time_us && !registry_silo_drains(now);
-    struct lost_silo *lost = is_due ? decisions_keep_silo(decisions, NULL, known) : NULL;
+    if (!is_due) {
+        return;
+    }
+
+    struct lost_silo *lost = decisions_keep_silo(decisions, NULL, known);
     if (lost != NULL) {
         lost->has_drain = lost->was_emptied = true;
         lost->drain_trail.last_us = image_origin(known).time_us;
@@ -298,14 +335,16 @@ static void await_drains(struct decisions *decisions, const struct change *chang
 {
     for (size_t i = 0; i < change->put_count; i++) {
         struct image *image = change->puts[i];
-        if (image_kind(image) == RECORD_KIND_DRAIN && drain_view(image).awaited_until_us != 0 &&
-            images_put(&decisions->awaited, image) != QVT_OK) {
+        if (image_kind(image) != RECORD_KIND_DRAIN || drain_view(image).awaited_until_us == 0) {
+            continue;
+        }
+        if (images_put(&decisions->awaited, image) != QVT_OK) {
             return;
         }
     }
 }
 
-void decisions_follow(struct decisions *decisions, const struct change *change)
+void decisions_on_change(struct decisions *decisions, const struct change *change)
 {
     if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         decisions_deinit(decisions);
@@ -316,6 +355,7 @@ void decisions_follow(struct decisions *decisions, const struct change *change)
     if (!decisions_are_waiting(decisions) && decisions->awaited.table.count == 0) {
         return;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_AUDIT) {
             apply_new_entry(decisions, change->puts[i]);
@@ -334,7 +374,7 @@ struct loss_search {
     const struct registry *after;
     struct table old_entries; /* as audit_index_new */
     struct table new_entries;
-    uint64_t first_number; /* of the new entries; those before it were too old, or too many */
+    uint64_t first_number; /* the number of the first new entry; those before it were too old, or too many */
     bool was_emptied;
     uint64_t refill_revision; /* as in struct store_loss */
     bool is_other_history;
@@ -356,6 +396,7 @@ static void extend_trail(const struct loss_search *loss, struct decision_trail *
         trail->lacks_origin = trail->lacks_origin || (lacks_it && entry->event == CHANGE_EVENT_ROLLOUT_ROLLED_BACK);
         return;
     }
+
     trail->last_us = entry->time_us;
     if (effect == AUDIT_DECIDES) {
         const struct image *stored = audit_index_find(&loss->new_entries, entry);
@@ -369,30 +410,36 @@ static bool is_lost(const struct decision_trail *trail)
     return trail->lacks_entry && trail->lacks_origin;
 }
 
-/* Adds the silo to loss->all. *out NULL: `before` has no record of the silo. */
+/* Adds the silo to loss->all. Sets *out to NULL if `before` has no record of the silo. */
 static qvt_status list_silo(struct loss_search *loss, qvt_slice silo_id, struct lost_silo **out)
 {
     const struct registry_silo *silo = registry_silo(loss->before, silo_id);
     struct image *drain = registry_drain(loss->before, silo_id).image;
-    bool is_known = silo != NULL || drain != NULL;
-    *out = is_known ? decisions_keep_silo(&loss->all, silo == NULL ? NULL : silo->image, drain) : NULL;
-    return is_known && *out == NULL ? QVT_NO_MEMORY : QVT_OK;
+    if (silo == NULL && drain == NULL) {
+        *out = NULL;
+        return QVT_OK;
+    }
+
+    *out = decisions_keep_silo(&loss->all, silo == NULL ? NULL : silo->image, drain);
+    return *out == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
 static qvt_status list_entry(struct loss_search *loss, const struct audit_view *entry)
 {
+    if (entry->kind == RECORD_KIND_ROLLOUT) {
+        struct lost_rollout *rollout = decisions_find_rollout(&loss->all, audit_rollout_identity(entry->after));
+        if (rollout != NULL) {
+            extend_trail(loss, &rollout->trail, entry, audit_effect_on_rollout(entry));
+        }
+    }
+
     enum audit_effect on_scheduling = audit_effect_on_scheduling(entry);
     enum audit_effect on_drain = audit_effect_on_drain(entry);
     struct lost_silo *silo = NULL;
-    struct lost_rollout *rollout = entry->kind == RECORD_KIND_ROLLOUT
-                                       ? decisions_find_rollout(&loss->all, audit_rollout_identity(entry->after))
-                                       : NULL;
-    if (rollout != NULL) {
-        extend_trail(loss, &rollout->trail, entry, audit_effect_on_rollout(entry));
-    }
     if (on_scheduling != AUDIT_LEAVES || on_drain != AUDIT_LEAVES) {
         QVT_TRY(list_silo(loss, entry->key, &silo));
     }
+
     if (silo != NULL && on_scheduling != AUDIT_LEAVES) {
         extend_trail(loss, &silo->scheduling_trail, entry, on_scheduling);
     }
@@ -405,13 +452,14 @@ static qvt_status list_entry(struct loss_search *loss, const struct audit_view *
 static qvt_status list_all(struct loss_search *loss)
 {
     const struct registry *before = loss->before;
-    struct lost_silo *listed;
     for (struct image *image = registry_first_of_kind(before, RECORD_KIND_ROLLOUT); image != NULL;
          image = registry_next_of_kind(before, image)) {
         if (decisions_keep_rollout(&loss->all, image) == NULL) {
             return QVT_NO_MEMORY;
         }
     }
+
+    struct lost_silo *listed;
     for (struct image *image = registry_first_of_kind(before, RECORD_KIND_SILO); image != NULL;
          image = registry_next_of_kind(before, image)) {
         if (operator_scheduling_of(image) != SCHEDULING_UNSPECIFIED) {
@@ -422,6 +470,7 @@ static qvt_status list_all(struct loss_search *loss)
          image = registry_next_of_kind(before, image)) {
         QVT_TRY(list_silo(loss, image_key(image), &listed));
     }
+
     for (struct image *image = registry_first_of_kind(before, RECORD_KIND_AUDIT); image != NULL;
          image = registry_next_of_kind(before, image)) {
         const struct audit_view entry = audit_view(image);
@@ -452,6 +501,7 @@ static qvt_status keep_rejections(const struct loss_search *loss, struct lost_ro
     if (rollout_state_of(lost->image) != ROLLOUT_STATE_ROLLED_BACK || rollout->undone) {
         return QVT_OK;
     }
+
     for (struct audit_targets target = audit_targets_of(image_value(lost->image)); audit_targets_next(&target);) {
         struct image *owner = find_rejection(loss->before, &target);
         if (owner != NULL) {
@@ -472,11 +522,13 @@ static qvt_status keep_rollout_if_lost(const struct loss_search *loss, struct lo
             QVT_TRY(images_put(&known->states, registry_owner_record(loss->before, owner)));
         }
     }
+
     bool has_successor = known->states.table.count < rollout_owner_count(rollout);
     bool is_gone = loss->was_emptied && !has_rollout(loss->after, known->identity);
     if (!is_lost(&known->trail) && !(has_successor && known->trail.lacks_entry) && !is_gone) {
         return QVT_OK;
     }
+
     struct lost_rollout *lost = decisions_keep_rollout(loss->decisions, known->image);
     if (lost == NULL) {
         return QVT_NO_MEMORY;
@@ -487,13 +539,14 @@ static qvt_status keep_rollout_if_lost(const struct loss_search *loss, struct lo
     return keep_rejections(loss, lost);
 }
 
-/* Whether the entry is all that tells of a lost rejection. A rejection that came back behind a later rollout has no
+/* Whether the entry is the only trace of a lost rejection. A rejection that came back behind a later rollout has no
  * record of its own rollout. */
 static bool is_bare_rejection(const struct loss_search *loss, const struct audit_view *entry)
 {
     if (entry->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK || !is_missing(loss, entry)) {
         return false;
     }
+
     const uint64_t identity = audit_rollout_identity(entry->after);
     bool is_gone = false;
     for (struct audit_targets target = audit_targets_of(entry->after); !is_gone && audit_targets_next(&target);) {
@@ -513,12 +566,14 @@ static qvt_status keep_bare_rejection(const struct loss_search *loss, const stru
     if (lost == NULL) {
         return QVT_NO_MEMORY;
     }
+
     lost->trail.last_us = audit_view(entry).time_us;
     lost->is_followed = true;
     return keep_rejections(loss, lost);
 }
 
-/* An operator may reject a build that has no rollout. Such a rejection is kept as the rollback of a rollout to that build. */
+/* An operator may reject a build that has no rollout. Such a rejection is kept as the rollback of a rollout to that
+ * build. */
 static qvt_status keep_rejected_build(const struct loss_search *loss, const struct image *entry,
                                       const service_message *service, build_message *build)
 {
@@ -531,11 +586,13 @@ static qvt_status keep_rejected_build(const struct loss_search *loss, const stru
     rollout.target_build = build;
     rollout.from_build = service->builds[0];
     rollout.absolute = build->absolute;
+
     uint8_t *bytes = malloc(protobuf_c_message_get_packed_size(&rollout.base));
-    const qvt_status status =
-        bytes == NULL
-            ? QVT_NO_MEMORY
-            : keep_bare_rejection(loss, entry, qvt_slice_make(bytes, protobuf_c_message_pack(&rollout.base, bytes)));
+    if (bytes == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    const size_t len = protobuf_c_message_pack(&rollout.base, bytes);
+    const qvt_status status = keep_bare_rejection(loss, entry, qvt_slice_make(bytes, len));
     free(bytes);
     return status;
 }
@@ -544,19 +601,26 @@ static qvt_status keep_rejected_build(const struct loss_search *loss, const stru
 static qvt_status keep_rejection_if_lost(const struct loss_search *loss, struct image *image)
 {
     const struct audit_view entry = audit_view(image);
-    const bool is_of_build = entry.event == CHANGE_EVENT_BUILD_REJECTED && is_missing(loss, &entry);
-    const struct registry_service *service = is_of_build ? registry_service(loss->before, entry.key) : NULL;
+    const struct registry_service *service = NULL;
+    if (entry.event == CHANGE_EVENT_BUILD_REJECTED && is_missing(loss, &entry)) {
+        service = registry_service(loss->before, entry.key);
+    }
+
     for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
         build_message *build = service->message->builds[i];
         if ((int)build->standing == STANDING_REJECTED && timestamp_us(build->left_at) >= entry.time_us) {
             QVT_TRY(keep_rejected_build(loss, image, service->message, build));
         }
     }
-    return is_bare_rejection(loss, &entry) ? keep_bare_rejection(loss, image, entry.after) : QVT_OK;
+
+    if (is_bare_rejection(loss, &entry)) {
+        return keep_bare_rejection(loss, image, entry.after);
+    }
+    return QVT_OK;
 }
 
-/* Keeps the silo's scheduling and its drain if the store has lost them. A refill has no silos, so the store may have the
- * audit entry of a cordon or a drain, and still lack the record. */
+/* Keeps the silo's scheduling and its drain if the store has lost them. A refill has no silos, so the store may have
+ * the audit entry of a cordon or a drain, and still lack the record. */
 static qvt_status keep_silo_if_lost(const struct loss_search *loss, struct lost_silo *known)
 {
     const struct registry_silo *stored = registry_silo(loss->after, lost_silo_id(known));
@@ -564,6 +628,7 @@ static qvt_status keep_silo_if_lost(const struct loss_search *loss, struct lost_
     bool lacks_scheduling =
         by_operator != SCHEDULING_UNSPECIFIED && (stored == NULL || stored->operator_scheduling != by_operator);
     bool lacks_drain = registry_drain_holds(loss->before, lost_silo_id(known)) && !registry_silo_drains(stored);
+
     known->has_scheduling =
         known->silo != NULL && (is_lost(&known->scheduling_trail) || (loss->is_other_history && lacks_scheduling));
     known->has_drain =
@@ -571,16 +636,24 @@ static qvt_status keep_silo_if_lost(const struct loss_search *loss, struct lost_
     if (!known->has_scheduling && !known->has_drain) {
         return QVT_OK;
     }
+
     struct lost_silo *lost = decisions_keep_silo(loss->decisions, known->has_scheduling ? known->silo : NULL,
                                                  known->has_drain ? known->drain : NULL);
     if (lost == NULL) {
         return QVT_NO_MEMORY;
     }
-    lost_silo_hold(&lost->silo, lost->has_scheduling ? NULL : known->silo);
-    lost->scheduling_trail = known->has_scheduling ? known->scheduling_trail : lost->scheduling_trail;
-    lost->drain_trail = known->has_drain ? known->drain_trail : lost->drain_trail;
-    lost->has_scheduling = lost->has_scheduling || known->has_scheduling;
-    lost->has_drain = lost->has_drain || known->has_drain;
+
+    if (!lost->has_scheduling) {
+        lost_silo_hold(&lost->silo, known->silo);
+    }
+    if (known->has_scheduling) {
+        lost->scheduling_trail = known->scheduling_trail;
+        lost->has_scheduling = true;
+    }
+    if (known->has_drain) {
+        lost->drain_trail = known->drain_trail;
+        lost->has_drain = true;
+    }
     lost->was_emptied = lost->was_emptied || loss->was_emptied;
     return QVT_OK;
 }
@@ -594,6 +667,7 @@ static bool is_about_kept_decision(const struct loss_search *loss, const struct 
     if (entry->kind == RECORD_KIND_ROLLOUT) {
         return decisions_find_rollout(loss->decisions, audit_rollout_identity(entry->after)) != NULL;
     }
+
     const struct lost_silo *silo = decisions_find_silo(&loss->all, entry->key);
     return silo != NULL && ((silo->has_scheduling && audit_effect_on_scheduling(entry) != AUDIT_LEAVES) ||
                             (silo->has_drain && audit_effect_on_drain(entry) != AUDIT_LEAVES));
@@ -602,8 +676,6 @@ static bool is_about_kept_decision(const struct loss_search *loss, const struct 
 static qvt_status keep_lost_decisions(struct loss_search *loss)
 {
     const struct registry *before = loss->before;
-    size_t cursor = 0;
-    struct lost_silo *silo;
     for (size_t i = 0; i < loss->all.rollout_count; i++) {
         QVT_TRY(keep_rollout_if_lost(loss, &loss->all.rollouts[i]));
     }
@@ -611,9 +683,13 @@ static qvt_status keep_lost_decisions(struct loss_search *loss)
          image = registry_next_of_kind(before, image)) {
         QVT_TRY(keep_rejection_if_lost(loss, image));
     }
+
+    size_t cursor = 0;
+    struct lost_silo *silo;
     while ((silo = table_next(&loss->all.silos, &cursor)) != NULL) {
         QVT_TRY(keep_silo_if_lost(loss, silo));
     }
+
     for (struct image *image = registry_first_of_kind(before, RECORD_KIND_AUDIT); image != NULL;
          image = registry_next_of_kind(before, image)) {
         const struct audit_view entry = audit_view(image);
@@ -633,6 +709,7 @@ static qvt_status await_ready_silos(const struct loss_search *loss)
             QVT_TRY(images_put(&decisions->awaited, silo->image));
         }
     }
+
     silo = registry_silo_after(loss->after, qvt_slice_make(NULL, 0));
     for (; decisions->awaited.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {
         end_wait_for_silo(decisions, silo->image);
@@ -675,7 +752,11 @@ static bool is_record_lost(const struct loss_search *loss, const struct image *i
     if (loss->refill_revision > 0 && image_origin(image).revision >= loss->refill_revision) {
         return true;
     }
-    bool may_be_lost = loss->was_emptied ? loss->refill_revision == 0 : was_put_back(loss->before, image);
+
+    bool may_be_lost = loss->refill_revision == 0;
+    if (!loss->was_emptied) {
+        may_be_lost = was_put_back(loss->before, image);
+    }
     return may_be_lost && records_find(loss->after, image_kind(image), image_key(image)) == NULL;
 }
 
@@ -694,12 +775,17 @@ static qvt_status search_losses(struct loss_search *loss)
 {
     const struct registry *after = loss->after;
     struct image *first = registry_first_of_kind(after, RECORD_KIND_AUDIT);
-    loss->first_number = first == NULL ? 0 : audit_view(first).number;
+    if (first != NULL) {
+        loss->first_number = audit_view(first).number;
+    }
     QVT_TRY(audit_index_new(&loss->old_entries, loss->before));
     QVT_TRY(audit_index_new(&loss->new_entries, after));
+
     QVT_TRY(list_all(loss));
     QVT_TRY(keep_lost_decisions(loss));
     QVT_TRY(keep_lost_records(loss));
+
+    /* Entries that only the store has may overrule what was just kept. */
     for (struct image *image = first; image != NULL; image = registry_next_of_kind(after, image)) {
         const struct audit_view entry = audit_view(image);
         if (audit_index_find(&loss->old_entries, &entry) == NULL) {
@@ -721,6 +807,7 @@ qvt_status decisions_compare(struct decisions *decisions, const struct registry 
         .is_other_history = strcmp(registry_head(before)->store_id, registry_head(after)->store_id) != 0,
     };
     qvt_status status = search_losses(&search);
+
     table_deinit(&search.old_entries);
     table_deinit(&search.new_entries);
     decisions_deinit(&search.all);

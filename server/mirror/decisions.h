@@ -22,9 +22,10 @@ struct decision_trail {
 
 struct lost_rollout {
     struct image *image;
-    uint64_t identity;        /* as audit_rollout_identity */
-    struct images states;     /* of the service or the actor types whose last rollout it was */
-    struct images rejections; /* of those that reject its target, unless an operator has tried it again since */
+    uint64_t identity;    /* as audit_rollout_identity */
+    struct images states; /* the records of the service or the actor types whose last rollout it was */
+    /* The records of the owners that reject its target, unless an operator has tried it again since. */
+    struct images rejections;
     struct decision_trail trail;
     bool is_followed; /* the store has a later rollout for its service or one of its types */
     bool keeps_floor; /* an operator has set a state floor since then */
@@ -47,7 +48,7 @@ struct decisions {
     struct lost_rollout *rollouts; /* oldest first */
     size_t rollout_count;
     struct table silos;     /* struct lost_silo by silo id */
-    struct image **entries; /* of the audit log, oldest first */
+    struct image **entries; /* entries of the audit log, oldest first */
     size_t entry_count;
     struct images awaited; /* until their silos register again: silos that were ready, and drains that were put back */
 };
@@ -75,13 +76,13 @@ QVT_MUST_CHECK qvt_status decisions_compare(struct decisions *decisions, const s
                                             const struct registry *after, struct store_loss loss);
 
 /* Forgets the decisions that a new change overrules. */
-void decisions_follow(struct decisions *decisions, const struct change *change);
+void decisions_on_change(struct decisions *decisions, const struct change *change);
 
 /* Forgets the records, and the schedulings CORDONED and STAGED, that the change has written again. Call it for each
  * change of a store that was just loaded, because not every such change has an audit entry. */
 void decisions_drop_rewritten(struct decisions *decisions, const struct change *change);
 
-/* For COMMAND_PUT_BACK. */
+/* The arguments of COMMAND_PUT_BACK. */
 struct put_back {
     const struct decisions *decisions; /* may change until the command is proposed */
     bool *is_whole;                    /* set when it is proposed: one change had room for all of them */

@@ -1,8 +1,22 @@
-/* The silos that have an actor type, as candidates for a find: one by one, or in groups. */
+/* Lists the silos that have an actor type, as candidates for a find.
+ *
+ * Silos with the same versions and the same build share one version set, which they join when their record is applied
+ * (apply.c). The index leads from the type's name to the silos:
+ *
+ *   name → actor_type → each set that contains the type, with the type's version there → the members of the set
+ *
+ * This file filters nothing, so even DEAD silos are candidates. The rules in rules/placement.h then decide which
+ * candidates are compatible and may get actors.
+ *
+ * registry_candidates makes one candidate for each silo. registry_groups is for large clusters: it makes one candidate
+ * for each group of silos that differ only in their ids. Nothing here allocates memory or fails. */
 #include "base/check.h"
 #include "server/mirror/many.h"
 #include "server/mirror/state.h"
 
+/* ---- one candidate for each silo ---- */
+
+/* build is NULL if the silo belongs to no service. */
 struct placement_candidate silo_candidate(const struct registry_silo *silo, const struct version_entry *version,
                                           const struct placement_build *build)
 {
@@ -24,26 +38,36 @@ struct placement_candidate silo_candidate(const struct registry_silo *silo, cons
 uint32_t registry_candidate_count(const struct registry *registry, qvt_slice actor_type)
 {
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    return type == NULL ? 0 : actor_type_members(type);
+    if (type == NULL) {
+        return 0;
+    }
+    return actor_type_members(type);
 }
 
 bool registry_next_type(const struct registry *registry, size_t *cursor, qvt_slice *actor_type)
 {
     const struct actor_type *type = table_next(&registry->index.types, cursor);
-    if (type != NULL) {
-        *actor_type = qvt_slice_make(type->name, type->name_len);
+    if (type == NULL) {
+        return false;
     }
-    return type != NULL;
+
+    *actor_type = qvt_slice_make(type->name, type->name_len);
+    return true;
 }
 
 void registry_candidates(const struct registry *registry, qvt_slice actor_type, struct placement_candidate *candidates,
                          struct registry_host *hosts)
 {
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+    if (type == NULL) {
+        return;
+    }
+
+    for (uint32_t i = 0; i < type->set_count; i++) {
         const struct version_set *set = type->sets[i].set;
         const struct version_entry *version = type->sets[i].version;
         const struct placement_build *build = set_build(registry, set);
+
         for (uint32_t k = 0; k < set->member_count; k++) {
             const struct registry_silo *silo = &set->members[k]->view;
             *candidates++ = silo_candidate(silo, version, build);
@@ -59,17 +83,29 @@ const struct registry_version *registry_candidate(const struct registry *registr
     if (version == NULL) {
         return NULL;
     }
+
     *out = silo_candidate(silo, version, set_build(registry, silo_entry(silo)->set));
     return &version->shown;
+}
+
+/* ---- one candidate for each group ---- */
+
+/* If a set keeps no groups, each member counts as a group of one. */
+static uint32_t count_groups(const struct version_set *set)
+{
+    return set->groups.is_kept ? set->groups.count : set->member_count;
 }
 
 uint32_t registry_group_count(const struct registry *registry, qvt_slice actor_type)
 {
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    if (type == NULL) {
+        return 0;
+    }
+
     uint32_t count = 0;
-    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        const struct version_set *set = type->sets[i].set;
-        count += set->groups.is_kept ? set->groups.count : set->member_count;
+    for (uint32_t i = 0; i < type->set_count; i++) {
+        count += count_groups(type->sets[i].set);
     }
     return count;
 }
@@ -78,11 +114,16 @@ void registry_groups(const struct registry *registry, qvt_slice actor_type, stru
                      struct registry_group *groups)
 {
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+    if (type == NULL) {
+        return;
+    }
+
+    for (uint32_t i = 0; i < type->set_count; i++) {
         const struct version_set *set = type->sets[i].set;
         const struct version_entry *version = type->sets[i].version;
         const struct placement_build *build = set_build(registry, set);
-        uint32_t count = set->groups.is_kept ? set->groups.count : set->member_count;
+        uint32_t count = count_groups(set);
+
         for (uint32_t k = 0; k < count; k++) {
             struct registry_group group = {.version = &version->shown, .count = 1};
             if (set->groups.is_kept) {
@@ -91,6 +132,8 @@ void registry_groups(const struct registry *registry, qvt_slice actor_type, stru
             } else {
                 group.only = set->members[k];
             }
+
+            /* The first silo stands for the whole group. */
             const struct registry_silo *first = NULL;
             (void)registry_group_silos(&group, 1, &first);
             *candidates++ = silo_candidate(first, version, build);
@@ -104,8 +147,10 @@ uint32_t registry_group_silos(const struct registry_group *group, uint32_t count
     if (group->ordered != NULL) {
         return silo_order_copy(&group->ordered->silos, count, out);
     }
-    if (count > 0) {
-        *out = &group->only->view;
+    if (count == 0) {
+        return 0;
     }
-    return count > 0 ? 1 : 0;
+
+    *out = &group->only->view;
+    return 1;
 }

@@ -1,4 +1,5 @@
-/* Pins, and the order of all silos. While a pin may need a silo that has left the indexes, the silo waits in a list. */
+/* Read views, and the order of all silos. While a read view may need a silo that has left the indexes, the silo waits
+ * in a list. */
 #include "server/mirror/many.h"
 
 #include <stdlib.h>
@@ -15,14 +16,15 @@ struct registry_read_view {
     uint64_t revision;
 };
 
-/* ---- what pins need ---- */
+/* ---- read views ---- */
 
 static void free_retired(struct registry *registry)
 {
     uint64_t oldest = UINT64_MAX;
-    if (!list_is_empty(&registry->pins)) {
-        oldest = LIST_ENTRY(registry->pins.next, struct registry_read_view, link)->revision;
+    if (!list_is_empty(&registry->read_views)) {
+        oldest = LIST_ENTRY(registry->read_views.next, struct registry_read_view, link)->revision;
     }
+
     for (struct list *node = registry->retired.next, *next = NULL; node != &registry->retired; node = next) {
         struct silo *silo = LIST_ENTRY(node, struct silo, dead_link);
         next = node->next;
@@ -35,12 +37,13 @@ static void free_retired(struct registry *registry)
     }
 }
 
-void pins_retire(struct registry *registry, struct silo *silo)
+void read_views_retire_silo(struct registry *registry, struct silo *silo)
 {
-    if (list_is_empty(&registry->pins)) {
+    if (list_is_empty(&registry->read_views)) {
         free(silo);
         return;
     }
+
     silo->set = NULL;
     (void)image_ref(silo->view.image);
     silo->retired_at = registry->head.revision + 1;
@@ -49,34 +52,37 @@ void pins_retire(struct registry *registry, struct silo *silo)
 
 qvt_status registry_read_view_new(struct registry_read_view **out, struct registry *registry)
 {
-    struct registry_read_view *pin = malloc(sizeof(*pin));
-    if (pin == NULL) {
+    struct registry_read_view *view = malloc(sizeof(*view));
+    if (view == NULL) {
         return QVT_NO_MEMORY;
     }
-    pin->registry = registry;
-    pin->revision = registry->head.revision;
-    list_push_back(&registry->pins, &pin->link);
-    *out = pin;
+
+    view->registry = registry;
+    view->revision = registry->head.revision;
+    list_push_back(&registry->read_views, &view->link);
+    *out = view;
     return QVT_OK;
 }
 
-void registry_read_view_free(struct registry_read_view *pin)
+void registry_read_view_free(struct registry_read_view *view)
 {
-    if (pin == NULL) {
+    if (view == NULL) {
         return;
     }
-    struct registry *registry = pin->registry;
-    list_remove(&pin->link);
+
+    struct registry *registry = view->registry;
+    list_remove(&view->link);
     free_retired(registry);
-    free(pin);
-    if (registry->is_over && list_is_empty(&registry->pins)) {
+    free(view);
+
+    if (registry->is_over && list_is_empty(&registry->read_views)) {
         registry_free(registry);
     }
 }
 
 bool registry_has_read_view(const struct registry *registry)
 {
-    return !list_is_empty(&registry->pins);
+    return !list_is_empty(&registry->read_views);
 }
 
 bool registry_silo_is_current(const struct registry_silo *silo)
@@ -94,6 +100,7 @@ bool registry_silo_read_version(const struct registry *registry, const struct re
         }
         return version != NULL;
     }
+
     qvt_slice rest = silo->versions;
     struct silo_view_version version;
     while (silo_view_next_version(&rest, &version)) {
@@ -127,6 +134,7 @@ void everyone_join(struct registry *registry, struct silo *silo)
     } else if (count >= EVERYONE_MIN && (count & (count - 1)) == 0) {
         status = order_all_silos(registry);
     }
+
     if (status != QVT_OK) {
         silo_order_deinit(&registry->everyone);
     }
@@ -180,10 +188,19 @@ qvt_status registry_all_silos(const struct registry *registry, qvt_slice after, 
     if (silos == NULL) {
         return QVT_NO_MEMORY;
     }
-    bool is_kept = registry->everyone.count > 0;
-    uint32_t copied = is_kept ? silo_order_copy(&registry->everyone, all, silos) : copy_chain(registry, silos);
+
+    uint32_t copied;
+    if (registry->everyone.count > 0) {
+        copied = silo_order_copy(&registry->everyone, all, silos);
+    } else {
+        copied = copy_chain(registry, silos);
+    }
     QVT_ASSERT(copied == all);
-    size_t passed = after.len == 0 ? 0 : count_until(silos, all, after);
+
+    size_t passed = 0;
+    if (after.len > 0) {
+        passed = count_until(silos, all, after);
+    }
     memmove(silos, silos + passed, (all - passed) * sizeof(*silos));
     *out = silos;
     *count = all - passed;

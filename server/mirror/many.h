@@ -1,24 +1,24 @@
-/* Supports reads of many silos, which take several turns of the loop. Pins let them see one state of the cluster, and
- * groups let them skip the silos that they do not answer with. */
+/* Supports reads of many silos, which take several turns of the loop. A read view lets such a read see one state of the
+ * cluster. Groups let it skip the silos that it does not answer with. */
 #ifndef QVT_SERVER_MIRROR_MANY_H
 #define QVT_SERVER_MIRROR_MANY_H
 
 #include "server/mirror/registry.h"
 
-/* ---- pins ---- */
+/* ---- read views ---- */
 
-/* While a pin is held, the silos of that moment stay in memory as they were, whatever changes. The registry itself
- * stays too, also if registry_free is called. */
+/* While a read view is open, the silos of that moment stay in memory as they were, whatever changes. The registry
+ * itself stays too, even if registry_free is called. */
 struct registry_read_view;
 
 /* NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_read_view_new(struct registry_read_view **out, struct registry *registry);
-void registry_read_view_free(struct registry_read_view *pin); /* NULL is fine */
+void registry_read_view_free(struct registry_read_view *view); /* NULL is fine */
 
-/* Whether a pin is held. */
+/* Whether a read view is open. */
 bool registry_has_read_view(const struct registry *registry);
 
-/* Whether the silo's record has not changed since the pin was made. If it has, use only the members of the
+/* Whether the silo's record has not changed since the read view was opened. If it has, use only the members of the
  * registry_silo and its image. */
 bool registry_silo_is_current(const struct registry_silo *silo);
 
@@ -26,8 +26,8 @@ bool registry_silo_is_current(const struct registry_silo *silo);
 bool registry_silo_read_version(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type,
                                 struct semver *out);
 
-/* Copies all silos whose id is greater than `after`, in order of ids, into memory that the caller frees. They are
- * valid until the next apply, or as long as a pin. NO_MEMORY. */
+/* Copies all silos whose id is greater than `after`, in order of ids, into memory that the caller frees. They are valid
+ * until the next apply, or while a read view is open. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_all_silos(const struct registry *registry, qvt_slice after,
                                              const struct registry_silo ***out, size_t *count);
 
@@ -39,9 +39,9 @@ struct silo_group;
 /* Silos that have an actor type and that a find can tell apart only by their ids. Borrowed until the next apply. */
 struct registry_group {
     const struct registry_version *version;
-    uint32_t count;                   /* of silos, at least 1 */
+    uint32_t count;                   /* the number of silos, at least 1 */
     const struct silo *only;          /* private: the silo, if it is alone */
-    const struct silo_group *ordered; /* private: else they are here */
+    const struct silo_group *ordered; /* private: the silos, if `only` is NULL */
 };
 
 /* How many groups have the type. Silos of small deployments are each alone. */

@@ -9,6 +9,7 @@ struct registry_policy policy_view(struct image *image)
     if (image == NULL) {
         return (struct registry_policy){.image = NULL};
     }
+
     const Quark__Version__V1__Policy *policy = image_message(image);
     const bool has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET;
     const bool has_no_older = policy->_no_older_case != QUARK__VERSION__V1__POLICY___NO_OLDER__NOT_SET;
@@ -23,6 +24,7 @@ struct registry_policy policy_view(struct image *image)
         .has_no_older = has_no_older,
         .no_older = has_no_older && policy->no_older,
     };
+
     return (struct registry_policy){
         .image = image,
         .actor_type = image_key(image),

@@ -47,12 +47,14 @@ qvt_status records_new(struct registry *registry, uint32_t kind, qvt_slice key, 
     if (record == NULL) {
         return QVT_NO_MEMORY;
     }
+
     record->hash = hash;
     record->kind = kind;
     record->levels = levels;
     record->image = image_ref(image);
     record->order.kind = ORDER_RECORD;
     list_init(&record->order.link);
+
     table_add(&registry->table, hash, record);
     *out = record;
     return QVT_OK;
@@ -67,7 +69,10 @@ void records_discard(struct registry *registry, struct record *record)
 
 static bool is_before(const struct record *record, uint32_t kind, qvt_slice key)
 {
-    return record->kind != kind ? record->kind < kind : qvt_slice_compare(image_key(record->image), key) < 0;
+    if (record->kind != kind) {
+        return record->kind < kind;
+    }
+    return qvt_slice_compare(image_key(record->image), key) < 0;
 }
 
 /* Finds in each level the link that follows the last record before (kind, key). */
@@ -113,6 +118,7 @@ void records_link(struct registry *registry, struct record *record)
         record->next[level] = *links[level];
         *links[level] = record;
     }
+
     *bytes_of_kind(registry, record->image) += image_memory_bytes(record->image);
     records_renew(registry, record);
 }
@@ -125,6 +131,7 @@ void records_delete(struct registry *registry, struct record *record)
         QVT_ASSERT(*links[level] == record);
         *links[level] = record->next[level];
     }
+
     *bytes_of_kind(registry, record->image) -= image_memory_bytes(record->image);
     list_remove(&record->order.link);
     records_discard(registry, record);
@@ -172,7 +179,12 @@ struct record *records_before(const struct registry *registry, uint32_t kind, qv
 struct image *registry_record_after(const struct registry *registry, uint32_t kind, qvt_slice key)
 {
     const struct record *last = records_find(registry, kind, key);
-    const struct record *record = last != NULL ? last->next[0] : records_after(registry, kind, key);
+    const struct record *record;
+    if (last != NULL) {
+        record = last->next[0];
+    } else {
+        record = records_after(registry, kind, key);
+    }
     return record == NULL ? NULL : record->image;
 }
 
@@ -205,6 +217,7 @@ qvt_status tombstone_new(struct tombstone **out, uint32_t kind, qvt_slice key, u
     if (tombstone == NULL) {
         return QVT_NO_MEMORY;
     }
+
     list_init(&tombstone->order.link);
     list_init(&tombstone->in_registry);
     tombstone->order.kind = ORDER_TOMBSTONE;
@@ -214,6 +227,7 @@ qvt_status tombstone_new(struct tombstone **out, uint32_t kind, qvt_slice key, u
     if (key.len > 0) {
         memcpy(tombstone->key, key.data, key.len);
     }
+
     *out = tombstone;
     return QVT_OK;
 }
@@ -224,6 +238,7 @@ qvt_status registry_walk_begin(struct registry *registry, struct registry_walk *
     if (walk == NULL) {
         return QVT_NO_MEMORY;
     }
+
     walk->order.kind = ORDER_WALK;
     walk->registry = registry;
     walk->began = registry->head;
@@ -247,6 +262,7 @@ static bool read_node(const struct registry_walk *walk, struct list *node, struc
         *step = (struct registry_step){.image = record->image};
         return true;
     }
+
     if (order->kind == ORDER_TOMBSTONE) {
         struct tombstone *tombstone = LIST_ENTRY(node, struct tombstone, order.link);
         *step = (struct registry_step){
@@ -300,6 +316,7 @@ void registry_walk_end(struct registry_walk *walk)
     if (walk == NULL) {
         return;
     }
+
     struct registry *registry = walk->registry;
     list_remove(&walk->order.link);
     list_remove(&walk->link);
@@ -310,7 +327,7 @@ void registry_walk_end(struct registry_walk *walk)
 /* ---- the keys of all records ---- */
 
 struct key_list {
-    uint64_t revision;       /* of the registry when the list was begun */
+    uint64_t revision;       /* the registry's revision when the list was begun */
     struct change_key *keys; /* has room for all; NULL: they were taken */
     size_t count;
     const struct record *next; /* NULL: the list is complete */
@@ -339,21 +356,29 @@ static struct change_key *add_next(struct key_list *list)
 bool registry_list_some_keys(struct registry *registry, size_t count)
 {
     struct key_list *list = registry->key_list;
-    if (list == NULL && registry->table.count > count && (list = malloc(sizeof *list)) != NULL) {
+    if (list == NULL && registry->table.count > count) {
+        list = malloc(sizeof *list);
+        if (list == NULL) {
+            return false;
+        }
         *list = begin_list(registry);
         arena_init(&list->texts, SIZE_MAX / 2);
         registry->key_list = list;
     }
+
     if (!is_current(list, registry)) {
         key_list_free(list);
         registry->key_list = NULL;
         return false;
     }
+
     const bool has_more = list->next != NULL;
     while (list->next != NULL && count-- > 0) {
         qvt_slice *key = &add_next(list)->key;
         const char *copy = arena_copy_text(&list->texts, *key);
-        *key = copy == NULL ? *key : qvt_slice_make(copy, key->len);
+        if (copy != NULL) {
+            *key = qvt_slice_make(copy, key->len);
+        }
     }
     return has_more;
 }
@@ -367,6 +392,7 @@ struct change_key *registry_take_keys(const struct registry *registry)
     } else {
         list = begin_list(registry);
     }
+
     while (list.keys != NULL && list.next != NULL) {
         (void)add_next(&list);
     }

@@ -1,8 +1,8 @@
 /* Makes, loads and frees a registry, and answers questions about its log.
  *
  * A store loads the records in any order, and then the kept changes, oldest first. registry_load_end sorts the
- * records by their last change and sets the head. From then on, apply.c adds the changes. If a pin is held,
- * registry_free leaves its work to the last pin.
+ * records by their last change and sets the head. From then on, apply.c adds the changes. If a read view is open,
+ * registry_free only marks the registry, and the last read view frees it.
  *
  * Loading fails with NO_MEMORY, or with DATA_LOSS if the history has a gap or does not end at the head. */
 #include "server/mirror/registry.h"
@@ -20,15 +20,17 @@ qvt_status registry_new(struct registry **out, const struct registry_limits *lim
     if (registry == NULL) {
         return QVT_NO_MEMORY;
     }
+
     registry->limits = *limits;
     requests_init(&registry->requests);
     list_init(&registry->order);
     list_init(&registry->walks);
     list_init(&registry->tombstones);
-    list_init(&registry->pins);
+    list_init(&registry->read_views);
     list_init(&registry->retired);
     list_init(&registry->dead);
     list_init(&registry->dead_cordoned);
+
     *out = registry;
     return QVT_OK;
 }
@@ -58,11 +60,13 @@ void registry_free(struct registry *registry)
     if (registry == NULL) {
         return;
     }
+
     QVT_ASSERT(list_is_empty(&registry->walks));
-    if (!list_is_empty(&registry->pins)) {
+    if (!list_is_empty(&registry->read_views)) {
         registry->is_over = true;
         return;
     }
+
     free_records(registry, SIZE_MAX);
     key_list_free(registry->key_list);
     silo_order_deinit(&registry->everyone);
@@ -100,6 +104,7 @@ qvt_status registry_load_change(struct registry *registry, struct change *change
     if (history->count > 0 && change->position.revision != history->first_revision + history->count) {
         return QVT_DATA_LOSS;
     }
+
     QVT_TRY(history_reserve(history, 1));
     QVT_TRY(registry_load_request(registry, change));
     history_push(history, change, HISTORY_UNDATED);
@@ -112,7 +117,10 @@ static int compare_records(const void *a, const void *b)
     const struct record *right = *(struct record *const *)b;
     uint64_t x = image_origin(left->image).revision;
     uint64_t y = image_origin(right->image).revision;
-    return x != y ? (x < y ? -1 : 1) : qvt_slice_compare(image_key(left->image), image_key(right->image));
+    if (x != y) {
+        return x < y ? -1 : 1;
+    }
+    return qvt_slice_compare(image_key(left->image), image_key(right->image));
 }
 
 /* Orders DEAD silos by their time of death. The revision would not do, because an operator may have changed the record
@@ -121,7 +129,10 @@ static int compare_dead(const void *a, const void *b)
 {
     int64_t x = (*(struct record *const *)a)->silo->view.dead_since_us;
     int64_t y = (*(struct record *const *)b)->silo->view.dead_since_us;
-    return x != y ? (x < y ? -1 : 1) : compare_records(a, b);
+    if (x != y) {
+        return x < y ? -1 : 1;
+    }
+    return compare_records(a, b);
 }
 
 /* Links the records in the order of the array, and the DEAD silos in the order of their death. It overwrites the
@@ -136,6 +147,7 @@ static void relink_in_order(struct registry *registry, struct record **records, 
             records[dead++] = record;
         }
     }
+
     qsort(records, dead, sizeof(struct record *), compare_dead);
     for (size_t i = 0; i < dead; i++) {
         list_remove(&records[i]->silo->dead_link);
@@ -157,6 +169,7 @@ qvt_status registry_load_end(struct registry *registry, const struct position *h
     if (!history_ends_at(&registry->history, head)) {
         return QVT_DATA_LOSS;
     }
+
     size_t count = registry->table.count;
     struct record **records = malloc((count + 1) * sizeof(struct record *));
     if (records == NULL) {
@@ -167,9 +180,11 @@ qvt_status registry_load_end(struct registry *registry, const struct position *h
         records[i++] = record;
     }
     QVT_ASSERT(i == count);
+
     qsort(records, count, sizeof(struct record *), compare_records);
     relink_in_order(registry, records, count);
     free(records);
+
     registry->head = *head;
     registry->offers_revision = head->revision;
     registry_index_rollouts(registry);
@@ -232,22 +247,36 @@ void registry_trim(struct registry *registry, int64_t now_us)
 
 /* A store that lost changes goes on under another store_id. Only requests up to the last change that both histories
  * have are kept. */
-qvt_status registry_inherit_requests(struct registry *registry, const struct registry *before, bool anew)
+qvt_status registry_inherit_requests(struct registry *registry, const struct registry *before, bool was_emptied)
 {
     const struct position *old = &before->head;
-    const struct change *first = history_at(&registry->history, registry->history.first_revision);
-    uint64_t common = first == NULL ? registry->head.revision : first->position.revision - 1;
-    uint64_t token = first == NULL ? registry->head.token : first->previous_token;
     if (strcmp(old->store_id, registry->head.store_id) == 0) {
         return requests_inherit(&registry->requests, &before->requests, old->revision, false);
     }
-    if (anew) {
+
+    /* The loaded history begins after this revision and token. */
+    uint64_t common = registry->head.revision;
+    uint64_t token = registry->head.token;
+    const struct change *first = history_at(&registry->history, registry->history.first_revision);
+    if (first != NULL) {
+        common = first->position.revision - 1;
+        token = first->previous_token;
+    }
+
+    if (was_emptied) {
         uint64_t known = common == 0 ? old->revision : common;
         return requests_inherit(&registry->requests, &before->requests, known, true);
     }
-    const struct change *last = history_at(&before->history, common);
-    bool shared = common == old->revision ? old->token == token : last != NULL && last->position.token == token;
-    return shared ? requests_inherit(&registry->requests, &before->requests, common, false) : QVT_OK;
+
+    bool shared = old->token == token;
+    if (common != old->revision) {
+        const struct change *last = history_at(&before->history, common);
+        shared = last != NULL && last->position.token == token;
+    }
+    if (!shared) {
+        return QVT_OK;
+    }
+    return requests_inherit(&registry->requests, &before->requests, common, false);
 }
 
 uint64_t registry_history_bytes(const struct registry *registry)

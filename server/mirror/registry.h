@@ -1,5 +1,17 @@
-/* One cluster as its log says it is: a deterministic mirror of records with the indexes that reads need. No I/O, no
- * clock, no threads. The rules are in server/propose. The registry only stores what a change says. */
+/* The registry is the mirror of one cluster: the records that its log has committed, in memory, with indexes for reads.
+ *
+ * A record has a kind, a key and a value. A silo is a record whose key is its id and whose value is its SiloInfo. An
+ * image (server/record/image.h) is one immutable, reference-counted state of a record. A change puts images and deletes
+ * keys. Changes are numbered by revision, and the position of the last one is the head.
+ *
+ * - The replica fills a registry from the store with registry_load_*, and passes each later change to registry_apply.
+ * - registry_silo looks a silo up by its id.
+ * - registry_candidates lists the silos that have an actor type. A find chooses among them (rules/placement.h), with
+ *   the rules that registry_policy_for returns.
+ * - A watcher reads all records with a walk, and later changes with registry_change.
+ *
+ * The registry only stores what a change says; the rules for writes are in server/propose. It is deterministic, and
+ * uses no I/O, no clock and no threads. "Until the next apply" below means until the next call of registry_apply. */
 #ifndef QVT_SERVER_MIRROR_REGISTRY_H
 #define QVT_SERVER_MIRROR_REGISTRY_H
 
@@ -15,35 +27,36 @@
 
 struct registry;
 
-/* ---- life and log ---- */
+/* ---- creating, loading and changing a registry ---- */
 
-/* An empty cluster at revision 0. The limits are copied. NO_MEMORY. */
+/* Makes an empty registry at revision 0. The limits are copied. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_new(struct registry **out, const struct registry_limits *limits);
 void registry_free(struct registry *registry); /* NULL is fine; no walk may be open */
 
-/* Takes one record of a stored snapshot and its own reference to it. Only before registry_load_end, each (kind, key)
- * once, in any order. NO_MEMORY; DATA_LOSS: its value cannot be read. */
+/* Adds one record of a stored snapshot, and keeps a reference to the image. Call it before registry_load_end, once for
+ * each (kind, key), in any order. NO_MEMORY; DATA_LOSS: the value cannot be read. */
 QVT_MUST_CHECK qvt_status registry_load_record(struct registry *registry, struct image *image);
 
-/* Takes one change of the stored history and its own reference to it; oldest first. NO_MEMORY; DATA_LOSS: a gap. */
+/* Adds one change of the stored history, and keeps a reference to it. Call it for the oldest change first. NO_MEMORY;
+ * DATA_LOSS: the history has a gap. */
 QVT_MUST_CHECK qvt_status registry_load_change(struct registry *registry, struct change *change);
 
 /* Remembers the request id of a change from a history that has ended. Call it oldest first, and before
  * registry_load_change. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_load_request(struct registry *registry, struct change *change);
 
-/* Ends loading at this position: records are put in order of mod_revision. NO_MEMORY; DATA_LOSS: head and history
- * differ. */
+/* Ends loading at this position, and sorts the records by mod_revision. NO_MEMORY; DATA_LOSS: the history does not end
+ * at this head. */
 QVT_MUST_CHECK qvt_status registry_load_end(struct registry *registry, const struct position *head);
 
-/* Takes over the request ids of the tracker's earlier registry, if the loaded log has their changes. anew: the store
- * was emptied. All records but silos are then put back, so the ids of writes to silos are dropped. NO_MEMORY. */
+/* Copies the request ids of the tracker's earlier registry, if the loaded log has their changes. If the store was
+ * emptied, all records but silos are put back, so the ids of writes to silos are dropped. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_inherit_requests(struct registry *registry, const struct registry *before,
-                                                    bool anew);
+                                                    bool was_emptied);
 
-/* Stores the change's images and deletes, keeps it in the history (its own reference) and trims the history by now_us,
- * monotonic. NO_MEMORY: the registry is as before. DATA_LOSS: a value cannot be read, or the change does not follow
- * the head (revision + 1, previous token, same store). */
+/* Puts and deletes the change's records, and keeps a reference to the change in the history. Then it trims the history
+ * by the monotonic time now_us. NO_MEMORY: the registry is as before. DATA_LOSS: a value cannot be read, or the change
+ * does not follow the head (revision + 1, previous token, same store). */
 QVT_MUST_CHECK qvt_status registry_apply(struct registry *registry, struct change *change, int64_t now_us);
 
 /* These two change a record outside the log, for a registry that follows no log any more. No walk may be open, and the
@@ -51,10 +64,11 @@ QVT_MUST_CHECK qvt_status registry_apply(struct registry *registry, struct chang
 QVT_MUST_CHECK qvt_status registry_put_record(struct registry *registry, struct image *image);
 void registry_drop_record(struct registry *registry, uint32_t kind, qvt_slice key);
 
-/* Finds the last rollout of each service and type anew. Call it after the two functions above. */
+/* Rebuilds the index of the last rollout of each service and type. Call it after the two functions above. */
 void registry_index_rollouts(struct registry *registry);
 
-/* Whether the change deletes all records of the registry, and registry_replace_with_empty can apply it: no walk is open. */
+/* Whether the change deletes all records of the registry, and registry_replace_with_empty can apply it: no walk is
+ * open. */
 bool registry_is_emptied_by(const struct registry *registry, const struct change *change);
 
 /* Applies such a change in constant time: *out is a new, empty registry. The old one keeps its records until
@@ -62,8 +76,8 @@ bool registry_is_emptied_by(const struct registry *registry, const struct change
 QVT_MUST_CHECK qvt_status registry_replace_with_empty(struct registry **out, struct registry *registry,
                                                       struct change *change, int64_t now_us);
 
-/* Frees up to so many records, and the registry with the last one. Returns whether it did that. No walk may be open,
- * and no pin held (many.h). */
+/* Frees up to `count` records, and the registry with the last one. Returns whether it freed the registry. No walk and
+ * no read view (many.h) may be open. */
 bool registry_free_some(struct registry *registry, size_t count);
 
 /* The listener is called for each silo whose record a change puts or deletes, just before the registry changes.
@@ -72,7 +86,7 @@ typedef void (*registry_on_silo)(void *data, const struct change *change, const 
                                  const struct registry_silo *now);
 void registry_listen(struct registry *registry, registry_on_silo on_silo, void *data);
 
-/* Borrowed, valid as long as the registry. */
+/* Both results are borrowed, and valid as long as the registry. */
 const struct position *registry_head(const struct registry *registry);
 const struct registry_limits *registry_limits(const struct registry *registry);
 
@@ -81,8 +95,8 @@ uint64_t registry_offers_revision(const struct registry *registry);
 
 /* ---- silos ---- */
 
-/* A silo of the registry is valid until the next apply. Functions that take one find its entries in the indexes by
- * its address, so they take neither a copy nor what image_silo returns. */
+/* A silo of the registry is valid until the next apply. Functions find its entries in the indexes through the pointer.
+ * So pass them neither a copy nor what image_silo returns. */
 
 /* Whether the silo has passed a readiness check, and its status lets it stay ready. */
 static inline bool registry_silo_was_ready(const struct registry_silo *silo)
@@ -93,16 +107,17 @@ static inline bool registry_silo_was_ready(const struct registry_silo *silo)
 /* The silo with this id, or NULL. */
 const struct registry_silo *registry_silo(const struct registry *registry, qvt_slice silo_id);
 
-/* For the rules of rules/incarnation.h, borrowed as the silo is. NULL: there is no record. */
+/* Describes the silo for the rules of rules/incarnation.h. The result borrows from the silo. Pass NULL if there is no
+ * record. */
 struct incarnation registry_incarnation(const struct registry_silo *silo);
 
-/* The first silo whose id is greater than `after` in byte order ("": the first of all), or NULL. For pages. */
+/* The first silo whose id is greater than `after` in byte order ("": the first of all), or NULL. Paged lists use it. */
 const struct registry_silo *registry_silo_after(const struct registry *registry, qvt_slice after);
 
 /* The next silo in order of ids, or NULL. */
 const struct registry_silo *registry_silo_next(const struct registry_silo *silo);
 
-/* As registry_silo_after and registry_silo_next, but of the ACTIVE silos that have versions. */
+/* As registry_silo_after and registry_silo_next, but only for the ACTIVE silos that have versions. */
 const struct registry_silo *registry_capable_after(const struct registry *registry, qvt_slice after);
 const struct registry_silo *registry_capable_next(const struct registry_silo *silo);
 
@@ -113,7 +128,7 @@ uint64_t registry_last_incarnation(const struct registry *registry);
  * has lost them. */
 void registry_inherit_incarnations(struct registry *registry, const struct registry *before);
 
-/* Whether there are more DEAD silos than the limits allow, or older or larger ones: COMMAND_PURGE is due. now_us: wall
+/* Whether COMMAND_PURGE is due, because the DEAD silos exceed the limits in number, age or size. now_us is by the wall
  * clock. */
 bool registry_must_purge(const struct registry *registry, int64_t now_us);
 
@@ -151,8 +166,8 @@ struct registry_conflict {
 /* Whether the last change of the silo's record shows a conflict. Borrowed until the next apply. */
 bool registry_conflict(const struct registry_silo *silo, struct registry_conflict *out);
 
-/* Whether this earlier incarnation of the silo was in service until another process came to its address. If it still sends
- * heartbeats, two processes use the id. */
+/* Whether this earlier incarnation of the silo was in service until another process came to its address. If it still
+ * sends heartbeats, two processes use the id. */
 bool registry_was_taken_for_crashed(const struct registry_silo *silo, uint64_t incarnation);
 
 /* Another silo offers the same version of an actor type with another contract fingerprint. Borrowed until the next
@@ -160,10 +175,10 @@ bool registry_was_taken_for_crashed(const struct registry_silo *silo, uint64_t i
 struct registry_other_contents {
     qvt_slice actor_type;
     qvt_slice version;
-    qvt_slice silo_id; /* of the other one */
+    qvt_slice silo_id; /* the id of the other silo */
 };
 
-/* Finds such another silo, for the log. It looks only if this silo is the first one with its versions. */
+/* Finds such a silo, for the log. It searches only if this silo is the first one with its versions. */
 bool registry_other_contents(const struct registry_silo *silo, struct registry_other_contents *out);
 
 /* The id of another silo that lives at the silo's address and port; empty: none. Displaced silos do not count. */
@@ -182,7 +197,7 @@ struct registry_version {
     qvt_slice plain; /* without 'v' and leading zeros, for older programs; the same memory if that is the text */
 };
 
-/* A silo that has the type, beside its placement_candidate. Borrowed. */
+/* The silo and the version behind a placement_candidate, from which the answer is encoded. Both are borrowed. */
 struct registry_host {
     const struct registry_silo *silo;
     const struct registry_version *version;
@@ -202,13 +217,13 @@ void registry_candidates(const struct registry *registry, qvt_slice actor_type, 
 
 /* ---- policies ---- */
 
-/* As registry_silo. */
+/* The decoded record of a policy. It is valid until the next apply. */
 struct registry_policy {
     struct image *image; /* value: Policy */
     qvt_slice actor_type;
     qvt_slice etag;
     uint64_t mod_revision;
-    struct placement_rules rules; /* as it was set */
+    struct placement_rules rules; /* the rules as they were set, without inherited values */
     int other_contents;           /* OtherContents of the contract */
     int balance;                  /* Balance of the contract */
 };
@@ -219,18 +234,19 @@ int registry_balance(const struct registry *registry, qvt_slice actor_type);
 /* The policy set for exactly this type ("": the cluster's default), or NULL. */
 const struct registry_policy *registry_policy(const struct registry *registry, qvt_slice actor_type);
 
-/* The type's own policy, else the cluster's default, else NULL. *rules are those in force: what that policy leaves
- * open is filled in. */
+/* Returns the type's own policy, or else the cluster's default, or else NULL. Sets *rules to the rules in force, which
+ * include defaults for what that policy leaves open. */
 const struct registry_policy *registry_policy_for(const struct registry *registry, qvt_slice actor_type,
                                                   struct placement_rules *rules);
 
-/* In order of actor types; the cluster's default ("") is not among them, ask registry_policy for it. */
+/* These two go through the policies in the order of their actor types. They skip the cluster's default (""), which
+ * registry_policy returns. */
 const struct registry_policy *registry_policy_after(const struct registry *registry, qvt_slice after);
 const struct registry_policy *registry_policy_next(const struct registry_policy *policy);
 
 /* ---- states of actor types ---- */
 
-/* As registry_silo. The versions are as written; empty: none. */
+/* The decoded record of an actor type. It is valid until the next apply. The versions are as written; empty: none. */
 struct registry_type_state {
     struct image *image; /* value: ActorTypeState */
     qvt_slice actor_type;
@@ -240,13 +256,13 @@ struct registry_type_state {
     uint64_t mod_revision;
     uint32_t trial_schema;
     uint32_t size;                    /* as it was last written; see registry_type_size */
-    struct placement_state placement; /* the same, parsed, with all that a find needs */
+    struct placement_state placement; /* the parsed state, with all that a find needs */
 };
 
 /* What the tracker remembers of the type since its first rollout; NULL: nothing. */
 const struct registry_type_state *registry_type_state(const struct registry *registry, qvt_slice actor_type);
 
-/* Whether the version was rolled back. state: NULL is fine. */
+/* Whether the version was rolled back. state may be NULL. */
 bool registry_type_was_rolled_back(const struct registry_type_state *state, const struct semver *version);
 
 /* ---- records of any kind ---- */
@@ -259,7 +275,7 @@ struct image *registry_record_after(const struct registry *registry, uint32_t ki
 struct image *registry_first_of_kind(const struct registry *registry, uint32_t kind);
 struct image *registry_next_of_kind(const struct registry *registry, const struct image *image);
 
-/* Whether the last change deleted the cluster, and nobody has created it anew. */
+/* Whether the last change deleted the cluster, and nobody has created it again. */
 bool registry_is_deleted(const struct registry *registry);
 
 /* ---- the keys of all records, for the deletion of a cluster; there may be 100,000 ---- */
@@ -316,12 +332,12 @@ struct registry_walk;
 
 struct registry_step {
     struct image *image;   /* a record as it is now, borrowed until the next apply; NULL: a deletion */
-    uint32_t removed_kind; /* of a record that was deleted after the walk began */
+    uint32_t removed_kind; /* the kind of a record that was deleted after the walk began */
     qvt_slice removed_key; /* borrowed until the next step or apply */
 };
 
-/* A walk that begins at the head of now. Records that change later are visited (again) at the end. Audit entries are
- * not visited: registry_record_after finds them. NO_MEMORY. */
+/* Begins a walk at the current head. Records that change later are visited (again) at the end. Audit entries are not
+ * visited: registry_record_after finds them. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_walk_begin(struct registry *registry, struct registry_walk **out);
 
 /* The head when the walk began. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/mirror/state.h"
 
 struct request {
@@ -57,8 +58,11 @@ qvt_status requests_reserve(struct requests *requests)
 {
     if (requests->reserve == NULL) {
         requests->reserve = malloc(sizeof *requests->reserve);
+        if (requests->reserve == NULL) {
+            return QVT_NO_MEMORY;
+        }
     }
-    return requests->reserve == NULL ? QVT_NO_MEMORY : table_reserve(&requests->table, 1);
+    return table_reserve(&requests->table, 1);
 }
 
 /* Puts the change into the table, but not into the list. NULL: the change has no request id, or the id is known. */
@@ -67,11 +71,13 @@ static struct request *add_request(struct requests *requests, struct change *cha
     if (change->request_id.len == 0 || requests_find(requests, change->request_id) != NULL) {
         return NULL;
     }
+
     struct request *request = requests->reserve;
     requests->reserve = NULL;
     request->change = change_ref(change);
     request->heard_us = heard_us;
     list_init(&request->link);
+
     table_add(&requests->table, table_hash(change->request_id, 0), request);
     requests->bytes += change_size_bytes(change);
     requests->undated = requests->undated || heard_us == REQUESTS_UNDATED;
@@ -91,18 +97,21 @@ static void date_loaded_requests(struct requests *requests, int64_t now_us)
 {
     for (struct list *node = requests->order.next; node != &requests->order; node = node->next) {
         struct request *request = LIST_ENTRY(node, struct request, link);
-        request->heard_us = request->heard_us == REQUESTS_UNDATED ? now_us : request->heard_us;
+        if (request->heard_us == REQUESTS_UNDATED) {
+            request->heard_us = now_us;
+        }
     }
     requests->undated = false;
 }
 
 void requests_trim(struct requests *requests, const struct registry_limits *limits, int64_t now_us)
 {
-    int64_t age_us = limits->history_us > REQUESTS_AGE_US ? limits->history_us : REQUESTS_AGE_US;
-    uint64_t most = limits->history_bytes > REQUESTS_BYTES ? limits->history_bytes : REQUESTS_BYTES;
     if (requests->undated) {
         date_loaded_requests(requests, now_us);
     }
+
+    int64_t age_us = longer_of(limits->history_us, REQUESTS_AGE_US);
+    uint64_t most = max_u64(limits->history_bytes, REQUESTS_BYTES);
     while (!list_is_empty(&requests->order)) {
         struct request *oldest = LIST_ENTRY(requests->order.next, struct request, link);
         if (oldest->heard_us >= now_us - age_us && requests->bytes <= most) {
@@ -137,6 +146,7 @@ qvt_status requests_inherit(struct requests *requests, const struct requests *be
         if (old->change->position.revision > revision || (without_silos && touches_silo(old->change))) {
             continue;
         }
+
         QVT_TRY(requests_reserve(requests));
         struct request *request = add_request(requests, old->change, old->heard_us);
         if (request != NULL) {

@@ -13,7 +13,7 @@
 #define REQUESTS_AGE_US INT64_C(3600000000)
 #define REQUESTS_BYTES (64u << 20)
 
-/* For a change that was loaded from a store. Its age counts from the next requests_trim. */
+/* The time of a change that was loaded from a store. Its age counts from the next requests_trim. */
 #define REQUESTS_UNDATED INT64_MIN
 
 struct registry;
@@ -21,9 +21,9 @@ struct request;
 
 /* Start from requests_init. */
 struct requests {
-    struct table table;      /* of struct request, by id */
+    struct table table;      /* struct request, by id */
     struct list order;       /* oldest first */
-    struct request *reserve; /* for the next one */
+    struct request *reserve; /* memory for the next request */
     uint64_t bytes;
     bool undated; /* some request has REQUESTS_UNDATED */
 };
@@ -31,10 +31,10 @@ struct requests {
 void requests_init(struct requests *requests);
 void requests_deinit(struct requests *requests);
 
-/* `from` is empty then. `to` was empty before. */
+/* Moves all requests into `to`, which must be empty. `from` is empty afterwards. */
 void requests_move(struct requests *to, struct requests *from);
 
-/* Makes room for one more. NO_MEMORY. */
+/* Makes room for one more request. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status requests_reserve(struct requests *requests);
 
 /* Remembers the change by its request id, and takes a reference. There must be room. Does nothing if the change has
@@ -50,8 +50,8 @@ struct change *requests_find(const struct requests *requests, qvt_slice request_
 /* Whether the registry remembers a change with this request id, which may be empty. */
 bool requests_has(const struct registry *registry, qvt_slice request_id);
 
-/* Takes over the requests of `before` up to the revision; without_silos: none that touched a silo. They
- * count as older than those that are here. NO_MEMORY. */
+/* Copies the requests of `before` up to the revision. If without_silos is set, it skips those that touched a silo. The
+ * copies count as older than the requests that are already here. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status requests_inherit(struct requests *requests, const struct requests *before, uint64_t revision,
                                            bool without_silos);
 

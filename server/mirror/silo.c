@@ -2,13 +2,14 @@
  *
  * Each new record of a silo gets a new entry. silo_prepare allocates it and reserves room in the set of its
  * versions. silo_commit puts it in the place of the old entry in every index, and updates the counts. The old entry
- * is freed as soon as no pin needs it.
+ * is freed as soon as no read view needs it.
  *
  * Only silo_prepare can fail: with NO_MEMORY, or with DATA_LOSS if a version cannot be parsed. silo_abandon undoes
  * it if another record of the same change fails. */
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "rules/address.h"
 #include "rules/capabilities.h"
 #include "server/mirror/state.h"
@@ -20,8 +21,11 @@ static qvt_status prepare_set(struct registry *registry, struct silo *silo, cons
 {
     silo->keeps_set = old != NULL && qvt_slice_equal(silo->view.versions, old->view.versions) &&
                       silo_builds_equal(silo_view_build(&silo->view), silo_view_build(&old->view));
-    silo->set = silo->keeps_set ? old->set : NULL;
-    return silo->keeps_set ? QVT_OK : version_set_reserve(&registry->index, &silo->view, &silo->set);
+    if (silo->keeps_set) {
+        silo->set = old->set;
+        return QVT_OK;
+    }
+    return version_set_reserve(&registry->index, &silo->view, &silo->set);
 }
 
 qvt_status silo_prepare(struct registry *registry, struct image *image, const struct silo *old, struct silo **out)
@@ -30,6 +34,7 @@ qvt_status silo_prepare(struct registry *registry, struct image *image, const st
     if (silo == NULL) {
         return QVT_NO_MEMORY;
     }
+
     list_init(&silo->dead_link);
     list_init(&silo->address_link);
     silo->takeover = (struct takeover){.count = 0};
@@ -38,11 +43,13 @@ qvt_status silo_prepare(struct registry *registry, struct image *image, const st
     silo->retired_at = 0;
     silo->runs[SILO_ORDER_ALL] = silo->runs[SILO_ORDER_GROUP] = NULL;
     silo->view = *image_silo(image);
+
     qvt_status status = prepare_set(registry, silo, old);
     if (status != QVT_OK) {
         free(silo);
         return status;
     }
+
     *out = silo;
     return QVT_OK;
 }
@@ -59,43 +66,62 @@ static void count_silo(struct registry *registry, const struct silo *silo, bool 
 {
     struct registry_counts *counts = &registry->counts;
     uint32_t one = add ? 1u : UINT32_MAX; /* unsigned minus one */
-    bool dead = silo->view.status == SILO_STATUS_DEAD;
     counts->silos += one;
     counts->silos_by_status[silo->view.status] += one;
-    counts->living_by_team[silo->view.team] += dead ? 0 : one;
-    counts->suspect += silo->view.suspect && !dead ? one : 0;
-    counts->unhealthy += silo->view.unhealthy && !dead ? one : 0;
-    counts->dead_cordoned += silo->view.operator_scheduling != 0 && dead ? one : 0;
-    if (dead && silo->view.operator_scheduling == 0) {
-        const uint64_t bytes = image_size_bytes(silo->view.image);
-        registry->dead_bytes = add ? registry->dead_bytes + bytes : registry->dead_bytes - bytes;
-    }
     counts->actor_types = (uint32_t)registry->index.types.count;
+
+    if (silo->view.status != SILO_STATUS_DEAD) {
+        counts->living_by_team[silo->view.team] += one;
+        if (silo->view.suspect) {
+            counts->suspect += one;
+        }
+        if (silo->view.unhealthy) {
+            counts->unhealthy += one;
+        }
+    } else if (silo->view.operator_scheduling != 0) {
+        counts->dead_cordoned += one;
+    } else if (add) {
+        registry->dead_bytes += image_size_bytes(silo->view.image);
+    } else {
+        registry->dead_bytes -= image_size_bytes(silo->view.image);
+    }
 }
 
 void silo_count_in(struct build_silos *silos, const struct registry_silo *silo, bool add)
 {
     uint32_t one = add ? 1u : UINT32_MAX; /* unsigned minus one */
-    silos->running += silo->status == SILO_STATUS_DEAD ? 0 : one;
+    if (silo->status != SILO_STATUS_DEAD) {
+        silos->running += one;
+    }
+
     if (silo->status > SILO_STATUS_ACTIVE || silo->scheduling > SCHEDULING_SCHEDULABLE) {
         return;
     }
     silos->living += one;
-    silos->ready += silo->was_ready ? one : 0;
-    if (silo->status == SILO_STATUS_ACTIVE) {
-        silos->offered += one;
-        silos->eligible += silo->suspect ? 0 : one;
-        silos->healthy += silo->suspect || silo->unhealthy ? 0 : one;
+    if (silo->was_ready) {
+        silos->ready += one;
+    }
+
+    if (silo->status != SILO_STATUS_ACTIVE) {
+        return;
+    }
+    silos->offered += one;
+
+    if (silo->suspect) {
+        return;
+    }
+    silos->eligible += one;
+    if (!silo->unhealthy) {
+        silos->healthy += one;
     }
 }
 
 static void count_in_set(const struct silo *silo, bool add)
 {
     if (silo->set != NULL) {
-        int64_t started_us = silo->view.started_at_us;
         silo_count_in(&silo->set->silos, &silo->view, add);
-        version_set_note_running(silo->set);
-        silo->set->started_us = started_us > silo->set->started_us ? started_us : silo->set->started_us;
+        version_set_update_running(silo->set);
+        silo->set->started_us = later_of(silo->set->started_us, silo->view.started_at_us);
     }
 }
 
@@ -103,7 +129,11 @@ static void count_in_set(const struct silo *silo, bool add)
  * room. */
 static void leave_set(struct registry *registry, const struct silo *silo)
 {
-    struct silo *moved = silo->set == NULL ? NULL : version_set_leave(&registry->index, silo->set, silo->position);
+    if (silo->set == NULL) {
+        return;
+    }
+
+    struct silo *moved = version_set_leave(&registry->index, silo->set, silo->position);
     if (moved != NULL) {
         moved->position = silo->position;
     }
@@ -134,18 +164,19 @@ bool silo_another_has(const struct registry *registry, uint64_t incarnation, qvt
 }
 
 /* Moves the record in the table of incarnations from the number `before` to `now`. 0 means none. */
-static void note_incarnation(struct registry *registry, struct record *record, uint64_t before, uint64_t now)
+static void index_incarnation(struct registry *registry, struct record *record, uint64_t before, uint64_t now)
 {
     if (before == now) {
         return;
     }
+
     if (before != 0) {
         table_remove(&registry->incarnations, table_hash_number(before), record);
     }
     if (now != 0) {
         table_add(&registry->incarnations, table_hash_number(now), record);
     }
-    registry->last_incarnation = now > registry->last_incarnation ? now : registry->last_incarnation;
+    registry->last_incarnation = max_u64(registry->last_incarnation, now);
 }
 
 /* Takes the silo, which has left its address and its set, out of the other lists and frees it. */
@@ -154,7 +185,7 @@ static void drop_silo(struct registry *registry, struct silo *silo)
     list_remove(&silo->dead_link);
     count_silo(registry, silo, false);
     image_unref(silo->rival);
-    pins_retire(registry, silo);
+    read_views_retire_silo(registry, silo);
 }
 
 static void join_group(struct silo *silo)
@@ -168,7 +199,9 @@ void silo_commit(struct registry *registry, struct record *record, struct silo *
 {
     struct silo *old = record->silo;
     silo->record = record;
-    note_incarnation(registry, record, old == NULL ? 0 : old->view.incarnation, silo->view.incarnation);
+    index_incarnation(registry, record, old == NULL ? 0 : old->view.incarnation, silo->view.incarnation);
+
+    /* The new entry takes the old one's place in its set, or joins another set. */
     if (old != NULL) {
         count_in_set(old, false);
     }
@@ -181,8 +214,9 @@ void silo_commit(struct registry *registry, struct record *record, struct silo *
     } else if (silo->set != NULL) {
         silo->position = version_set_join(silo->set, silo);
     }
+
     if (old != NULL) {
-        conflict_note(silo, old);
+        conflict_detect(silo, old);
         everyone_renew(registry, old, silo);
         addresses_renew(registry, old, silo);
         drop_silo(registry, old);
@@ -192,9 +226,12 @@ void silo_commit(struct registry *registry, struct record *record, struct silo *
     if (silo->view.status == SILO_STATUS_DEAD) {
         silo_link_dead(registry, silo);
     }
+
     record->silo = silo;
     count_in_set(silo, true);
     count_silo(registry, silo, true);
+
+    /* A new silo joins its group in silo_linked, once its record is in the chain. */
     if (old != NULL && !silo->keeps_set) {
         join_group(silo);
     }
@@ -208,7 +245,7 @@ void silo_linked(struct registry *registry, struct silo *silo)
 
 void silo_remove(struct registry *registry, struct silo *silo)
 {
-    note_incarnation(registry, silo->record, silo->view.incarnation, 0);
+    index_incarnation(registry, silo->record, silo->view.incarnation, 0);
     addresses_leave(registry, silo);
     everyone_leave(registry, silo);
     count_in_set(silo, false);
@@ -234,6 +271,7 @@ struct incarnation registry_incarnation(const struct registry_silo *silo)
     if (silo == NULL) {
         return (struct incarnation){.number = 0};
     }
+
     return (struct incarnation){
         .instance_id = silo->instance_id,
         .number = silo->incarnation,
@@ -315,11 +353,19 @@ bool registry_silo_label(const struct registry_silo *silo, qvt_slice key, qvt_sl
 
 bool registry_silo_has_label(const struct registry_silo *silo, qvt_slice label)
 {
-    const uint8_t *equals = label.len == 0 ? NULL : memchr(label.data, '=', label.len);
-    qvt_slice key = equals == NULL ? label : qvt_slice_make(label.data, (size_t)(equals - label.data));
-    qvt_slice wanted = equals == NULL ? qvt_slice_make(NULL, 0) : qvt_slice_make(equals + 1, label.len - key.len - 1);
+    const uint8_t *equals = NULL;
+    if (label.len > 0) {
+        equals = memchr(label.data, '=', label.len);
+    }
+
     qvt_slice value;
-    return registry_silo_label(silo, key, &value) && (equals == NULL || qvt_slice_equal(value, wanted));
+    if (equals == NULL) {
+        return registry_silo_label(silo, label, &value);
+    }
+
+    qvt_slice key = qvt_slice_make(label.data, (size_t)(equals - label.data));
+    qvt_slice wanted = qvt_slice_make(equals + 1, label.len - key.len - 1);
+    return registry_silo_label(silo, key, &value) && qvt_slice_equal(value, wanted);
 }
 
 bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_type, qvt_slice *info)
@@ -339,8 +385,10 @@ bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_typ
 struct version_set *silo_find_set(const struct registry *registry, const struct registry_silo *silo)
 {
     const struct registry_silo *known = registry_silo(registry, silo->id);
-    return known != NULL && known->image == silo->image ? silo_entry(known)->set
-                                                        : version_set_find(&registry->index, silo);
+    if (known != NULL && known->image == silo->image) {
+        return silo_entry(known)->set;
+    }
+    return version_set_find(&registry->index, silo);
 }
 
 const struct version_entry *set_version(const struct registry *registry, const struct version_set *set,

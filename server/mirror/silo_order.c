@@ -78,6 +78,7 @@ static uint32_t find_silo(const struct silo_order *order, const struct silo_run 
     if (index < run->count && run->silos[index] == silo) {
         return index;
     }
+
     index = 0;
     while (run->silos[index] != silo) {
         index++;
@@ -95,10 +96,12 @@ static qvt_status insert_run(struct silo_order *order, uint32_t at, struct silo_
         return QVT_NO_MEMORY;
     }
     order->runs = runs;
+
     *out = malloc(sizeof(**out));
     if (*out == NULL) {
         return QVT_NO_MEMORY;
     }
+
     memmove(&runs[at + 1], &runs[at], (order->run_count - at) * sizeof(*runs));
     runs[at] = *out;
     order->run_count++;
@@ -109,11 +112,12 @@ static qvt_status insert_run(struct silo_order *order, uint32_t at, struct silo_
 /* Makes room in a full run for a silo at *index. If the new silo is the last of all, it gets an empty run. */
 static qvt_status split_run(struct silo_order *order, struct silo_run **out, uint32_t *index)
 {
-    struct silo_run *next = NULL;
     struct silo_run *run = *out;
     uint32_t at = find_run(order, run->silos[0]->view.id);
     bool is_last = *index == RUN_MAX && at + 1 == order->run_count;
     uint32_t kept = is_last ? RUN_MAX : RUN_MAX / 2;
+
+    struct silo_run *next = NULL;
     QVT_TRY(insert_run(order, at + 1, &next));
     next->count = RUN_MAX - kept;
     memcpy(next->silos, &run->silos[kept], next->count * sizeof(run->silos[0]));
@@ -121,6 +125,7 @@ static qvt_status split_run(struct silo_order *order, struct silo_run **out, uin
     for (uint32_t i = 0; i < next->count; i++) {
         next->silos[i]->runs[order->kind] = next;
     }
+
     if (*index > kept || is_last) {
         *out = next;
         *index -= kept;
@@ -141,9 +146,11 @@ qvt_status silo_order_add(struct silo_order *order, struct silo *silo, const str
         run = order->runs[find_run(order, silo->view.id)];
         index = find_end(run, silo->view.id);
     }
+
     if (run->count == RUN_MAX) {
         QVT_TRY(split_run(order, &run, &index));
     }
+
     memmove(&run->silos[index + 1], &run->silos[index], (run->count - index) * sizeof(run->silos[0]));
     run->silos[index] = silo;
     silo->runs[order->kind] = run;
@@ -166,11 +173,13 @@ static void join_runs(struct silo_order *order, uint32_t at)
     if (at + 1 >= order->run_count) {
         return;
     }
+
     struct silo_run *run = order->runs[at];
     const struct silo_run *next = order->runs[at + 1];
     if (run->count + next->count > RUN_MAX / 2) {
         return;
     }
+
     for (uint32_t i = 0; i < next->count; i++) {
         run->silos[run->count++] = next->silos[i];
         next->silos[i]->runs[order->kind] = run;
@@ -182,10 +191,15 @@ void silo_order_remove(struct silo_order *order, const struct silo *silo)
 {
     struct silo_run *run = silo->runs[order->kind];
     uint32_t index = find_silo(order, run, silo);
-    uint32_t at = run->count <= RUN_MAX / 4 ? find_run(order, run->silos[0]->view.id) : 0;
+    uint32_t at = 0; /* only needed if the run is dropped or joined below */
+    if (run->count <= RUN_MAX / 4) {
+        at = find_run(order, run->silos[0]->view.id);
+    }
+
     run->count--;
     order->count--;
     memmove(&run->silos[index], &run->silos[index + 1], (run->count - index) * sizeof(run->silos[0]));
+
     if (run->count == 0) {
         drop_run(order, at);
     } else if (run->count < RUN_MAX / 4) {

@@ -11,21 +11,21 @@ struct registry_silo;
 struct silo;
 struct silo_run;
 
-/* Which orders a silo may be in, one of each kind: silo.runs tells where. */
+/* A silo may be in one order of each kind. silo.runs says where it is. */
 enum silo_order_kind { SILO_ORDER_ALL, SILO_ORDER_GROUP, SILO_ORDER_KINDS };
 
 /* Start from {.kind = …}. Invariants: no run is empty; silo->runs[kind] has the silo. */
 struct silo_order {
     struct silo_run **runs;
     uint32_t run_count;
-    uint32_t count; /* of silos */
+    uint32_t count; /* the number of silos */
     enum silo_order_kind kind;
 };
 
 void silo_order_deinit(struct silo_order *order);
 
-/* Adds a silo whose id is not there. next: the one that comes after it, which saves the search; NULL: not known.
- * NO_MEMORY: the order is as before. */
+/* Adds a silo whose id is not in the order. `next` is the silo that comes after it, which saves the search; NULL: not
+ * known. NO_MEMORY: the order is as before. */
 QVT_MUST_CHECK qvt_status silo_order_add(struct silo_order *order, struct silo *silo, const struct silo *next);
 
 void silo_order_remove(struct silo_order *order, const struct silo *silo);

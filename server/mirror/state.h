@@ -3,7 +3,8 @@
  *
  * Invariants:
  * 1. a record is in `table`, in the ordered chain, and unless it is an audit entry in `order`, or in none of them;
- * 2. each address with open silos (rules/address.h) has one of them in `addresses`, and address_link leads to the others;
+ * 2. each address with open silos (rules/address.h) has one of them in `addresses`, and address_link leads to the
+ *    others;
  * 3. set->members[position] of a silo is the silo; set is NULL if it has no versions. */
 #ifndef QVT_SERVER_MIRROR_STATE_H
 #define QVT_SERVER_MIRROR_STATE_H
@@ -46,13 +47,13 @@ struct takeover_side {
 /* The takeovers of one silo id. Start from {0}. They are not in the log, so a tracker forgets them when it restarts. */
 struct takeover {
     struct takeover_side from;      /* the process that was superseded last while it lived */
-    int64_t at_us;                  /* when: wall clock */
+    int64_t at_us;                  /* when that happened, by the wall clock */
     struct takeover_side restarted; /* the last process whose successor came to the same address */
-    int64_t restarted_us;           /* when: wall clock */
-    int64_t told_us;                /* when should_log was last true */
+    int64_t restarted_us;           /* when that happened, by the wall clock */
+    int64_t logged_us;              /* when should_log was last true */
     uint32_t count;                 /* takeovers, each a short time after the one before */
     bool is_contested;              /* the last takeover shows that two processes use the id */
-    bool should_log;                /* and the conflict was not logged a short time ago */
+    bool should_log;                /* the id is contested, and that was not logged a short time ago */
 };
 
 /* A silo's entry in the indexes. */
@@ -62,10 +63,10 @@ struct silo {
     struct record *record;
     struct list address_link; /* to the other open silos at its address */
     struct takeover takeover;
-    bool returns;          /* it was displaced until this change */
+    bool returns;          /* the silo was displaced until this change */
     struct image *rival;   /* the record that a contested takeover ended; else NULL */
     struct list dead_link; /* in registry->dead or dead_cordoned while DEAD; in registry->retired once it has left */
-    uint64_t retired_at;   /* the first revision that does not have it any more; 0: it is there */
+    uint64_t retired_at;   /* the first revision without this entry; 0: the entry is current */
     uint32_t position;     /* in set->members */
     struct silo_run *runs[SILO_ORDER_KINDS]; /* where it is in registry->everyone, and in its group of the set */
     uint32_t indexes[SILO_ORDER_KINDS];      /* in those runs, when it was put there */
@@ -100,7 +101,7 @@ struct record {
     struct registry_service *service; /* RECORD_KIND_SERVICE */
     uint64_t last_rollout;            /* for these two kinds: the number of their newest rollout; 0: none */
     struct audit_summary audit;       /* RECORD_KIND_AUDIT */
-    uint32_t kind;                    /* that of the image, so that a walk along the chain need not load images */
+    uint32_t kind;                    /* a copy of the image's kind, so that the chain can be read without images */
     bool pending;                     /* an apply in progress puts it */
     uint8_t levels;
     struct record *next[]; /* the ordered chain, a skip list */
@@ -125,11 +126,11 @@ struct registry {
     struct list dead;           /* DEAD silos, longest DEAD first */
     struct list dead_cordoned;  /* the same for those that operators had cordoned or staged */
     struct silo_order everyone; /* all silos, if there are many; see many.c */
-    struct list pins;           /* registry_read_view.link, oldest first */
-    struct list retired;        /* silo.dead_link: those that a pin may need, in the order in which they left */
-    bool is_over;               /* registry_free was called, and a pin is left */
+    struct list read_views;     /* registry_read_view.link, oldest first */
+    struct list retired;        /* silo.dead_link: removed silos that a read view may need, oldest first */
+    bool is_over;               /* registry_free was called, and a read view is still open */
     struct registry_counts counts;
-    uint32_t strict_policies;                       /* that cordon or refuse silos with other contents */
+    uint32_t strict_policies;                       /* how many policies cordon or refuse silos with other contents */
     uint64_t last_incarnation;                      /* the highest ever given */
     uint64_t offers_revision;                       /* as registry_offers_revision */
     struct key_list *key_list;                      /* NULL: no deletion of the cluster was prepared */
@@ -137,7 +138,7 @@ struct registry {
     uint32_t type_states;                           /* records of this kind; 0: finds need not look for one */
     uint32_t services;                              /* the same for services */
     uint32_t home_blocks;                           /* the same for records of homes */
-    uint64_t dead_bytes;                            /* of the records in `dead` */
+    uint64_t dead_bytes;                            /* the size of the records in `dead` */
     uint64_t bytes_by_kind[RECORD_KIND_ARRAY_SIZE]; /* as image_memory_bytes counts; 0 has the unknown kinds */
 };
 
@@ -145,11 +146,11 @@ struct registry {
 
 struct record *records_find(const struct registry *registry, uint32_t kind, qvt_slice key);
 
-/* A record that is in the table but neither in the chain nor in `order`. NO_MEMORY. */
+/* Makes a record that is in the table, but neither in the chain nor in `order`. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status records_new(struct registry *registry, uint32_t kind, qvt_slice key, struct image *image,
                                       struct record **out);
 
-/* Takes back records_new. */
+/* Undoes records_new. */
 void records_discard(struct registry *registry, struct record *record);
 
 void records_link(struct registry *registry, struct record *record);
@@ -161,7 +162,7 @@ void records_renew(struct registry *registry, struct record *record);
 /* Gives the record this image and a reference to it, and renews the record. */
 void records_replace(struct registry *registry, struct record *record, struct image *image);
 
-/* Out of table, chain and order; frees the record and drops its image. */
+/* Removes the record from the table, the chain and `order`. Frees it and drops its image. */
 void records_delete(struct registry *registry, struct record *record);
 
 /* The first record with (kind, key) greater than these, or NULL. */
@@ -199,15 +200,15 @@ bool silos_share_address(const struct registry_silo *one, const struct registry_
 const struct silo *addresses_first(const struct registry *registry, const struct registry_silo *at);
 const struct silo *addresses_next(const struct silo *first, const struct silo *silo);
 
-/* There is room in registry->addresses. Both do nothing if the silo is not open. */
+/* registry->addresses must have room. Both do nothing if the silo is not open. */
 void addresses_join(struct registry *registry, struct silo *silo);
 void addresses_leave(struct registry *registry, struct silo *silo);
 
 /* The silo has a new record: `old` leaves, and `silo` joins. */
 void addresses_renew(struct registry *registry, struct silo *old, struct silo *silo);
 
-/* Notes which conflicts the change from the record of `old` to that of `silo` shows. */
-void conflict_note(struct silo *silo, const struct silo *old);
+/* Records in `silo` which conflicts the change from the record of `old` shows. */
+void conflict_detect(struct silo *silo, const struct silo *old);
 
 struct version_contents {
     const struct semver *semver;
@@ -227,26 +228,27 @@ const struct registry_silo *contents_find_other(const struct actor_type *type, c
 
 /* ---- silo.c ---- */
 
-/* A silo for the image, with everything reserved that the commit needs; `old` is the record's present one or NULL.
+/* Makes an entry for the image, and reserves all that silo_commit needs. `old` is the record's present entry, or NULL.
  * NO_MEMORY; DATA_LOSS. */
 QVT_MUST_CHECK qvt_status silo_prepare(struct registry *registry, struct image *image, const struct silo *old,
                                        struct silo **out);
 
-/* Adds the silo to the numbers, or takes it out. */
+/* Adds the silo to the counts, or subtracts it. */
 void silo_count_in(struct build_silos *silos, const struct registry_silo *silo, bool add);
 
 /* Inserts a DEAD silo into its list, by the time of its death. */
 void silo_link_dead(struct registry *registry, struct silo *silo);
 
-/* Whether the silo, which has been DEAD longest, is forgotten now. count: of the silos in its list. bytes: of their
- * records; 0 for cordoned silos, because the decisions of operators do not make room. */
+/* Whether the silo, which has been DEAD longest, is forgotten now. `count` is the number of silos in its list, and
+ * `bytes` is the size of their records. Pass 0 bytes for cordoned silos, because the decisions of operators are not
+ * dropped to make room. */
 bool silo_is_forgotten(const struct registry *registry, const struct registry_silo *silo, uint32_t count,
                        uint64_t bytes, int64_t now_us);
 
-/* Takes back silo_prepare. */
+/* Undoes silo_prepare. */
 void silo_abandon(struct registry *registry, struct silo *silo);
 
-/* The record of a new silo is in the chain now: the silo joins the orders. */
+/* Adds a new silo to the orders. Call it once its record is in the chain. */
 void silo_linked(struct registry *registry, struct silo *silo);
 
 /* Replaces record->silo with the prepared silo, and frees the old one. There is room in registry->incarnations and
@@ -259,7 +261,7 @@ bool silo_another_has(const struct registry *registry, uint64_t incarnation, qvt
 /* The set of the silos with this build, or NULL. The silo need not be one of the registry. */
 struct version_set *silo_find_set(const struct registry *registry, const struct registry_silo *silo);
 
-/* The version of the type in the set, or NULL. set: NULL is fine. */
+/* The version of the type in the set, or NULL. set may be NULL. */
 const struct version_entry *set_version(const struct registry *registry, const struct version_set *set,
                                         qvt_slice actor_type);
 
@@ -282,8 +284,8 @@ void everyone_join(struct registry *registry, struct silo *silo);
 void everyone_leave(struct registry *registry, const struct silo *silo);
 void everyone_renew(struct registry *registry, const struct silo *old, struct silo *silo);
 
-/* Frees the silo, which has left all indexes, as soon as no pin needs it. */
-void pins_retire(struct registry *registry, struct silo *silo);
+/* Frees the silo, which has left all indexes, as soon as no read view needs it. */
+void read_views_retire_silo(struct registry *registry, struct silo *silo);
 
 /* ---- policy.c ---- */
 
@@ -301,19 +303,19 @@ uint64_t setting_number(const struct image *image);
 QVT_MUST_CHECK qvt_status service_view_new(struct registry_service **out, struct registry *registry,
                                            struct image *image, size_t puts);
 
-/* Gives the record this view, and frees the one before. service NULL: the record is deleted. */
+/* Gives the record this view, and frees the previous one. service is NULL if the record is deleted. */
 void service_view_commit(struct registry *registry, struct record *record, struct registry_service *service);
 
 /* What the service of the set's silos says of their build. NULL: they belong to no service. */
 const struct placement_build *set_build(const struct registry *registry, const struct version_set *set);
 
 /* As placement_follows_type. */
-bool set_follows_type(const struct registry *registry, const struct version_set *set);
+bool set_uses_type_state(const struct registry *registry, const struct version_set *set);
 
 /* ---- rollout.c ---- */
 
-/* Notes the rollout in the records of its service or its types, if it is their newest one. */
-void rollout_note_owners(struct registry *registry, const struct image *rollout);
+/* Sets last_rollout in the records of the rollout's service or types, if it is their newest one. */
+void rollout_index_owners(struct registry *registry, const struct image *rollout);
 
 /* ---- type_state.c ---- */
 

@@ -14,7 +14,7 @@ static uint64_t hash_name(qvt_slice actor_type)
     return table_hash(actor_type, 0);
 }
 
-/* set: NULL is fine. */
+/* set may be NULL. */
 static void add_set(struct touched_types *touched, const struct version_set *set)
 {
     for (uint32_t i = 0; set != NULL && i < set->type_count; i++) {
@@ -26,7 +26,9 @@ static void add_set(struct touched_types *touched, const struct version_set *set
 static void add_family(struct touched_types *touched, const struct version_set *first)
 {
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
-        add_set(touched, set->silos.running > 0 ? set : NULL);
+        if (set->silos.running > 0) {
+            add_set(touched, set);
+        }
     }
 }
 
@@ -42,13 +44,21 @@ static void add_service(struct touched_types *touched, const struct registry *re
 }
 
 /* The types of a deleted silo are in the change's previous_types. */
+static void add_silo(struct touched_types *touched, const struct registry *registry, qvt_slice silo_id)
+{
+    const struct registry_silo *silo = registry_silo(registry, silo_id);
+    if (silo != NULL) {
+        add_set(touched, silo_entry(silo)->set);
+    }
+}
+
 static void add_record(struct touched_types *touched, const struct registry *registry, uint32_t kind, qvt_slice key)
 {
-    const struct registry_silo *silo = kind == RECORD_KIND_SILO ? registry_silo(registry, key) : NULL;
     qvt_slice actor_type = key;
     uint32_t block;
+
     switch (kind) {
-    case RECORD_KIND_SILO: add_set(touched, silo == NULL ? NULL : silo_entry(silo)->set); break;
+    case RECORD_KIND_SILO: add_silo(touched, registry, key); break;
     case RECORD_KIND_SERVICE: add_service(touched, registry, key); break;
     case RECORD_KIND_POLICY:
     case RECORD_KIND_ACTOR_TYPE:
@@ -72,6 +82,7 @@ void touched_types_read(struct touched_types *out, const struct registry *regist
     if (out->has_all) {
         return;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         add_record(out, registry, image_kind(change->puts[i]), image_key(change->puts[i]));
     }

@@ -12,8 +12,8 @@ struct touched_types {
     uint8_t bits[TOUCHED_TYPES_BITS / 8];
 };
 
-/* Fills `out` with the types that the change touches. Call it after the registry has applied the change. If `change` is NULL,
- * all types count as touched. */
+/* Fills `out` with the types that the change touches. Call it after the registry has applied the change. If `change` is
+ * NULL, all types count as touched. */
 void touched_types_read(struct touched_types *out, const struct registry *registry, const struct change *change);
 
 bool touched_types_have(const struct touched_types *touched, qvt_slice actor_type);

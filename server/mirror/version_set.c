@@ -1,8 +1,9 @@
 /* The index from actor types to the silos that have them.
  *
- * Silos with equal versions share one set, unless they belong to different services or builds. version_set_reserve finds the set of a silo or makes it, and reserves
- * room for one more member. The silo joins when its change is committed. A set is freed with its last member, and a
- * type or a version with its last set. A large set also sorts its members into groups, for finds.
+ * Silos with equal versions share one set, unless they belong to different services or builds. version_set_reserve
+ * finds the set of a silo or makes it, and reserves room for one more member. The silo joins when its change is
+ * committed. A set is freed with its last member, and a type or a version with its last set. A large set also sorts its
+ * members into groups, for finds.
  *
  * Reserving fails with NO_MEMORY, or with DATA_LOSS if a version cannot be parsed. The index is then as before. If
  * there is no memory for groups, the set does without them, and finds are only slower. */
@@ -54,11 +55,12 @@ static const struct silo *find_next(const struct silo_group *group, const struct
 {
     enum { LOOKS = 4 };
     const struct record *record = silo->record->next[0];
-    for (unsigned i = 0; i < LOOKS && record != NULL && record->silo != NULL; i++, record = record->next[0]) {
+    for (unsigned i = 0; i < LOOKS && record != NULL && record->silo != NULL; i++) {
         const struct silo *other = record->silo;
         if (other->set == silo->set && other->runs[SILO_ORDER_GROUP] != NULL && belongs_to_group(group, &other->view)) {
             return other;
         }
+        record = record->next[0];
     }
     return NULL;
 }
@@ -81,6 +83,7 @@ static qvt_status add_to_group(struct silo_groups *groups, struct silo *silo)
             .unhealthy = silo->view.unhealthy,
         };
     }
+
     return silo_order_add(&group->silos, silo, find_next(group, silo));
 }
 
@@ -102,7 +105,7 @@ void silo_groups_join(struct silo_groups *groups, struct silo *silo, struct silo
     } else if (count >= SILO_GROUPS_MIN && (count & (count - 1)) == 0) {
         groups->is_kept = true;
         for (uint32_t i = 0; i < count; i++) {
-            members[i]->runs[SILO_ORDER_GROUP] = NULL; /* of groups that were given up */
+            members[i]->runs[SILO_ORDER_GROUP] = NULL; /* it may point into a group that was given up */
         }
         add_to_groups(groups, members, count);
     }
@@ -123,6 +126,7 @@ static void silo_groups_renew(struct silo_groups *groups, const struct silo *old
     if (!groups->is_kept) {
         return;
     }
+
     struct silo_group *group = find_group(groups, &old->view);
     QVT_ASSERT(group != NULL);
     if (belongs_to_group(group, &silo->view)) {
@@ -170,13 +174,18 @@ static qvt_status new_version(struct version_index *index, const struct silo_vie
     if (entry == NULL) {
         return QVT_NO_MEMORY;
     }
+
     entry->text_len = version->text.len;
     entry->shown.text = copy_text(entry->text, version->text);
-    entry->shown.plain = is_plain ? entry->shown.text : copy_text(entry->text + entry->text_len, version->plain);
+    entry->shown.plain = entry->shown.text;
+    if (!is_plain) {
+        entry->shown.plain = copy_text(entry->text + entry->text_len, version->plain);
+    }
     if (!semver_read(&entry->semver, qvt_slice_make(entry->text, entry->text_len))) {
         free(entry);
         return QVT_DATA_LOSS;
     }
+
     entry->refs = 0;
     entry->hash = hash;
     entry->fingerprint = version->fingerprint;
@@ -184,14 +193,15 @@ static qvt_status new_version(struct version_index *index, const struct silo_vie
     entry->schema = version->schema;
     entry->has_schema = version->has_schema;
     entry->homed = version->homed;
+
     table_add(&index->versions, hash, entry);
     *out = entry;
     return QVT_OK;
 }
 
-/* Gives the one entry of this version, with one more reference. */
-static qvt_status take_version(struct version_index *index, const struct silo_view_version *version,
-                               struct version_entry **out)
+/* Finds or makes the shared entry of this version, and adds a reference to it. */
+static qvt_status acquire_version(struct version_index *index, const struct silo_view_version *version,
+                                  struct version_entry **out)
 {
     uint64_t hash = table_hash(version->text, version->fingerprint);
     *out = table_find(&index->versions, hash, matches_version, version);
@@ -230,11 +240,13 @@ static qvt_status new_type(struct version_index *index, qvt_slice name, struct a
     if (type == NULL) {
         return QVT_NO_MEMORY;
     }
+
     if (name.len > 0) {
         memcpy(type->name, name.data, name.len);
     }
     type->name_len = name.len;
     type->hash = table_hash(name, 0);
+
     table_add(&index->types, type->hash, type);
     *out = type;
     return QVT_OK;
@@ -252,8 +264,12 @@ static void free_type_if_unused(struct version_index *index, struct actor_type *
 /* A build id matters only with a service. */
 static uint64_t hash_build(const struct registry_silo *silo)
 {
+    if (!silo->has_service) {
+        return 0;
+    }
+
     const struct silo_build build = silo_view_build(silo);
-    return silo->has_service ? table_hash(build.build_id, table_hash(build.service, 0)) : 0;
+    return table_hash(build.build_id, table_hash(build.service, 0));
 }
 
 static uint64_t hash_encoded(const struct registry_silo *silo)
@@ -285,11 +301,12 @@ static bool same_set(const void *item, const void *key)
 {
     const struct version_set *set = item;
     const struct registry_silo *silo = key;
-    qvt_slice versions = silo->versions;
-    struct silo_view_version version;
     if (set->type_count != silo->type_count || !silo_builds_equal(set->build, silo_view_build(silo))) {
         return false;
     }
+
+    qvt_slice versions = silo->versions;
+    struct silo_view_version version;
     for (uint32_t i = 0; i < set->type_count; i++) {
         const struct set_type *own = &set->types[i];
         if (!silo_view_next_version(&versions, &version) || !has_name(own->type, &version.actor_type) ||
@@ -300,36 +317,43 @@ static bool same_set(const void *item, const void *key)
     return true;
 }
 
+/* Finds or makes the type, with room for one more set. NO_MEMORY. */
+static qvt_status reserve_type(struct version_index *index, qvt_slice name, struct actor_type **out)
+{
+    struct actor_type *type = version_index_type(index, name);
+    if (type == NULL) {
+        QVT_TRY(new_type(index, name, &type));
+    }
+
+    struct type_set *sets = array_grow(type->sets, type->set_count, sizeof *sets);
+    if (sets == NULL) {
+        free_type_if_unused(index, type);
+        return QVT_NO_MEMORY;
+    }
+
+    type->sets = sets;
+    *out = type;
+    return QVT_OK;
+}
+
 static qvt_status add_type(struct version_index *index, struct version_set *set,
                            const struct silo_view_version *version)
 {
     struct set_type *own = &set->types[set->type_count];
-    QVT_TRY(take_version(index, version, &own->version));
-    qvt_status status = QVT_OK;
-    own->type = version_index_type(index, version->actor_type);
-    if (own->type == NULL) {
-        status = new_type(index, version->actor_type, &own->type);
-    }
-    if (status == QVT_OK) {
-        struct type_set *sets = array_grow(own->type->sets, own->type->set_count, sizeof *sets);
-        if (sets == NULL) {
-            free_type_if_unused(index, own->type);
-            status = QVT_NO_MEMORY;
-        } else {
-            own->type->sets = sets;
-        }
-    }
+    QVT_TRY(acquire_version(index, version, &own->version));
+    qvt_status status = reserve_type(index, version->actor_type, &own->type);
     if (status != QVT_OK) {
         release_version(index, own->version);
         return status;
     }
+
     own->position = own->type->set_count++;
     own->type->sets[own->position] = (struct type_set){set, own->version, .has_schema = version->has_schema};
     set->type_count++;
     return QVT_OK;
 }
 
-/* Moves the last set of the type into the gap, and tells that set its new position. */
+/* Moves the last set of the type into the gap, and updates that set's position. */
 static void remove_type(struct version_index *index, const struct set_type *own)
 {
     struct actor_type *type = own->type;
@@ -344,13 +368,17 @@ static void remove_type(struct version_index *index, const struct set_type *own)
         }
         moved->types[i].position = own->position;
     }
+
     release_version(index, own->version);
     free_type_if_unused(index, type);
 }
 
 static uint64_t hash_family(qvt_slice service, uint64_t key)
 {
-    return service.len > 0 ? table_hash(service, 0) : key;
+    if (service.len == 0) {
+        return key;
+    }
+    return table_hash(service, 0);
 }
 
 static bool has_service(const void *item, const void *service)
@@ -383,7 +411,10 @@ static void join_family(struct version_index *index, struct version_set *set)
 {
     struct version_set *first = find_family(index, set->build.service, set->build_key);
     list_init(&set->family_link);
-    index->named_sets += set->build.service.len > 0 ? 1 : 0;
+    if (set->build.service.len > 0) {
+        index->named_sets++;
+    }
+
     if (first != NULL) {
         list_insert_before(&first->family_link, &set->family_link);
     } else {
@@ -399,8 +430,11 @@ static void leave_family(struct version_index *index, struct version_set *set)
     } else if (find_family(index, set->build.service, set->build_key) == set) {
         table_replace(&index->families, hash, set, next_in_family(set));
     }
+
     list_remove(&set->family_link);
-    index->named_sets -= set->build.service.len > 0 ? 1 : 0;
+    if (set->build.service.len > 0) {
+        index->named_sets--;
+    }
 }
 
 static void free_set(struct version_index *index, struct version_set *set)
@@ -418,16 +452,19 @@ static qvt_status new_set(struct version_index *index, const struct registry_sil
     QVT_TRY(table_reserve(&index->sets, 1));
     QVT_TRY(table_reserve(&index->encoded_sets, 1));
     QVT_TRY(table_reserve(&index->families, 1));
+
     const struct silo_build build = silo_view_build(silo);
     struct version_set *set =
         calloc(1, sizeof *set + silo->type_count * sizeof set->types[0] + build.service.len + build.build_id.len);
     if (set == NULL) {
         return QVT_NO_MEMORY;
     }
+
     char *texts = (char *)&set->types[silo->type_count];
     set->build =
         (struct silo_build){copy_text(texts, build.service), copy_text(texts + build.service.len, build.build_id)};
     set->build_key = silo_view_key(silo, build);
+
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
     while (silo_view_next_version(&versions, &version)) {
@@ -437,6 +474,7 @@ static qvt_status new_set(struct version_index *index, const struct registry_sil
             return status;
         }
     }
+
     set->hash = hash_versions(silo);
     set->encoded_hash = hash_encoded(silo);
     table_add(&index->sets, set->hash, set);
@@ -468,16 +506,20 @@ static qvt_status reserve_member(struct version_set *set)
         set->members = members;
         set->member_capacity = capacity;
     }
+
     set->reserved++;
     return QVT_OK;
 }
 
-/* Silos of one build nearly always have the same bytes, so their versions need not be decoded. The bytes differ if the silos
- * differ in something that a set ignores, such as the name of an assembly. */
+/* Silos of one build nearly always have the same bytes, so their versions need not be decoded. The bytes differ if the
+ * silos differ in something that a set ignores, such as the name of an assembly. */
 struct version_set *version_set_find(const struct version_index *index, const struct registry_silo *silo)
 {
     struct version_set *set = table_find(&index->encoded_sets, hash_encoded(silo), has_same_bytes, silo);
-    return set != NULL ? set : table_find(&index->sets, hash_versions(silo), same_set, silo);
+    if (set != NULL) {
+        return set;
+    }
+    return table_find(&index->sets, hash_versions(silo), same_set, silo);
 }
 
 qvt_status version_set_reserve(struct version_index *index, const struct registry_silo *silo, struct version_set **out)
@@ -486,15 +528,18 @@ qvt_status version_set_reserve(struct version_index *index, const struct registr
     if (silo->type_count == 0) {
         return QVT_OK;
     }
+
     struct version_set *set = version_set_find(index, silo);
     if (set == NULL) {
         QVT_TRY(new_set(index, silo, &set));
     }
+
     qvt_status status = reserve_member(set);
     if (status != QVT_OK) {
         free_set_if_unused(index, set);
         return status;
     }
+
     *out = set;
     return QVT_OK;
 }
@@ -515,7 +560,7 @@ uint32_t version_set_join(struct version_set *set, struct silo *silo)
     return set->member_count - 1;
 }
 
-void version_set_note_running(const struct version_set *set)
+void version_set_update_running(const struct version_set *set)
 {
     for (uint32_t i = 0; set->silos.running <= 1 && i < set->type_count; i++) {
         set->types[i].type->sets[set->types[i].position].runs = set->silos.running > 0;

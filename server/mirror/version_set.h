@@ -19,7 +19,7 @@ struct version_set;
 /* Sets with fewer members have no groups. A power of two. */
 #define SILO_GROUPS_MIN 64u
 
-/* Members of a set that a find can tell apart only by their ids. It judges such a group once. */
+/* Members of a set that a find can tell apart only by their ids. A find judges such a group once. */
 struct silo_group {
     struct silo_order silos; /* at least one */
     enum proto_silo_status status;
@@ -32,7 +32,7 @@ struct silo_group {
 struct silo_groups {
     struct silo_group *list;
     uint32_t count;
-    bool is_kept; /* else the set has few members, or there was no memory for its groups */
+    bool is_kept; /* false: the set has few members, or there was no memory for its groups */
 };
 
 /* The silo has joined, and the set now has `count` members. Begins to keep groups when there are enough members.
@@ -58,7 +58,8 @@ struct version_entry {
 struct type_set {
     struct version_set *set;
     const struct version_entry *version;
-    /* Copies from both. A search can skip a thousand sets of dead silos by them, and need not load these sets. */
+    /* These two are copied from the set and the version. With them, a search can skip a thousand sets of dead silos
+     * without loading these sets. */
     bool runs; /* a silo of the set is not DEAD */
     bool has_schema;
 };
@@ -80,7 +81,7 @@ struct set_type {
 /* Invariants: lives while it has members or reservations; sets[types[i].position] of types[i].type is this set. */
 struct version_set {
     uint64_t hash;
-    uint64_t encoded_hash; /* of the versions as the record of its first silo has them */
+    uint64_t encoded_hash; /* a hash of the versions as the record of its first silo has them */
     struct silo **members; /* in no order */
     uint32_t member_count;
     uint32_t member_capacity;
@@ -89,11 +90,11 @@ struct version_set {
     int64_t started_us;      /* when the youngest of all its members started */
     struct silo_build build; /* its texts lie behind `types` */
     uint64_t build_key;      /* rules/rollouts/build_key.h */
-    struct list
-        family_link;     /* to the other sets of its service, or to those without a service that have the same types */
+    /* Links the sets of one service, or the sets without a service that have the same types. */
+    struct list family_link;
     uint64_t judged_for; /* rollout_silos.c keeps its last answer here and in the next member */
     bool has_required_types;
-    struct silo_groups groups; /* of the members */
+    struct silo_groups groups; /* the members, grouped for finds */
     uint32_t type_count;
     struct set_type types[];
 };
@@ -104,39 +105,39 @@ struct version_index {
     struct table encoded_sets; /* the same sets, by encoded_hash */
     struct table types;
     struct table versions;
-    struct table families; /* one set of each */
-    uint32_t named_sets;   /* of silos that name a service */
+    struct table families; /* one set of each family */
+    uint32_t named_sets;   /* how many sets have silos that name a service */
 };
 
-/* No set is left. */
+/* The index must have no sets left. */
 void version_index_deinit(struct version_index *index);
 
-/* The set of the silos with the same versions and the same build as this one, with room reserved for one more member; NULL if it has no
- * versions. NO_MEMORY; DATA_LOSS: a version cannot be read. */
+/* The set of the silos with the same versions and the same build as this one, with room reserved for one more member;
+ * NULL if it has no versions. NO_MEMORY; DATA_LOSS: a version cannot be read. */
 QVT_MUST_CHECK qvt_status version_set_reserve(struct version_index *index, const struct registry_silo *silo,
                                               struct version_set **out);
 
-/* The same set; NULL: there is none. */
+/* Finds the same set as version_set_reserve, but reserves nothing. NULL: there is none. */
 struct version_set *version_set_find(const struct version_index *index, const struct registry_silo *silo);
 
-/* Takes back version_set_reserve; NULL is fine. */
+/* Undoes version_set_reserve; NULL is fine. */
 void version_set_release(struct version_index *index, struct version_set *set);
 
 /* Makes the silo a member, in the room that was reserved; returns its position. It joins set->groups once its record
  * is in the chain. */
 uint32_t version_set_join(struct version_set *set, struct silo *silo);
 
-/* Tells the set's types whether a silo of it runs. Call it after set->silos has changed. */
-void version_set_note_running(const struct version_set *set);
+/* Updates type_set.runs in the set's types. Call it after set->silos has changed. */
+void version_set_update_running(const struct version_set *set);
 
-/* The record of the member at `position` has changed. */
+/* Replaces the member at `position`, whose record has changed. */
 void version_set_renew(struct version_set *set, uint32_t position, struct silo *silo);
 
 /* Takes the member at `position` out; returns the silo that moves there instead, or NULL. */
 struct silo *version_set_leave(struct version_index *index, struct version_set *set, uint32_t position);
 
-/* A family is the sets of one service. If `service` is empty, it is the sets without a service that have this key. These two functions
- * return them one after the other, and then NULL. */
+/* A family is the sets of one service. If `service` is empty, it is the sets without a service that have this key.
+ * These two functions return them one after the other, and then NULL. */
 const struct version_set *version_family_first(const struct version_index *index, qvt_slice service, uint64_t key);
 const struct version_set *version_family_next(const struct version_set *first, const struct version_set *set);
 

@@ -337,7 +337,7 @@ qvt_status replica_note_lost(struct replica *replica, const struct store_snapsho
 
 void replica_follow_decisions(struct replica *replica, const struct change *change)
 {
-    decisions_follow(&replica->put_back.decisions, change);
+    decisions_on_change(&replica->put_back.decisions, change);
     if (change->event == CHANGE_EVENT_DECISIONS_PUT_BACK) {
         time_awaited_drains(replica, replica->registry);
     }

@@ -11,6 +11,7 @@ struct registry_drain drain_view(struct image *image)
     if (drain == NULL) {
         return (struct registry_drain){.image = NULL};
     }
+
     return (struct registry_drain){
         .image = image,
         .silo_id = image_key(image),
@@ -52,6 +53,7 @@ enum proto_drain_pins registry_drain_pins(const struct registry *registry, const
     if (!registry_silo_drains(silo)) {
         return DRAIN_PINS_UNSPECIFIED;
     }
+
     const struct registry_drain drain = registry_drain(registry, silo->id);
     if (!drain_has_silo(&drain, silo) || !silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
         return DRAIN_PINS_ENDED;
@@ -104,7 +106,9 @@ int64_t registry_awaited_until_us(const struct registry *registry)
     const struct record *record = records_after(registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
     for (; record != NULL && record->kind == RECORD_KIND_DRAIN; record = record->next[0]) {
         int64_t until_us = drain_view(record->image).awaited_until_us;
-        first_us = until_us != 0 && (first_us == 0 || until_us < first_us) ? until_us : first_us;
+        if (until_us != 0 && (first_us == 0 || until_us < first_us)) {
+            first_us = until_us;
+        }
     }
     return first_us;
 }

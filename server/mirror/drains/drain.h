@@ -23,7 +23,7 @@ struct registry_drain {
     int64_t timeout_us;
     uint64_t announced_revision;
     bool was_put_back;        /* the store had lost it */
-    qvt_slice instance_id;    /* of the silo, if it was put back */
+    qvt_slice instance_id;    /* the silo's instance id, if the drain was put back */
     int64_t awaited_until_us; /* until then it waits for the silo to register again; 0: it does not */
     uint64_t mod_revision;
     qvt_slice etag; /* empty: no record */
@@ -47,7 +47,7 @@ bool registry_service_awaits_pins(const struct registry *registry, qvt_slice ser
 /* Whether the silo's last drain is open, or has left the silo DRAINING. */
 bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id);
 
-/* Whether the drain ended as TIMED_OUT, and its silo still runs and is DRAINING. silo: its record; NULL: it has none. */
+/* Whether the drain ended as TIMED_OUT, and its silo still runs and is DRAINING. silo is NULL if it has no record. */
 bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo);
 
 /* Whether the drain is open, and its incarnation of the silo lives. Other drains never wait for one that is not. */

@@ -11,6 +11,7 @@ static bool takes_part(const struct registry *registry, const rollout_message *r
     if (rollout_has_service(rollout)) {
         return build != NULL && qvt_slice_equal(build_service(build)->name, qvt_slice_text(rollout->service));
     }
+
     for (size_t i = 0; i < rollout->n_actor_types && (build == NULL || build->is_unnamed); i++) {
         if (registry_silo_semver(registry, silo, qvt_slice_text(rollout->actor_types[i]->actor_type)) != NULL) {
             return true;

@@ -1,4 +1,4 @@
-/* Reads the labels in which silos tell their rollouts of trouble that no count of calls shows. */
+/* Reads the labels in which silos report trouble to their rollouts that no count of calls shows. */
 #ifndef QVT_SERVER_MIRROR_GUARD_SILO_NOTES_H
 #define QVT_SERVER_MIRROR_GUARD_SILO_NOTES_H
 
@@ -17,7 +17,8 @@ struct silo_note {
     qvt_slice text;
 };
 
-/* The note of the first silo that has the label, is not DEAD, and takes part in the rollout. It looks at all silos of the cluster. */
+/* The note of the first silo that has the label, is not DEAD, and takes part in the rollout. It looks at all silos of
+ * the cluster. */
 struct silo_note rollout_find_note(const struct registry *registry, const Quark__Version__V1__Rollout *rollout,
                                    const char *label);
 

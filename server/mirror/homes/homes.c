@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "quark/version/v1/change.pb-c.h"
 #include "rules/homes/home_pace.h"
@@ -90,13 +91,23 @@ bool registry_next_homed_type(const struct registry *registry, const struct imag
 static qvt_status find_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
                              const struct image **out)
 {
+    if (!registry_has_homes(registry)) {
+        return QVT_NOT_FOUND;
+    }
+
     struct buf key = BUF_INIT;
-    qvt_status status = registry_has_homes(registry) ? home_key_write(&key, actor_type, block) : QVT_NOT_FOUND;
-    const struct record *record = status == QVT_OK ? records_find(registry, RECORD_KIND_HOMES, buf_slice(&key)) : NULL;
+    qvt_status status = home_key_write(&key, actor_type, block);
+    if (status != QVT_OK) {
+        buf_deinit(&key);
+        return status;
+    }
+
+    const struct record *record = records_find(registry, RECORD_KIND_HOMES, buf_slice(&key));
     buf_deinit(&key);
     if (record == NULL) {
-        return status == QVT_OK ? QVT_NOT_FOUND : status;
+        return QVT_NOT_FOUND;
     }
+
     *out = record->image;
     return QVT_OK;
 }
@@ -144,7 +155,7 @@ static int compare_silos(const void *a, const void *b)
 struct build_shares {
     const struct placement_build *builds[HOME_SHARES]; /* the first share is that of the type's state */
     uint32_t count;
-    uint64_t size; /* of all services that offer the type */
+    uint64_t size; /* the total size of all services that offer the type */
 };
 
 static bool has_homed_silos(const struct type_set *in)
@@ -154,7 +165,7 @@ static bool has_homed_silos(const struct type_set *in)
 
 static uint32_t size_of(const struct placement_build *build)
 {
-    return build_service(build)->message->size > 0 ? build_service(build)->message->size : 1;
+    return max_u32(build_service(build)->message->size, 1);
 }
 
 /* Adds up the sizes of the services that ask for homes of the type. Silos without a service count as one more
@@ -169,26 +180,35 @@ static uint64_t sum_sizes(const struct registry *registry, const struct actor_ty
             const struct placement_build *other = set_build(registry, type->sets[k].set);
             is_first = !has_homed_silos(&type->sets[k]) || other == NULL || other->service != build->service;
         }
-        sum += !is_first ? 0 : build != NULL ? size_of(build) : type->sets[i].set->silos.eligible;
+
+        if (is_first && build != NULL) {
+            sum += size_of(build);
+        } else if (is_first) {
+            sum += type->sets[i].set->silos.eligible;
+        }
     }
     return sum;
 }
 
-/* Returns the index of the build's share, which is added if it is missing. 0: the build has none. A slot has one holder, so services
- * that share the type divide its slots by their sizes. */
+/* Returns the index of the build's share, which is added if it is missing. 0: the build has none. A slot has one
+ * holder, so services that share the type divide its slots by their sizes. */
 static uint32_t find_share(struct home_scene *scene, struct build_shares *shares, const struct placement_build *build)
 {
-    uint32_t index = 1;
     if (build == NULL || build->trust == 0 || build->slots == 0) {
         return 0;
     }
+
+    uint32_t index = 1;
     while (index < shares->count && shares->builds[index] != build) {
         index++;
     }
+
     if (index == shares->count && index < HOME_SHARES) {
         shares->builds[shares->count++] = build;
         scene->shares[index] = (uint32_t)(((uint64_t)build->slots * size_of(build) + shares->size - 1) / shares->size);
-        scene->rollout = scene->rollout != 0 ? scene->rollout : build->slot_order;
+        if (scene->rollout == 0) {
+            scene->rollout = build->slot_order;
+        }
     }
     return index % HOME_SHARES;
 }
@@ -197,13 +217,19 @@ static void add_members(struct home_scene *scene, const struct registry *registr
                         const struct placement_state *state, struct build_shares *shares)
 {
     const struct placement_build *build = set_build(registry, in->set);
-    const uint32_t share = has_homed_silos(in) ? find_share(scene, shares, build) : 0;
+    uint32_t share = 0;
+    if (has_homed_silos(in)) {
+        share = find_share(scene, shares, build);
+    }
+
     for (uint32_t i = 0; in->version->homed != HOMED_NOT && i < in->set->member_count; i++) {
         const struct registry_silo *silo = &in->set->members[i]->view;
         const struct placement_candidate candidate = silo_candidate(silo, in->version, build);
         struct home_silo *added = &scene->silos[scene->silo_count++];
         *added = home_silo_make(silo->incarnation, &candidate, state);
-        added->rank = share > 0 ? HOME_TARGET + share : added->rank;
+        if (share > 0) {
+            added->rank = HOME_TARGET + share;
+        }
         added->awaits_proxies =
             silo_view_has_label(silo, HOME_LABEL_HOLD_MOVES) || silo_view_has_label(silo, HOME_LABEL_HOLD_DRAIN);
     }
@@ -216,6 +242,7 @@ static void add_named(struct home_scene *scene, const struct registry *registry,
     if (incarnation == 0 || home_scene_find(scene, incarnation) != NULL) {
         return;
     }
+
     uint32_t at = scene->silo_count++;
     for (; at > 0 && scene->silos[at - 1].incarnation > incarnation; at--) {
         scene->silos[at] = scene->silos[at - 1];
@@ -231,16 +258,19 @@ static struct placement_state placement_now(const struct registry *registry, con
                                             struct semver room[2])
 {
     struct placement_state placement = state->placement;
-    if (placement.current != NULL) {
-        const type_state_message *record = image_message(state->image);
-        const struct type_shares shares =
-            registry_type_shares(registry, state, record->current_since != NULL ? TYPE_REACH_ALL : TYPE_REACH_OVERFLOW);
-        placement.current = semver_read(&room[0], shares.current_version) ? &room[0] : NULL;
-        placement.target = semver_read(&room[1], shares.target_version) ? &room[1] : NULL;
-        placement.rollout = shares.rollout;
-        placement.overflows = shares.overflows;
-        placement.basis_points = shares.basis_points;
+    if (placement.current == NULL) {
+        return placement;
     }
+
+    const type_state_message *record = image_message(state->image);
+    const struct type_shares shares =
+        registry_type_shares(registry, state, record->current_since != NULL ? TYPE_REACH_ALL : TYPE_REACH_OVERFLOW);
+
+    placement.current = semver_read(&room[0], shares.current_version) ? &room[0] : NULL;
+    placement.target = semver_read(&room[1], shares.target_version) ? &room[1] : NULL;
+    placement.rollout = shares.rollout;
+    placement.overflows = shares.overflows;
+    placement.basis_points = shares.basis_points;
     return placement;
 }
 
@@ -250,14 +280,19 @@ static qvt_status read_homes(struct registry_homes *homes, const struct registry
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
     struct home_scene *scene = &homes->scene;
     struct semver room[2];
-    const struct placement_state placement =
-        state == NULL ? (struct placement_state){.rollout = 0} : placement_now(registry, state, room);
+    struct placement_state placement = {.rollout = 0};
+    if (state != NULL) {
+        placement = placement_now(registry, state, room);
+    }
+
     const struct image *first_block = NULL;
     QVT_TRY(find_block(registry, actor_type, 0, &first_block));
     homes->has_stale_links = registry_home_links(registry, first_block, &scene->links);
     for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
         QVT_TRY(read_block(registry, actor_type, first / HOME_BLOCK_SLOTS, &homes->slots[first]));
     }
+
+    /* Each slot may name a holder and a target that are not among the type's silos. */
     scene->silos = malloc((registry_candidate_count(registry, actor_type) + 2 * HOME_SLOTS) * sizeof *scene->silos);
     if (scene->silos == NULL) {
         return QVT_NO_MEMORY;
@@ -271,6 +306,7 @@ static qvt_status read_homes(struct registry_homes *homes, const struct registry
         add_named(scene, registry, homes->slots[i].holder);
         add_named(scene, registry, homes->slots[i].target);
     }
+
     if (placement.target != NULL) {
         scene->rollout = placement.rollout;
         scene->shares[0] = rollout_share(placement.basis_points);
@@ -287,11 +323,16 @@ static qvt_status read_homes(struct registry_homes *homes, const struct registry
 qvt_status registry_homes_new(struct registry_homes **out, const struct registry *registry, qvt_slice actor_type)
 {
     struct registry_homes *homes = calloc(1, sizeof *homes);
-    qvt_status status = homes == NULL ? QVT_NO_MEMORY : read_homes(homes, registry, actor_type);
+    if (homes == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
+    qvt_status status = read_homes(homes, registry, actor_type);
     if (status != QVT_OK) {
         registry_homes_free(homes);
         return status;
     }
+
     *out = homes;
     return QVT_OK;
 }
@@ -322,6 +363,7 @@ static void count_slots(const struct registry_homes *homes, struct registry_home
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
         is_in_use |= homes->scene.silos[i].role < HOME_ENDED;
     }
+
     for (uint32_t i = 0; is_in_use && i < HOME_SLOTS; i++) {
         const struct home_slot *slot = &homes->slots[i];
         const struct home_silo *holder = home_scene_find(&homes->scene, slot->holder);

@@ -36,7 +36,7 @@ bool registry_is_end_of_hold(const struct image *record);
  * the type. Borrowed until the next apply. */
 bool registry_next_homed_type(const struct registry *registry, const struct image **cursor, qvt_slice *actor_type);
 
-/* Also true if there is no memory to find out. */
+/* Whether the type has homes. It also returns true if there is no memory to find out. */
 bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_type);
 
 /* Reads one slot. NOT_FOUND: the type has no homes. NO_MEMORY, DATA_LOSS. */
@@ -53,7 +53,7 @@ struct registry_homes {
     bool has_stale_links;    /* the record has links of silos that have ended; the scene leaves them out */
 };
 
-/* Reads them into a copy. NOT_FOUND: the type has no homes. NO_MEMORY, DATA_LOSS. */
+/* Makes a copy of the type's slots and silos. NOT_FOUND: the type has no homes. NO_MEMORY, DATA_LOSS. */
 QVT_MUST_CHECK qvt_status registry_homes_new(struct registry_homes **out, const struct registry *registry,
                                              qvt_slice actor_type);
 

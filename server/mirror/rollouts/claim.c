@@ -8,20 +8,35 @@ int64_t service_decided_us(const service_message *service, const build_message *
     return (int)build->standing == STANDING_PROVEN && left_us == timestamp_us(service->created_at) ? 0 : left_us;
 }
 
+/* `open` is the open rollout whose target the build is, or NULL. */
+static enum proto_claimed claim_standing(const service_message *service, const build_message *build,
+                                         enum proto_standing standing, const rollout_message *open)
+{
+    if (standing == STANDING_PROVEN) {
+        return build == service->builds[0] ? CLAIMED_CURRENT : CLAIMED_EARLIER;
+    }
+    if (standing == STANDING_REJECTED) {
+        return build->absolute ? CLAIMED_ABSOLUTE : CLAIMED_REJECTED;
+    }
+    if (open != NULL) {
+        return (int)open->state == ROLLOUT_STATE_RUNNING ? CLAIMED_DUE : CLAIMED_UNTRIED;
+    }
+    return build->left_at == NULL ? CLAIMED_DUE : CLAIMED_UNTRIED;
+}
+
 static struct claimed_build claim_build(const struct registry *registry, const struct registry_service *service,
                                         const build_message *build, const build_message *own)
 {
     const service_message *record = service->message;
     const enum proto_standing standing = service_lasting_standing(registry, record, build);
-    const rollout_message *open = record->target == build->key && standing != STANDING_PROVEN
-                                      ? registry_open_rollout(registry, service->image)
-                                      : NULL;
-    const bool is_due = open != NULL ? (int)open->state == ROLLOUT_STATE_RUNNING : build->left_at == NULL;
+    const rollout_message *open = NULL;
+    if (record->target == build->key && standing != STANDING_PROVEN) {
+        open = registry_open_rollout(registry, service->image);
+    }
+
     return (struct claimed_build){
         .key = build->key,
-        .standing = standing == STANDING_PROVEN     ? (build == record->builds[0] ? CLAIMED_CURRENT : CLAIMED_EARLIER)
-                    : standing == STANDING_REJECTED ? (build->absolute ? CLAIMED_ABSOLUTE : CLAIMED_REJECTED)
-                                                    : (is_due ? CLAIMED_DUE : CLAIMED_UNTRIED),
+        .standing = claim_standing(record, build, standing, open),
         .decided_us = open != NULL ? timestamp_us(open->changed_at) : service_decided_us(record, build),
         .build_id = qvt_slice_text(build == own ? "" : build->build_id),
         .version = qvt_slice_text(build == own ? "" : build->version),
@@ -29,20 +44,25 @@ static struct claimed_build claim_build(const struct registry *registry, const s
     };
 }
 
-/* A build may become current by a decision about another one. So its claim has the time of the service's last decision. */
+/* A build may become current by a decision about another one. So its claim has the time of the service's last
+ * decision. */
 void registry_encode_claim(const struct registry *registry, const struct registry_silo *silo, struct encoder *encoder,
                            uint32_t field)
 {
-    const struct placement_build *placed =
-        silo != NULL && silo->has_service ? registry_silo_build(registry, silo) : NULL;
+    if (silo == NULL || !silo->has_service) {
+        return;
+    }
+    const struct placement_build *placed = registry_silo_build(registry, silo);
     if (placed == NULL || placed->trust == PLACEMENT_UNLISTED || build_service(placed)->message->settling) {
         return;
     }
+
     const struct registry_service *service = build_service(placed);
     const service_message *record = service->message;
     const build_message *own = record->builds[placed->trust], *rejected = NULL;
     struct silo_claim claim = {.service_created_us = timestamp_us(record->created_at), .was_ready = silo->was_ready};
     claim.builds[claim.count++] = claim_build(registry, service, record->builds[0], own);
+
     for (size_t i = 1; i < record->n_builds; i++) {
         const int64_t decided_us = service_decided_us(record, record->builds[i]);
         if (decided_us > claim.builds[0].decided_us) {
@@ -53,6 +73,7 @@ void registry_encode_claim(const struct registry *registry, const struct registr
             rejected = record->builds[i];
         }
     }
+
     if (own != record->builds[0]) {
         claim.builds[claim.count++] = claim_build(registry, service, own, own);
     }
@@ -60,4 +81,27 @@ void registry_encode_claim(const struct registry *registry, const struct registr
         claim.builds[claim.count++] = claim_build(registry, service, rejected, own);
     }
     silo_claim_encode(encoder, field, &claim);
+}
+
+static bool puts_kind(const struct change *change, uint32_t kind)
+{
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == kind) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Each decision has an audit entry. */
+bool claims_are_changed_by(const struct change *change)
+{
+    return puts_kind(change, RECORD_KIND_SERVICE) && puts_kind(change, RECORD_KIND_AUDIT);
+}
+
+bool registry_claim_is_changed_by(const struct registry *registry, const struct registry_silo *silo,
+                                  const struct change *change)
+{
+    const struct placement_build *build = registry_silo_build(registry, silo);
+    return build != NULL && build_service(build)->message->mod_revision == change->position.revision;
 }

@@ -1,7 +1,8 @@
-/* Makes lineups from records and silos. No function here can fail: a version that cannot be parsed is left out, as is a build for which
- * the lineup has no room. */
+/* Makes lineups from records and silos. No function here can fail: a version that cannot be parsed is left out, as is a
+ * build for which the lineup has no room. */
 #include "server/mirror/rollouts/lineup.h"
 
+#include "base/minmax.h"
 #include "rules/rollouts/build_key.h"
 #include "server/mirror/state.h"
 
@@ -28,7 +29,9 @@ static void begin_lineup(struct lineup *lineup, const struct registry *registry,
     lineup_init(lineup, registry->limits.gone_after_us);
     lineup->size = size;
     lineup->keeps_current = policy.keep_current;
-    lineup->max_load = policy.max_load > 0 ? policy.max_load : lineup->max_load;
+    if (policy.max_load > 0) {
+        lineup->max_load = policy.max_load;
+    }
 }
 
 static void read_record(struct build *build, const build_message *record)
@@ -41,7 +44,7 @@ static void read_record(struct build *build, const build_message *record)
     }
 }
 
-/* Tells the lineup about its open rollout. */
+/* Sets the lineup's open rollout. */
 static void open_rollout(struct lineup *lineup, const rollout_message *rollout, uint64_t target)
 {
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
@@ -62,6 +65,7 @@ static void return_to(struct lineup *lineup, uint64_t from, int64_t now_us)
     if (build == NULL || build->standing == STANDING_REJECTED || build->lacks_states) {
         return;
     }
+
     if (lineup_is_open(lineup)) {
         build->standing = STANDING_PROVEN;
     } else {
@@ -74,6 +78,7 @@ void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout
 {
     const uint64_t target = transition->target;
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
+
     if (rollout_is_open(state)) {
         if (lineup_is_open(lineup) && lineup->rollout.target != target) {
             lineup_give_up(lineup, now_us);
@@ -95,7 +100,7 @@ void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout
 
 static void add_started(struct build *build, int64_t started_us)
 {
-    build->started_us = started_us > build->started_us ? started_us : build->started_us;
+    build->started_us = later_of(build->started_us, started_us);
 }
 
 /* Counts the silos of a family of sets for their builds. */
@@ -107,7 +112,9 @@ static void add_family(struct lineup *lineup, const struct version_set *first)
             build = lineup_add(lineup, set->build_key, set->build.build_id);
         }
         if (build != NULL && set->member_count > 0) {
-            build->sample = build->silos.running > 0 ? build->sample : &set->members[0]->view;
+            if (build->silos.running == 0) {
+                build->sample = &set->members[0]->view;
+            }
             build_silos_add(&build->silos, &set->silos);
             add_started(build, set->started_us);
         }
@@ -121,13 +128,16 @@ static void add_moves(struct lineup *lineup, qvt_slice service, const struct sil
         if (move->arrives != arrives || !qvt_slice_equal(move->service, service)) {
             continue;
         }
+
         struct build *build = lineup_find(lineup, move->key);
         if (build == NULL && arrives) {
             build = lineup_add(lineup, move->key, silo_view_build(move->silo).build_id);
         }
         if (build != NULL) {
             silo_count_in(&build->silos, move->silo, arrives);
-            build->sample = build->sample != NULL ? build->sample : move->silo;
+            if (build->sample == NULL) {
+                build->sample = move->silo;
+            }
             add_started(build, move->silo->started_at_us);
         }
     }
@@ -163,7 +173,7 @@ static bool offer_reads(const struct silo_view_version *offer, uint32_t writes)
     return version_schema_reads(&schema, writes);
 }
 
-/* Notes whether the build can read the saved states, and whether the current build can read what it writes. The types
+/* Records whether the build can read the saved states, and whether the current build can read what it writes. The types
  * of both silos are sorted by name. `current` may be NULL. */
 static void judge_schemas(struct build *build, const struct registry *registry, const struct registry_silo *current)
 {
@@ -171,19 +181,26 @@ static void judge_schemas(struct build *build, const struct registry *registry, 
     qvt_slice others = current == NULL ? qvt_slice_make(NULL, 0) : current->versions;
     struct silo_view_version offer, other = {.has_schema = false};
     while (silo_view_next_version(&own, &offer)) {
-        const struct registry_type_state *state =
-            offer.has_schema ? registry_type_state(registry, offer.actor_type) : NULL;
-        while (offer.has_schema && qvt_slice_compare(other.actor_type, offer.actor_type) < 0 &&
-               silo_view_next_version(&others, &other)) {}
+        if (!offer.has_schema) {
+            continue;
+        }
+
+        const struct registry_type_state *state = registry_type_state(registry, offer.actor_type);
         build->lacks_states |= state != NULL && !(offer_reads(&offer, state->placement.state_floor) &&
                                                   offer_reads(&offer, state->trial_schema));
-        build->is_barred |= offer.has_schema && qvt_slice_equal(other.actor_type, offer.actor_type) &&
-                            !offer_reads(&other, offer.schema.writes);
+
+        while (qvt_slice_compare(other.actor_type, offer.actor_type) < 0) {
+            if (!silo_view_next_version(&others, &other)) {
+                break;
+            }
+        }
+        build->is_barred |=
+            qvt_slice_equal(other.actor_type, offer.actor_type) && !offer_reads(&other, offer.schema.writes);
     }
 }
 
-/* Reads what the record remembers of the build's silos. A build whose silos are all gone may come back with other machines, so its size
- * ends then. */
+/* Reads what the record remembers of the build's silos. A build whose silos are all gone may come back with other
+ * machines, so its size ends then. */
 static void recall_build(struct build *build, bool is_current)
 {
     const build_message *record = build->record;
@@ -201,6 +218,7 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
     begin_lineup(out, registry, name, service->size);
     out->remembered_size = service->size;
     out->is_settling = service->settling;
+
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *record = service->builds[i];
         read_record(lineup_add(out, record->key, qvt_slice_text(record->build_id)), record);
@@ -210,18 +228,21 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
     }
     out->rollout.target = service->target;
     out->rollout.state = open == NULL ? ROLLOUT_STATE_UNSPECIFIED : (enum proto_rollout_state)open->state;
+
     add_family(out, version_family_first(&registry->index, name, 0));
     add_moves(out, name, moves, true);
     add_moves(out, name, moves, false);
     if (out->is_settling) {
         mark_newcomers(out, registry, service);
     }
+
     for (uint32_t i = 0; i < out->count; i++) {
         recall_build(&out->builds[i], i == 0);
         if (i > 0 && out->builds[i].sample != NULL) {
             judge_schemas(&out->builds[i], registry, out->builds[0].sample);
         }
     }
+
     if (open != NULL) {
         open_rollout(out, open, service->target);
     }
@@ -236,17 +257,27 @@ qvt_slice silo_main_version(const struct registry_silo *silo)
     struct silo_view_version offer;
     size_t votes = 0;
     while (silo_view_next_version(&versions, &offer)) {
-        lead = votes == 0 ? offer.plain : lead;
-        votes = qvt_slice_equal(offer.plain, lead) ? votes + 1 : votes - 1;
+        if (votes == 0) {
+            lead = offer.plain;
+        }
+        if (qvt_slice_equal(offer.plain, lead)) {
+            votes++;
+        } else {
+            votes--;
+        }
     }
     return lead;
 }
 
 qvt_slice service_build_name(const struct build *build)
 {
-    return build->record != NULL ? qvt_slice_text(build_name(build->record))
-           : build->name.len > 0 ? build->name
-                                 : silo_main_version(build->sample);
+    if (build->record != NULL) {
+        return qvt_slice_text(build_name(build->record));
+    }
+    if (build->name.len > 0) {
+        return build->name;
+    }
+    return silo_main_version(build->sample);
 }
 
 const struct build *service_find_called(const struct lineup *lineup, qvt_slice name)
@@ -254,7 +285,13 @@ const struct build *service_find_called(const struct lineup *lineup, qvt_slice n
     const struct build *found = NULL;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         const build_message *record = build->record;
-        const qvt_slice version = record != NULL ? qvt_slice_text(record->version) : silo_main_version(build->sample);
+        qvt_slice version;
+        if (record != NULL) {
+            version = qvt_slice_text(record->version);
+        } else {
+            version = silo_main_version(build->sample);
+        }
+
         if (build_is_called(build->name, version, name) && (found == NULL || build->started_us > found->started_us)) {
             found = build;
         }
@@ -280,7 +317,9 @@ static void service_read_record(struct lineup *out, const struct registry *regis
 
 static bool service_is_guarded(const struct registry *registry, qvt_slice name, const struct lineup *lineup)
 {
-    (void)registry, (void)name, (void)lineup;
+    (void)registry;
+    (void)name;
+    (void)lineup;
     return true;
 }
 
@@ -292,9 +331,13 @@ static bool service_has_silos(const struct registry *registry, qvt_slice name)
 static void service_visit_silos(const struct registry *registry, qvt_slice name, const struct build *build,
                                 silo_visitor visit, void *data)
 {
-    const struct version_set *first = build->record != NULL && build_record_of(build)->unnamed
-                                          ? version_family_first(&registry->index, qvt_slice_make(NULL, 0), build->key)
-                                          : version_family_first(&registry->index, name, 0);
+    const struct version_set *first;
+    if (build->record != NULL && build_record_of(build)->unnamed) {
+        first = version_family_first(&registry->index, qvt_slice_make(NULL, 0), build->key);
+    } else {
+        first = version_family_first(&registry->index, name, 0);
+    }
+
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
         if (set->build_key == build->key) {
             version_set_visit_silos(set, visit, data);
@@ -331,14 +374,20 @@ uint64_t version_key(qvt_slice actor_type, const struct semver *version)
 uint64_t version_text_key(qvt_slice actor_type, qvt_slice version)
 {
     struct semver parsed;
-    return version.len > 0 && semver_read(&parsed, version) ? version_key(actor_type, &parsed) : 0;
+    if (version.len == 0 || !semver_read(&parsed, version)) {
+        return 0;
+    }
+    return version_key(actor_type, &parsed);
 }
 
 /* Adds a version that the type's record names. NULL: the lineup has it already. */
 static struct build *add_listed(struct lineup *lineup, const type_state_message *state, const char *version)
 {
     const uint64_t key = version_text_key(qvt_slice_text(state->actor_type), qvt_slice_text(version));
-    return key == 0 || lineup_find(lineup, key) != NULL ? NULL : lineup_add(lineup, key, qvt_slice_text(version));
+    if (key == 0 || lineup_find(lineup, key) != NULL) {
+        return NULL;
+    }
+    return lineup_add(lineup, key, qvt_slice_text(version));
 }
 
 static void add_proven(struct lineup *lineup, const type_state_message *state, const char *version)
@@ -355,9 +404,11 @@ static void add_proven(struct lineup *lineup, const type_state_message *state, c
 static void add_version_before(struct lineup *lineup, const struct registry *registry, const type_state_message *state)
 {
     const struct image *last = registry_last_rollout(registry, owner_type(qvt_slice_text(state->actor_type)));
-    const rollout_type_message *type = last == NULL || rollout_state_of(last) != ROLLOUT_STATE_COMPLETED
-                                           ? NULL
-                                           : rollout_find_type(image_message(last), qvt_slice_text(state->actor_type));
+    if (last == NULL || rollout_state_of(last) != ROLLOUT_STATE_COMPLETED) {
+        return;
+    }
+
+    const rollout_type_message *type = rollout_find_type(image_message(last), qvt_slice_text(state->actor_type));
     if (type != NULL) {
         add_proven(lineup, state, type->from_version);
     }
@@ -368,15 +419,19 @@ struct build *type_add_version(struct lineup *lineup, const type_state_message *
 {
     const uint64_t key = version_text_key(qvt_slice_text(state->actor_type), version);
     struct build *build = lineup_find(lineup, key);
-    if (build == NULL && (build = lineup_add(lineup, key, version)) != NULL) {
+    if (build == NULL) {
+        build = lineup_add(lineup, key, version);
+        if (build == NULL) {
+            return NULL;
+        }
+
         bool is_higher = version_order(version, type_state_current(state)) > 0 &&
                          (open == NULL || version_order(version, state->target_version) > 0);
         bool is_younger = started_us > timestamp_us(open != NULL ? open->started_at : state->current_since);
         build->left_us = is_higher || is_younger ? 0 : started_us;
     }
-    if (build != NULL) {
-        add_started(build, started_us);
-    }
+
+    add_started(build, started_us);
     return build;
 }
 
@@ -390,16 +445,19 @@ static void add_sets(struct lineup *lineup, const struct registry *registry, con
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct version_set *set = type->sets[i].set;
         const struct version_entry *version = type->sets[i].version;
-        if (!type->sets[i].runs || !set_follows_type(registry, set)) {
+        if (!type->sets[i].runs || !set_uses_type_state(registry, set)) {
             continue;
         }
+
         const qvt_slice text = qvt_slice_make(version->text, version->text_len);
         const uint32_t count = lineup->count;
         struct build *build = type_add_version(lineup, state, open, text, set->started_us);
         if (build != NULL) {
             bool is_unsure = lineup->count > count && state->current_since == NULL && open == NULL &&
                              version_order(text, state->current_version) < 0;
-            build->left_us = is_unsure ? set->started_us : build->left_us;
+            if (is_unsure) {
+                build->left_us = set->started_us;
+            }
             build->sample = version;
             build_silos_add(&build->silos, &set->silos);
         }
@@ -410,8 +468,11 @@ static void add_sets(struct lineup *lineup, const struct registry *registry, con
 static void mark_rejected(struct lineup *lineup, const type_state_message *state)
 {
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        build->standing = build->standing == STANDING_REJECTED ? STANDING_UNTRIED : build->standing;
+        if (build->standing == STANDING_REJECTED) {
+            build->standing = STANDING_UNTRIED;
+        }
     }
+
     for (size_t i = 0; lineup->count > 0 && i < state->n_rolled_back_versions; i++) {
         struct build *build = lineup_find(lineup, version_text_key(qvt_slice_text(state->actor_type),
                                                                    qvt_slice_text(state->rolled_back_versions[i])));
@@ -431,6 +492,7 @@ static void judge_versions(struct lineup *lineup, const struct registry *registr
     if (!semver_read(&current, qvt_slice_text(type_state_current(state)))) {
         return;
     }
+
     for (struct build *build = lineup->builds + 1; build < lineup->builds + lineup->count; build++) {
         const struct version_entry *version = build->sample;
         if (version != NULL && version->has_schema) {
@@ -442,8 +504,9 @@ static void judge_versions(struct lineup *lineup, const struct registry *registr
     }
 }
 
-/* Does for the versions of a type what recall_build does. The state keeps no numbers of silos, so an earlier version is a standby until one
- * of its silos starts. It never counts as idle, because only its silos keep the size of a type up. */
+/* Does for the versions of a type what recall_build does. The state keeps no numbers of silos, so an earlier version is
+ * a standby until one of its silos starts. It never counts as idle, because only its silos keep the size of a type
+ * up. */
 static void recall_versions(struct lineup *lineup, const type_state_message *state)
 {
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
@@ -457,8 +520,11 @@ static void recall_versions(struct lineup *lineup, const type_state_message *sta
 /* If an older tracker started the open rollout, the record has no size, and the silos at the start count. */
 uint32_t type_kept_size(const type_state_message *state, const rollout_message *open)
 {
-    const rollout_type_message *type =
-        state->size == 0 && open != NULL ? rollout_find_type(open, qvt_slice_text(state->actor_type)) : NULL;
+    if (state->size != 0 || open == NULL) {
+        return state->size;
+    }
+
+    const rollout_type_message *type = rollout_find_type(open, qvt_slice_text(state->actor_type));
     return type == NULL ? state->size : type->silos;
 }
 
@@ -467,6 +533,7 @@ void type_read_lineup(struct lineup *out, const struct registry *registry, const
 {
     const qvt_slice actor_type = qvt_slice_text(state->actor_type);
     begin_lineup(out, registry, actor_type, type_kept_size(state, open));
+
     add_proven(out, state, type_state_current(state));
     for (size_t i = 0; i < state->n_versions; i++) {
         if (lineup_current(out) != NULL || (int)state->versions[i]->standing != STANDING_PROVEN) {
@@ -479,15 +546,17 @@ void type_read_lineup(struct lineup *out, const struct registry *registry, const
     if (open != NULL) {
         (void)add_listed(out, state, state->target_version);
     }
+
     add_sets(out, registry, state, open);
     mark_rejected(out, state);
     judge_versions(out, registry, state);
     recall_versions(out, state);
+
     if (open != NULL) {
         open_rollout(out, open, version_text_key(actor_type, qvt_slice_text(state->target_version)));
     }
     lineup_sort(out);
-    type_follow_size(out, type_is_guarded(registry, actor_type, out));
+    type_update_size(out, type_is_guarded(registry, actor_type, out));
 }
 
 bool type_is_guarded(const struct registry *registry, qvt_slice actor_type, const struct lineup *lineup)
@@ -500,12 +569,13 @@ bool type_is_guarded(const struct registry *registry, qvt_slice actor_type, cons
     return lineup_is_open(lineup) || registry_rollout_policy(registry, actor_type).n_steps > 0;
 }
 
-void type_follow_size(struct lineup *lineup, bool is_guarded)
+void type_update_size(struct lineup *lineup, bool is_guarded)
 {
     uint32_t all = 0;
     for (uint32_t i = 0; i < lineup->count; i++) {
         all += lineup->builds[i].silos.offered;
     }
+
     if (lineup_current(lineup) == NULL) {
         lineup->size = 0;
     } else if (is_guarded) {
@@ -552,7 +622,7 @@ static void type_visit_silos(const struct registry *registry, qvt_slice name, co
     const struct actor_type *type = version_index_type(&registry->index, name);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if (version_key(name, &type->sets[i].version->semver) == build->key &&
-            set_follows_type(registry, type->sets[i].set)) {
+            set_uses_type_state(registry, type->sets[i].set)) {
             version_set_visit_silos(type->sets[i].set, visit, data);
         }
     }
@@ -578,8 +648,15 @@ const struct owner_kind OWNER_TYPE = {
 const rollout_message *registry_open_rollout(const struct registry *registry, const struct image *record)
 {
     const uint64_t number = owner_of_record(record).kind->open_number(record);
-    const struct image *image = number == 0 ? NULL : registry_rollout(registry, number);
-    return image != NULL && rollout_is_open(rollout_state_of(image)) ? image_message(image) : NULL;
+    if (number == 0) {
+        return NULL;
+    }
+
+    const struct image *image = registry_rollout(registry, number);
+    if (image == NULL || !rollout_is_open(rollout_state_of(image))) {
+        return NULL;
+    }
+    return image_message(image);
 }
 
 void registry_read_lineup(struct lineup *out, const struct registry *registry, const struct image *record)
@@ -619,7 +696,10 @@ static bool has_key(const void *item, const void *key)
 
 struct lineup_clock *lineup_clock_of(const struct table *clocks, uint64_t key)
 {
-    return clocks == NULL || clocks->count == 0 ? NULL : table_find(clocks, key, has_key, &key);
+    if (clocks == NULL || clocks->count == 0) {
+        return NULL;
+    }
+    return table_find(clocks, key, has_key, &key);
 }
 
 void lineup_set_clocks(struct lineup *lineup, const struct table *clocks)
@@ -628,7 +708,9 @@ void lineup_set_clocks(struct lineup *lineup, const struct table *clocks)
         const struct lineup_clock *clock = lineup_clock_of(clocks, build->key);
         if (clock != NULL) {
             build->clock = clock->build;
-            lineup->rollout.lacked_us = lineup_is_target(lineup, build) ? clock->lacked_us : lineup->rollout.lacked_us;
+            if (lineup_is_target(lineup, build)) {
+                lineup->rollout.lacked_us = clock->lacked_us;
+            }
         }
     }
 }

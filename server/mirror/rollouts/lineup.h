@@ -1,5 +1,5 @@
-/* Reads a service or an actor type as a lineup (rules/rollouts/builds.h): its record, its open rollout, its policy and its silos together.
- * A lineup borrows from all of them. */
+/* Reads a service or an actor type as a lineup (rules/rollouts/builds.h): its record, its open rollout, its policy and
+ * its silos together. A lineup borrows from all of them. */
 #ifndef QVT_SERVER_MIRROR_ROLLOUTS_LINEUP_H
 #define QVT_SERVER_MIRROR_ROLLOUTS_LINEUP_H
 
@@ -16,7 +16,8 @@ static inline const policy_message *policy_of(const struct image *image)
     return image == NULL ? NULL : image_message(image);
 }
 
-/* What the own policy and the cluster's default set, without built-in values and without `tolerate`. Each image may be NULL. */
+/* What the own policy and the cluster's default set, without built-in values and without `tolerate`. Each image may be
+ * NULL. */
 rollout_policy_message rollout_policy_in_force(const struct image *own, const struct image *general);
 
 /* The same for the service or actor type with this name. */
@@ -41,7 +42,7 @@ struct silo_move {
     const struct silo_move *next;
     const struct registry_silo *silo;
     qvt_slice service;
-    uint64_t key; /* of its build */
+    uint64_t key; /* the key of its build */
     bool arrives;
 };
 
@@ -67,29 +68,30 @@ uint64_t version_key(qvt_slice actor_type, const struct semver *version);
 /* 0: the text is no version. */
 uint64_t version_text_key(qvt_slice actor_type, qvt_slice version);
 
-/* The version that is current, also if another one carries its actors. */
+/* The version that is current, even if another one carries its actors. */
 static inline char *type_state_current(const type_state_message *state)
 {
     return state->short_version[0] != '\0' ? state->short_version : state->current_version;
 }
 
-/* The name of each build is its version. */
+/* Reads the lineup of an actor type. The name of each build is its version. */
 void type_read_lineup(struct lineup *out, const struct registry *registry, const type_state_message *state,
                       const rollout_message *open);
 
-/* The version's build, which is added if the lineup lacks it. A new one waits for its first rollout if it is higher than the current
- * version and the target, or if a silo of it has started since these were chosen. NULL: the lineup is full. */
+/* The version's build, which is added if the lineup lacks it. A new one waits for its first rollout if it is higher
+ * than the current version and the target, or if a silo of it has started since these were chosen. NULL: the lineup is
+ * full. */
 struct build *type_add_version(struct lineup *lineup, const type_state_message *state, const rollout_message *open,
                                qvt_slice version, int64_t started_us);
 
 /* Whether the shares of the type follow rules/rollouts/shares.h. If not, only later versions take an overflow. */
 bool type_is_guarded(const struct registry *registry, qvt_slice actor_type, const struct lineup *lineup);
 
-/* The size from which the lineup begins. open: the open rollout of the type, or NULL. */
+/* The size from which the lineup begins. `open` is the open rollout of the type, or NULL. */
 uint32_t type_kept_size(const type_state_message *state, const rollout_message *open);
 
-/* Lets the size follow the silos. */
-void type_follow_size(struct lineup *lineup, bool is_guarded);
+/* Updates the lineup's size from its silos. */
+void type_update_size(struct lineup *lineup, bool is_guarded);
 
 /* ---- any owner ---- */
 
@@ -102,13 +104,14 @@ void registry_read_lineup(struct lineup *out, const struct registry *registry, c
 /* The same by the owner's name. False: it has no record. */
 bool registry_owner_lineup(struct lineup *out, const struct registry *registry, struct owner owner);
 
-/* Applies what has happened to a rollout: it has begun or gone on, or it has ended. The lineup has the transition's target. */
+/* Applies what has happened to a rollout: it has begun or gone on, or it has ended. The lineup has the transition's
+ * target. */
 void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, const struct transition *transition,
                            int64_t now_us);
 
 /* Whether the target has actors, and whether proven silos could take them, for some owner of the rollout. */
 struct rollback_outlook {
-    bool has_proven_silos; /* of other builds than the target */
+    bool has_proven_silos; /* a proven build other than the target has silos */
     bool has_actors;       /* the target has a share */
 };
 
@@ -125,7 +128,7 @@ struct lineup_clock {
 /* Finds a build's clock in a table whose hashes are the keys. NULL: there is none. */
 struct lineup_clock *lineup_clock_of(const struct table *clocks, uint64_t key);
 
-/* Gives the builds their clocks. clocks NULL: no time has passed. */
+/* Gives the builds their clocks. If clocks is NULL, no time has passed. */
 void lineup_set_clocks(struct lineup *lineup, const struct table *clocks);
 
 #endif

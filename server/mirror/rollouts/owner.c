@@ -14,12 +14,13 @@ struct owner owner_of_record(const struct image *record)
 qvt_status registry_resolve_owner(const struct registry *registry, qvt_slice name, struct owner *out, qvt_error *error)
 {
     const struct registry_type_state *state = registry_type_state(registry, name);
-    const struct actor_type *type = version_index_type(&registry->index, name);
-    const struct registry_service *first = NULL, *other = NULL;
     *out = registry_service(registry, name) != NULL ? owner_service(name) : owner_type(name);
     if (out->kind == &OWNER_SERVICE || (state != NULL && placement_has_rollout(&state->placement))) {
         return QVT_OK;
     }
+
+    const struct actor_type *type = version_index_type(&registry->index, name);
+    const struct registry_service *first = NULL, *other = NULL;
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct placement_build *build = set_build(registry, type->sets[i].set);
         if (type->sets[i].set->silos.running == 0) {
@@ -28,21 +29,30 @@ qvt_status registry_resolve_owner(const struct registry *registry, qvt_slice nam
         if (build == NULL) {
             return QVT_OK;
         }
-        first = first != NULL ? first : build_service(build);
-        other = build_service(build) != first ? build_service(build) : other;
+        if (first == NULL) {
+            first = build_service(build);
+        } else if (build_service(build) != first) {
+            other = build_service(build);
+        }
     }
+
     if (other != NULL) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, "SEVERAL_SERVICES",
                              "the services \"%s\" and \"%s\" both offer the actor type \"%s\": name the service",
                              UTF8_SHORT(first->name), UTF8_SHORT(other->name), UTF8_SHORT(name));
     }
-    *out = first != NULL ? owner_service(first->name) : *out;
+    if (first != NULL) {
+        *out = owner_service(first->name);
+    }
     return QVT_OK;
 }
 
 qvt_status owner_check_build_name(struct owner owner, const char *text, const char *field, qvt_error *error)
 {
-    return owner.kind == &OWNER_SERVICE || text[0] == '\0' ? QVT_OK : validate_version(text, field, error);
+    if (owner.kind == &OWNER_SERVICE || text[0] == '\0') {
+        return QVT_OK;
+    }
+    return validate_version(text, field, error);
 }
 
 struct image *registry_owner_record(const struct registry *registry, struct owner owner)
@@ -54,7 +64,10 @@ struct image *registry_owner_record(const struct registry *registry, struct owne
 struct image *registry_last_rollout(const struct registry *registry, struct owner owner)
 {
     const struct record *record = records_find(registry, owner.kind->record_kind, owner.name);
-    return record == NULL || record->last_rollout == 0 ? NULL : registry_rollout(registry, record->last_rollout);
+    if (record == NULL || record->last_rollout == 0) {
+        return NULL;
+    }
+    return registry_rollout(registry, record->last_rollout);
 }
 
 qvt_status owner_refuse_no_rollout(struct owner owner, qvt_error *error)
@@ -72,15 +85,19 @@ size_t rollout_owner_count(const rollout_message *rollout)
 
 struct owner rollout_owner(const rollout_message *rollout, size_t index)
 {
-    return rollout_has_service(rollout) ? owner_service(qvt_slice_text(rollout->service))
-                                        : owner_type(qvt_slice_text(rollout->actor_types[index]->actor_type));
+    if (rollout_has_service(rollout)) {
+        return owner_service(qvt_slice_text(rollout->service));
+    }
+    return owner_type(qvt_slice_text(rollout->actor_types[index]->actor_type));
 }
 
 bool rollout_has_owner(const rollout_message *rollout, struct owner owner)
 {
-    return rollout_has_service(rollout) ? owner.kind == &OWNER_SERVICE && !rollout->service_deleted &&
-                                              qvt_slice_equal(owner.name, qvt_slice_text(rollout->service))
-                                        : owner.kind == &OWNER_TYPE && rollout_find_type(rollout, owner.name) != NULL;
+    if (rollout_has_service(rollout)) {
+        return owner.kind == &OWNER_SERVICE && !rollout->service_deleted &&
+               qvt_slice_equal(owner.name, qvt_slice_text(rollout->service));
+    }
+    return owner.kind == &OWNER_TYPE && rollout_find_type(rollout, owner.name) != NULL;
 }
 
 static struct transition transition_of_type(const rollout_message *rollout, const rollout_type_message *type)
@@ -104,8 +121,10 @@ struct transition rollout_find_transition(const rollout_message *rollout, struct
     if (!rollout_has_owner(rollout, owner)) {
         return (struct transition){.owner = owner};
     }
-    return rollout_has_service(rollout) ? rollout_transition(rollout, 0)
-                                        : transition_of_type(rollout, rollout_find_type(rollout, owner.name));
+    if (rollout_has_service(rollout)) {
+        return rollout_transition(rollout, 0);
+    }
+    return transition_of_type(rollout, rollout_find_type(rollout, owner.name));
 }
 
 /* The version that all types had before. Empty if they had different ones. */
@@ -136,6 +155,8 @@ struct rollout_words rollout_words(const rollout_message *rollout, const rollout
 bool rollout_target_is(const rollout_message *rollout, const rollout_type_message *type, qvt_slice name)
 {
     const build_message *build = rollout->target_build;
-    return build != NULL ? build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version), name)
-                         : version_order(name, rollout_target(rollout, type)) == 0;
+    if (build != NULL) {
+        return build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version), name);
+    }
+    return version_order(name, rollout_target(rollout, type)) == 0;
 }

@@ -1,7 +1,8 @@
 /* The owners of rollouts. A rollout belongs to one service, or else to each of its actor types.
  *
- * An owner has a record, a lineup of builds (lineup.h) and at most one open rollout. The builds of an actor type are its
- * versions. This header reads owners of both kinds, and propose/rollouts/owner.h writes them. Results are borrowed until the next apply. */
+ * An owner has a record, a lineup of builds (lineup.h) and at most one open rollout. The builds of an actor type are
+ * its versions. This header reads owners of both kinds, and propose/rollouts/owner.h writes them. Results are borrowed
+ * until the next apply. */
 #ifndef QVT_SERVER_MIRROR_ROLLOUTS_OWNER_H
 #define QVT_SERVER_MIRROR_ROLLOUTS_OWNER_H
 
@@ -16,9 +17,9 @@ typedef Quark__Version__V1__RolloutType rollout_type_message;
 /* How one kind of owner is named and read. `record` is the record of such an owner. */
 struct owner_kind {
     uint32_t record_kind;
-    const char *noun;         /* for sentences */
-    const char *build_noun;   /* what sentences call one of its builds */
-    const char *label;        /* of its name in metrics */
+    const char *noun;         /* what messages call such an owner */
+    const char *build_noun;   /* what messages call one of its builds */
+    const char *label;        /* the label that has its name in metrics */
     const char *list_command; /* the command of qvtctl that lists its builds */
     /* The number of the open rollout; 0: none is open. */
     uint64_t (*open_number)(const struct image *record);
@@ -54,15 +55,16 @@ static inline struct owner owner_type(qvt_slice name)
     return (struct owner){&OWNER_TYPE, name};
 }
 
-/* record: of a service, or the state of an actor type. */
+/* The record must be that of a service, or the state of an actor type. */
 struct owner owner_of_record(const struct image *record);
 
-/* The owner that a command means by this name. The name of an actor type means a service if only that service offers the type.
- * FAILED_PRECONDITION, reason SEVERAL_SERVICES: several services offer it; *out is then the type. */
+/* The owner that a command means by this name. The name of an actor type means a service if only that service offers
+ * the type. FAILED_PRECONDITION, reason SEVERAL_SERVICES: several services offer it; *out is then the type. */
 QVT_MUST_CHECK qvt_status registry_resolve_owner(const struct registry *registry, qvt_slice name, struct owner *out,
                                                  qvt_error *error);
 
-/* Checks that the text is empty or can name a build of the owner. The build of an actor type is a version. INVALID_ARGUMENT. */
+/* Checks that the text is empty or can name a build of the owner. The build of an actor type is a version.
+ * INVALID_ARGUMENT. */
 QVT_MUST_CHECK qvt_status owner_check_build_name(struct owner owner, const char *text, const char *field,
                                                  qvt_error *error);
 
@@ -77,7 +79,7 @@ QVT_MUST_CHECK qvt_status owner_refuse_no_rollout(struct owner owner, qvt_error 
 
 /* ---- the owners of one rollout ---- */
 
-/* For rules that hold for only one kind of owner. */
+/* Whether a service owns the rollout. Use it for rules that hold for only one kind of owner. */
 static inline bool rollout_has_service(const rollout_message *rollout)
 {
     return rollout->target_build != NULL;
@@ -103,7 +105,7 @@ struct transition rollout_transition(const rollout_message *rollout, size_t inde
 /* If the rollout does not have this owner, both keys are 0. */
 struct transition rollout_find_transition(const rollout_message *rollout, struct owner owner);
 
-/* What a sentence calls things. */
+/* The names that messages use for the parts of a rollout. */
 struct rollout_words {
     const char *owner; /* the name of the service or the type */
     const char *noun;  /* "build" or "version" */
@@ -111,7 +113,8 @@ struct rollout_words {
     const char *from;
 };
 
-/* The words for one of the rollout's types. type NULL: for the whole rollout; `from` is then empty if the types differ in it. */
+/* The words for one of the rollout's types, or for the whole rollout if type is NULL. In that case, `from` is empty if
+ * the types come from different versions. */
 struct rollout_words rollout_words(const rollout_message *rollout, const rollout_type_message *type);
 
 /* Whether somebody who gives this version or the name of this build means the target. */

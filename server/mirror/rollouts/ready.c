@@ -1,5 +1,6 @@
-/* A silo of a service is judged by the lineup of the service. Any other silo is judged by the lineup of each of its actor types, and is
- * ready if all of them let it in. A refusal names the command that would let the silo in, if nothing else will. */
+/* A silo of a service is judged by the lineup of the service. Any other silo is judged by the lineup of each of its
+ * actor types, and is ready if all of them let it in. A refusal names the command that would let the silo in, if
+ * nothing else will. */
 #include "server/mirror/rollouts/ready.h"
 
 #include <inttypes.h>
@@ -28,37 +29,44 @@ struct check {
  * becomes ready. So between two steps, a silo may become ready only if the target's share may grow too. */
 static const char *find_hold(const rollout_message *rollout, const struct rollout_view *view)
 {
-    const enum rollout_wait wait = view->plan.waits_for;
-    if (view->question.state != ROLLOUT_STATE_RUNNING) {
-        return view->question.state == ROLLOUT_STATE_PAUSED ? "is paused; `qvtctl rollout resume` lets it go on"
-                                                            : "is frozen; `qvtctl rollout status` names the ways out";
+    if (view->question.state == ROLLOUT_STATE_PAUSED) {
+        return "is paused; `qvtctl rollout resume` lets it go on";
     }
+    if (view->question.state != ROLLOUT_STATE_RUNNING) {
+        return "is frozen; `qvtctl rollout status` names the ways out";
+    }
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         if (rollout->actor_types[i]->suspicion != NULL || (view->evidence != NULL && view->evidence->votes.flag != 0)) {
             return "waits for fresh calls to confirm or clear a suspicion";
         }
     }
+
     if (view->evidence != NULL && view->evidence->may_lack_silos) {
         return "waits for silos to register again, because the store lost them";
     }
     if (view->evidence != NULL && view->question.has_passed && view->evidence->holds_steps) {
         return "waits a moment before its share may grow, because the store may have lost a decision";
     }
+
+    const enum rollout_wait wait = view->plan.waits_for;
     bool is_share_held = wait == ROLLOUT_WAITS_FOR_REPORTS || wait == ROLLOUT_WAITS_FOR_ANSWERS ||
                          wait == ROLLOUT_WAITS_FOR_RECOVERY || wait == ROLLOUT_WAITS_FOR_ADDRESS;
-    return view->evidence != NULL && view->question.has_passed && is_share_held
-               ? "waits for calls of the target before its share may grow"
-               : NULL;
+    if (view->evidence != NULL && view->question.has_passed && is_share_held) {
+        return "waits for calls of the target before its share may grow";
+    }
+    return NULL;
 }
 
 /* Gives the silo a place among the ready ones, if the rollout needs one more silo for one of its types. Types that are
  * new in the target do not count, because no old silo has them. */
-static bool take_place(struct check *check, const struct rollout_view *view, bool is_held)
+static bool grant_place(struct check *check, const struct rollout_view *view, bool is_held)
 {
     const rollout_message *rollout = check->asked;
     if (view->evidence != NULL && view->evidence->may_lack_silos) {
         return false; /* a silo that has not registered again may have the place */
     }
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const struct rollout_plan_type *type = &view->types[i];
         const qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
@@ -73,23 +81,39 @@ static bool take_place(struct check *check, const struct rollout_view *view, boo
     return false;
 }
 
+/* Gives the silo a place and returns NULL, or returns why the rollout has no place for it. */
+static const char *admit_or_explain(struct check *check, const struct rollout_view *view)
+{
+    const char *hold = find_hold(check->asked, view);
+    if (grant_place(check, view, hold != NULL)) {
+        return NULL;
+    }
+
+    if (hold != NULL) {
+        return hold;
+    }
+    if (view->plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL) {
+        return "waits for an approval before it needs more silos";
+    }
+    return "has enough silos for now: wait until it needs more";
+}
+
 static qvt_status ask_for_place(struct check *check, const rollout_message *rollout)
 {
-    const struct rollout_witness *witness = check->witness;
-    struct rollout_view view;
     if (check->asked == rollout) {
         return QVT_OK;
     }
     check->asked = rollout;
-    qvt_status status = rollout_view_init(&view, check->registry, rollout,
-                                          witness == NULL ? NULL : witness->evidence(witness->data, rollout, false));
+
+    const struct rollout_evidence *evidence = NULL;
+    if (check->witness != NULL) {
+        evidence = check->witness->evidence(check->witness->data, rollout, false);
+    }
+
+    struct rollout_view view;
+    qvt_status status = rollout_view_init(&view, check->registry, rollout, evidence);
     if (status == QVT_OK) {
-        const char *hold = find_hold(rollout, &view);
-        check->hold = take_place(check, &view, hold != NULL) ? NULL
-                      : hold != NULL                         ? hold
-                      : view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL
-                          ? "waits for an approval before it needs more silos"
-                          : "has enough silos for now: wait until it needs more";
+        check->hold = admit_or_explain(check, &view);
     }
     rollout_view_deinit(&view);
     return status;
@@ -108,11 +132,17 @@ struct candidate {
 
 static qvt_status judge_readiness(struct check *check, const struct candidate *candidate, enum readiness *out)
 {
-    *out = candidate->build == NULL ? READINESS_UNTRIED
-                                    : readiness_judge(&candidate->lineup, candidate->build, check->silo->was_ready, 0);
+    if (candidate->build == NULL) {
+        *out = READINESS_UNTRIED;
+        return QVT_OK;
+    }
+
+    *out = readiness_judge(&candidate->lineup, candidate->build, check->silo->was_ready, 0);
     if (*out == READINESS_NO_PLACE) {
         QVT_TRY(ask_for_place(check, candidate->open));
-        *out = check->hold == NULL ? READINESS_READY : *out;
+        if (check->hold == NULL) {
+            *out = READINESS_READY;
+        }
     }
     return QVT_OK;
 }
@@ -129,6 +159,7 @@ static void describe_refusal(char out[WORDS_MAX], const struct check *check, con
 {
     const uint64_t number = candidate->open == NULL ? 0 : candidate->open->number;
     const bool was_replaced = candidate->build != NULL && build_was_given_up(candidate->build);
+
     if (readiness == READINESS_LACKS_STATES) {
         utf8_format(
             out, WORDS_MAX,
@@ -155,6 +186,7 @@ static qvt_status refuse_as_not_ready(const struct check *check, const struct ca
     (void)qvt_error_set(error, QVT_FAILED_PRECONDITION, "NOT_READY", "%s \"%s\" at %s %s %s",
                         candidate->owner.kind->noun, UTF8_SHORT(candidate->owner.name),
                         candidate->owner.kind->build_noun, UTF8_SHORT(candidate->name), why);
+
     if (readiness == READINESS_REJECTED ||
         (readiness == READINESS_UNTRIED && candidate->build != NULL && build_was_given_up(candidate->build))) {
         qvt_error_fact(error, "rolled_back", "%s", UTF8_SHORT(candidate->name));
@@ -176,12 +208,19 @@ static void read_candidate(struct candidate *out, const struct check *check, con
 static qvt_status check_service(struct check *check, const struct registry_service *service, qvt_error *error)
 {
     struct candidate candidate;
-    enum readiness readiness;
     read_candidate(&candidate, check, service->image, silo_entry(check->silo)->set->build_key);
-    candidate.name =
-        candidate.build != NULL ? service_build_name(candidate.build) : silo_view_build(check->silo).build_id;
+    if (candidate.build != NULL) {
+        candidate.name = service_build_name(candidate.build);
+    } else {
+        candidate.name = silo_view_build(check->silo).build_id;
+    }
+
+    enum readiness readiness;
     QVT_TRY(judge_readiness(check, &candidate, &readiness));
-    return readiness == READINESS_READY ? QVT_OK : refuse_as_not_ready(check, &candidate, readiness, error);
+    if (readiness != READINESS_READY) {
+        return refuse_as_not_ready(check, &candidate, readiness, error);
+    }
+    return QVT_OK;
 }
 
 /* Whether this type does not decide if the silo is ready. That is so if no rollout of the type concerns the silo, and
@@ -193,14 +232,19 @@ static bool is_bystander(const struct check *check, const struct candidate *cand
     if (build != NULL && build->standing == STANDING_REJECTED) {
         return false;
     }
+
     const bool is_target = build != NULL && lineup_is_target(&candidate->lineup, build);
     if (check->silo->was_ready && !is_target && (build == NULL || !build_was_given_up(build))) {
         return true;
     }
+
     if (candidate->open != NULL) {
-        return is_target ? !rollout_fits_silo(check->registry, candidate->open, check->silo)
-                         : rollout_is_foreign_to(check->registry, candidate->open, check->silo);
+        if (is_target) {
+            return !rollout_fits_silo(check->registry, candidate->open, check->silo);
+        }
+        return rollout_is_foreign_to(check->registry, candidate->open, check->silo);
     }
+
     return lineup_current(&candidate->lineup) == NULL ||
            registry_rollout_policy(check->registry, candidate->owner.name).n_steps == 0 ||
            !silo_may_succeed(check->registry, check->silo, &offer->shown, offer->state->current_version);
@@ -216,18 +260,22 @@ static qvt_status check_types(struct check *check, qvt_error *error)
     qvt_status status = QVT_OK;
     while (registry_next_offer(check->registry, &versions, &offer)) {
         const type_state_message *state = image_message(offer.state->image);
-        enum readiness readiness;
         if (placement_is(offer.state->placement.current, &offer.version) && state->short_version[0] == '\0') {
             continue;
         }
+
         read_candidate(&candidate, check, offer.state->image, version_key(offer.shown.actor_type, &offer.version));
         candidate.name = offer.shown.text;
         if (is_bystander(check, &candidate, &offer)) {
             continue;
         }
+
+        enum readiness readiness;
         QVT_TRY(judge_readiness(check, &candidate, &readiness));
         if (readiness != READINESS_READY) {
-            status = status != QVT_OK ? status : refuse_as_not_ready(check, &candidate, readiness, error);
+            if (status == QVT_OK) { /* the error names the first type that refuses */
+                status = refuse_as_not_ready(check, &candidate, readiness, error);
+            }
         } else if (lineup_current(&candidate.lineup) != NULL && !lineup_has_proven_silos(&candidate.lineup, 0)) {
             qvt_error_clear(error);
             return QVT_OK;
@@ -242,8 +290,12 @@ qvt_status registry_check_ready(const struct registry *registry, const struct re
     struct check check = {.registry = registry, .silo = silo, .witness = witness, .admission = out};
     const struct placement_build *build = registry_silo_build(registry, silo);
     *out = (struct ready_admission){.rollout = NULL};
+
     if (build != NULL) {
         QVT_TRY(check_service(&check, build_service(build), error));
     }
-    return build == NULL || build->is_unnamed ? check_types(&check, error) : QVT_OK;
+    if (build == NULL || build->is_unnamed) {
+        return check_types(&check, error);
+    }
+    return QVT_OK;
 }

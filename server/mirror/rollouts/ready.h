@@ -1,4 +1,5 @@
-/* Says whether a silo is ready, so that its deployment may replace the next one. rules/rollouts/readiness.h has the rules. */
+/* Says whether a silo is ready, so that its deployment may replace the next one. rules/rollouts/readiness.h has the
+ * rules. */
 #ifndef QVT_SERVER_MIRROR_ROLLOUTS_READY_H
 #define QVT_SERVER_MIRROR_ROLLOUTS_READY_H
 
@@ -7,10 +8,10 @@
 /* A rollout that gives a silo one of its places. */
 struct ready_admission {
     const rollout_message *rollout; /* borrowed until the next apply; NULL: the silo takes no place */
-    uint32_t ready;                 /* silos of the target, with this one */
+    uint32_t ready;                 /* how many silos of the target are ready, including this one */
 };
 
-/* Judges the build of a silo of the registry. witness: NULL is fine. FAILED_PRECONDITION, reason NOT_READY; NO_MEMORY. */
+/* Judges the build of a silo of the registry. witness may be NULL. FAILED_PRECONDITION, reason NOT_READY; NO_MEMORY. */
 QVT_MUST_CHECK qvt_status registry_check_ready(const struct registry *registry, const struct registry_silo *silo,
                                                const struct rollout_witness *witness, struct ready_admission *out,
                                                qvt_error *error);

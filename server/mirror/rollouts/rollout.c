@@ -1,8 +1,8 @@
 /* Reads rollouts.
  *
- * The first parts take numbers out of a rollout's record. rollout_view_init then joins three sources: the record,
- * the silos of the cluster, and what a tracker has measured. It asks rules/rollouts/rollout_plan.h whether the rollout waits,
- * goes on or stops.
+ * The first parts take numbers out of a rollout's record. rollout_view_init then joins three sources: the record, the
+ * silos of the cluster, and what a tracker has measured. It asks rules/rollouts/rollout_plan.h whether the rollout
+ * waits, goes on or stops.
  *
  * Only the view can fail: with NO_MEMORY. */
 #include "server/mirror/rollouts/rollout.h"
@@ -13,6 +13,7 @@
 
 #include "base/amount.h"
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "rules/error_field.h"
 #include "rules/guard/finding.h"
@@ -31,11 +32,14 @@ int version_compare_texts(qvt_slice a, qvt_slice b)
     struct semver left;
     struct semver right;
     bool has_left = semver_read(&left, a), has_right = semver_read(&right, b);
-    return has_left && has_right ? semver_compare(&left, &right) : has_left - has_right;
+    if (!has_left || !has_right) {
+        return has_left - has_right;
+    }
+    return semver_compare(&left, &right);
 }
 
-/* A rollout lists its types in the order in which they joined. Those of a silo join in the order of their names, so a binary
- * search finds nearly all types of a large rollout. */
+/* A rollout lists its types in the order in which they joined. Those of a silo join in the order of their names, so a
+ * binary search finds nearly all types of a large rollout. */
 const rollout_type_message *rollout_find_type(const rollout_message *rollout, qvt_slice actor_type)
 {
     for (size_t from = 0, to = rollout->n_actor_types; from < to;) {
@@ -44,9 +48,13 @@ const rollout_type_message *rollout_find_type(const rollout_message *rollout, qv
         if (order == 0) {
             return rollout->actor_types[middle];
         }
-        from = order < 0 ? middle + 1 : from;
-        to = order < 0 ? to : middle;
+        if (order < 0) {
+            from = middle + 1;
+        } else {
+            to = middle;
+        }
     }
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         if (qvt_slice_equal(qvt_slice_text(rollout->actor_types[i]->actor_type), actor_type)) {
             return rollout->actor_types[i];
@@ -64,10 +72,10 @@ enum proto_rollout_state rollout_state_of(const struct image *image)
 uint64_t rollout_last_number(const struct image *image)
 {
     const Quark__Version__V1__Rollout *rollout = image_message(image);
-    return rollout->rolled_back_as > rollout->number ? rollout->rolled_back_as : rollout->number;
+    return max_u64(rollout->rolled_back_as, rollout->number);
 }
 
-void rollout_note_owners(struct registry *registry, const struct image *image)
+void rollout_index_owners(struct registry *registry, const struct image *image)
 {
     const rollout_message *rollout = image_message(image);
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
@@ -83,7 +91,7 @@ void registry_index_rollouts(struct registry *registry)
 {
     const struct record *record = records_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
     for (; record != NULL && record->kind == RECORD_KIND_ROLLOUT; record = record->next[0]) {
-        rollout_note_owners(registry, record->image);
+        rollout_index_owners(registry, record->image);
     }
 }
 
@@ -116,17 +124,20 @@ int64_t rollout_noted_us(const rollout_message *rollout)
 uint32_t rollout_basis_points(const rollout_message *rollout)
 {
     const step_state_message *step = rollout_step_state(rollout);
-    uint32_t planned = rollout->steps[rollout->step]->basis_points;
-    return (step != NULL && step->basis_points > planned ? step->basis_points : planned) -
-           rollout_control_basis_points(rollout);
+    uint32_t share = rollout->steps[rollout->step]->basis_points;
+    if (step != NULL) {
+        share = max_u32(share, step->basis_points);
+    }
+    return share - rollout_control_basis_points(rollout);
 }
 
 uint32_t rollout_control_basis_points(const rollout_message *rollout)
 {
     const step_state_message *step = rollout_step_state(rollout);
-    return step != NULL && step->control_basis_points < rollout->steps[rollout->step]->basis_points
-               ? step->control_basis_points
-               : 0;
+    if (step == NULL || step->control_basis_points >= rollout->steps[rollout->step]->basis_points) {
+        return 0;
+    }
+    return step->control_basis_points;
 }
 
 uint32_t rollout_next_basis_points(const rollout_message *rollout)
@@ -150,18 +161,24 @@ uint32_t rollout_count_approvals(const rollout_message *rollout)
 {
     uint32_t count = 0;
     for (size_t i = 0; i <= rollout->step; i++) {
-        count += rollout->steps[i]->approval ? 1 : 0;
+        if (rollout->steps[i]->approval) {
+            count++;
+        }
     }
     return rollout_lacks_approval(rollout) ? count - 1 : count;
 }
 
 static unsigned bit_of_finding(const comparison_message *finding, const char *actor_type)
 {
-    const bool is_known = finding != NULL && (unsigned)finding->verdict < VERDICT_ARRAY_SIZE;
-    const bool is_of_all = is_known && finding->votes != NULL && finding->votes->endpoint[0] == '\0';
-    return is_known && (actor_type == NULL || is_of_all || strcmp(finding->actor_type, actor_type) == 0)
-               ? 1u << finding->verdict
-               : 0;
+    if (finding == NULL || (unsigned)finding->verdict >= VERDICT_ARRAY_SIZE) {
+        return 0;
+    }
+
+    const bool is_of_all = finding->votes != NULL && finding->votes->endpoint[0] == '\0';
+    if (actor_type == NULL || is_of_all || strcmp(finding->actor_type, actor_type) == 0) {
+        return 1u << finding->verdict;
+    }
+    return 0;
 }
 
 unsigned rollout_findings(const rollout_message *rollout, const char *actor_type)
@@ -187,7 +204,7 @@ bool rollout_requires_votes(const rollout_message *rollout)
 
 /* ---- calls and crashes ---- */
 
-/* Baselines have the latencies of failed calls too, and so do the steps that an older tracker has noted. */
+/* Baselines have the latencies of failed calls too, and so do the steps that an older tracker has recorded. */
 static struct comparison_calls read_sum(const call_sum_message *sum, bool is_target)
 {
     struct comparison_calls calls = {.ok = 0};
@@ -230,10 +247,11 @@ bool rollout_lacks_control(const rollout_message *rollout, const rollout_type_me
 
 struct comparison_tolerance rollout_read_tolerance(const rollout_message *rollout)
 {
-    uint32_t basis_points = 0;
     if (rollout->tolerate == NULL) {
         return (struct comparison_tolerance){.latency_ms = 0};
     }
+
+    uint32_t basis_points = 0;
     bool has_failures = amount_read_share(rollout->tolerate->failures, &basis_points);
     return (struct comparison_tolerance){has_failures ? (double)basis_points / ROLLOUT_BASIS_POINTS_ALL : 0,
                                          (uint64_t)(duration_us(rollout->tolerate->latency) + 999) / 1000};
@@ -242,8 +260,10 @@ struct comparison_tolerance rollout_read_tolerance(const rollout_message *rollou
 struct endpoint_list rollout_tolerated_endpoints(const rollout_message *rollout)
 {
     const Quark__Version__V1__Tolerance *tolerance = rollout->tolerate;
-    return tolerance == NULL ? (struct endpoint_list){NULL, 0}
-                             : (struct endpoint_list){tolerance->endpoints, tolerance->n_endpoints};
+    if (tolerance == NULL) {
+        return (struct endpoint_list){NULL, 0};
+    }
+    return (struct endpoint_list){tolerance->endpoints, tolerance->n_endpoints};
 }
 
 qvt_status rollout_check_endpoint(const char *name, const char *field, qvt_error *error)
@@ -257,20 +277,26 @@ qvt_status rollout_check_endpoint(const char *name, const char *field, qvt_error
 
 qvt_status rollout_check_tolerance(const Quark__Version__V1__Tolerance *tolerance, const char *root, qvt_error *error)
 {
-    const Google__Protobuf__Duration *latency = tolerance == NULL ? NULL : tolerance->latency;
+    if (tolerance == NULL) {
+        return QVT_OK;
+    }
+
     char field[QVT_ERROR_FIELD_MAX];
     uint32_t basis_points;
-    if (tolerance != NULL && tolerance->failures[0] != '\0' && !amount_read_share(tolerance->failures, &basis_points)) {
+    if (tolerance->failures[0] != '\0' && !amount_read_share(tolerance->failures, &basis_points)) {
         snprintf(field, sizeof field, "%s.tolerate.failures", root);
         return qvt_error_field(error, field, "\"%s\" is not %s", UTF8_SHORT_TEXT(tolerance->failures), AMOUNT_SHARE);
     }
+
+    const Google__Protobuf__Duration *latency = tolerance->latency;
     if (latency != NULL &&
         (latency->seconds < 0 || latency->seconds > 3600 || latency->nanos < 0 || latency->nanos > 999999999)) {
         snprintf(field, sizeof field, "%s.tolerate.latency", root);
-        return qvt_error_field(error, field, "%" PRId64 " s %" PRId32 " ns: from 0 to 1 hour", latency->seconds,
-                               latency->nanos);
+        return qvt_error_field(error, field, "must be from 0 to 1 hour, got %" PRId64 " s %" PRId32 " ns",
+                               latency->seconds, latency->nanos);
     }
-    for (size_t i = 0; tolerance != NULL && i < tolerance->n_endpoints; i++) {
+
+    for (size_t i = 0; i < tolerance->n_endpoints; i++) {
         snprintf(field, sizeof field, "%s.tolerate.endpoints[%zu]", root, i);
         QVT_TRY(rollout_check_endpoint(tolerance->endpoints[i], field, error));
         if (i == ENDPOINT_PLACES) {
@@ -334,8 +360,7 @@ comparison_message *rollout_comparison_make(struct rollout_comparison *room, con
 
 int64_t rollout_note_every_us(const rollout_message *rollout)
 {
-    int64_t tenth_us = rollout_step_us(rollout) / 10;
-    return tenth_us > ROLLOUT_NOTE_EVERY_MIN_US ? tenth_us : ROLLOUT_NOTE_EVERY_MIN_US;
+    return longer_of(rollout_step_us(rollout) / 10, ROLLOUT_NOTE_EVERY_MIN_US);
 }
 
 static bool lacks_comparison(const rollout_message *rollout, const struct rollout_evidence *evidence)
@@ -356,18 +381,37 @@ static unsigned mark_evidence(const rollout_type_message *type, const struct rol
                               bool is_uncompared)
 {
     const struct verdict *verdict = &evidence->verdict;
-    return (verdict->move == VERDICT_FINDS ? ROLLOUT_WORSE : 0u) |
-           (verdict->move == VERDICT_SUSPECTS ? ROLLOUT_SUSPECTED : 0u) | (verdict->is_silent ? ROLLOUT_SILENT : 0u) |
-           (verdict->is_harmed ? ROLLOUT_HARMED : 0u) |
-           (is_uncompared && !rollout_type_is_new(type) ? ROLLOUT_UNCOMPARED : 0u);
+    unsigned flags = 0;
+    if (verdict->move == VERDICT_FINDS) {
+        flags |= ROLLOUT_WORSE;
+    } else if (verdict->move == VERDICT_SUSPECTS) {
+        flags |= ROLLOUT_SUSPECTED;
+    }
+
+    if (verdict->is_silent) {
+        flags |= ROLLOUT_SILENT;
+    }
+    if (verdict->is_harmed) {
+        flags |= ROLLOUT_HARMED;
+    }
+    if (is_uncompared && !rollout_type_is_new(type)) {
+        flags |= ROLLOUT_UNCOMPARED;
+    }
+    return flags;
 }
 
 static bool crashes_too_often(const rollout_message *rollout, const struct rollout_evidence *evidence)
 {
     struct crashes target = rollout_read_crashes(rollout->crashes);
     struct crashes current = rollout_read_crashes(rollout->current_crashes);
-    target.run_us = evidence != NULL ? evidence->target_run_us : duration_us(rollout->target_run_time);
-    current.run_us = evidence != NULL ? evidence->current_run_us : duration_us(rollout->current_run_time);
+    if (evidence != NULL) {
+        target.run_us = evidence->target_run_us;
+        current.run_us = evidence->current_run_us;
+    } else {
+        target.run_us = duration_us(rollout->target_run_time);
+        current.run_us = duration_us(rollout->current_run_time);
+    }
+
     return crashes_are_too_many(&target, &current) && !rollout_has_accepted_crashes(rollout) &&
            (evidence == NULL || !evidence->is_fallback_worse);
 }
@@ -376,6 +420,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
                                                   const struct rollout_evidence *evidence)
 {
     const step_state_message *step = rollout_step_state(rollout);
+
     return (struct rollout_plan_question){
         .state = (enum proto_rollout_state)rollout->state,
         .step_basis_points = rollout->steps[rollout->step]->basis_points,
@@ -394,7 +439,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
     };
 }
 
-static bool has_unnoted_calls(const rollout_message *rollout, const struct rollout_evidence *evidence)
+static bool has_unrecorded_calls(const rollout_message *rollout, const struct rollout_evidence *evidence)
 {
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const struct comparison_sides noted = rollout_read_past(rollout->actor_types[i], rollout->step).step;
@@ -407,10 +452,10 @@ static bool has_unnoted_calls(const rollout_message *rollout, const struct rollo
 }
 
 /* Whether the step's time and calls should be written into the record now. */
-static bool is_time_to_note(const rollout_message *rollout, const struct rollout_evidence *evidence)
+static bool is_time_to_record(const rollout_message *rollout, const struct rollout_evidence *evidence)
 {
     int64_t noted_us = rollout_noted_us(rollout), step_us = rollout_step_us(rollout);
-    return (evidence->is_note_due && has_unnoted_calls(rollout, evidence)) ||
+    return (evidence->is_note_due && has_unrecorded_calls(rollout, evidence)) ||
            (noted_us < step_us &&
             (evidence->time_us >= step_us || evidence->time_us - noted_us >= rollout_note_every_us(rollout)));
 }
@@ -433,6 +478,7 @@ static void mark_votes(struct rollout_view *view, const rollout_message *rollout
     for (size_t i = 0; may_wait && i < votes->count; i++) {
         view->question.lacks_votes |= votes->endpoints[i]->unseen != 0;
     }
+
     if (votes->flag != 0) {
         view->types[votes->tally->finding.type].flags |= votes->flag;
     }
@@ -446,13 +492,18 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     if (view->types == NULL) {
         return QVT_NO_MEMORY;
     }
+
     unsigned crashes = crashes_too_often(rollout, evidence) ? ROLLOUT_CRASHES : 0u;
     bool is_uncompared = evidence != NULL && lacks_comparison(rollout, evidence);
     const bool needs_token = view->question.basis_points == 0 && rollout_lacks_token(rollout);
-    view->needs_update = evidence != NULL && (needs_token || is_time_to_note(rollout, evidence));
+    view->needs_update = evidence != NULL && (needs_token || is_time_to_record(rollout, evidence));
+
     rollout_read_types(registry, rollout, view->types);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        view->types[i].flags |= crashes | (rollout->actor_types[i]->suspicion != NULL ? ROLLOUT_SUSPECTED : 0u);
+        view->types[i].flags |= crashes;
+        if (rollout->actor_types[i]->suspicion != NULL) {
+            view->types[i].flags |= ROLLOUT_SUSPECTED;
+        }
         if (evidence != NULL) {
             view->types[i].flags |= mark_evidence(rollout->actor_types[i], &evidence->types[i], is_uncompared);
             view->needs_update |= evidence->types[i].verdict.move != VERDICT_STAYS;
@@ -462,6 +513,7 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
         mark_votes(view, rollout, &evidence->votes);
         view->needs_update |= evidence->is_proxied && !rollout->proxied;
     }
+
     if (view->question.has_passed || view->question.left_us <= 0) {
         view->hold = rollout_find_note(registry, rollout, SILO_NOTE_HOLD);
         view->question.is_held = view->hold.silo_id.len > 0;
@@ -469,8 +521,11 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     view->at_shared_address = rollout_find_shared_address(registry, rollout);
     view->question.shares_address = view->at_shared_address.other != NULL;
     view->plan = rollout_plan_make(&view->question);
+
     if (evidence != NULL) {
-        view->control_basis_points = stays_suspected(rollout, evidence) ? rollout_control_share(&view->question) : 0;
+        if (stays_suspected(rollout, evidence)) {
+            view->control_basis_points = rollout_control_share(&view->question);
+        }
         view->needs_update |= view->control_basis_points != rollout_control_basis_points(rollout);
     }
     view->needs_update &=

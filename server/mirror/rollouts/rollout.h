@@ -71,8 +71,8 @@ const step_state_message *rollout_step_state(const rollout_message *rollout);
 int64_t rollout_step_us(const rollout_message *rollout);
 int64_t rollout_noted_us(const rollout_message *rollout);
 
-/* The share that the target gets now: that of the step, or more if it has grown since the step passed, or less while the
- * current version is a control. */
+/* The share that the target gets now: that of the step, or more if it has grown since the step passed, or less while
+ * the current version is a control. */
 uint32_t rollout_basis_points(const rollout_message *rollout);
 
 /* The share that the current version has got back as a control in the step of 100 %; 0: none. */
@@ -90,7 +90,8 @@ uint32_t rollout_count_approvals(const rollout_message *rollout);
 /* The share of the step that follows; 0: the last one runs. */
 uint32_t rollout_next_basis_points(const rollout_message *rollout);
 
-/* Returns 1 << verdict for each finding that has stopped the rollout in this step already. actor_type NULL: of any type. */
+/* Returns 1 << verdict for each finding that has stopped the rollout in this step already. If actor_type is NULL, the
+ * findings of all types count. */
 unsigned rollout_findings(const rollout_message *rollout, const char *actor_type);
 
 /* Whether crashes have stopped the rollout in this step already. */
@@ -104,21 +105,22 @@ bool rollout_requires_votes(const rollout_message *rollout);
 /* The calls of a version in the last 10 minutes. */
 struct rollout_baseline {
     struct comparison_calls calls;
-    int64_t time_us; /* in which they were counted */
-    uint32_t actors; /* that were called */
+    int64_t time_us; /* the time in which the calls were counted */
+    uint32_t actors; /* how many actors were called */
 };
 
 /* What the record says of a type's calls, as seen from one step. */
 struct rollout_past {
     struct comparison_past past;
     struct comparison_sides carried; /* as verdict_add_step leaves them */
-    struct comparison_sides step;    /* of that step itself */
+    struct comparison_sides step;    /* the calls of that step itself */
 };
 
 struct rollout_past rollout_read_past(const rollout_type_message *type, uint32_t step);
 struct comparison_sides rollout_read_step(const Quark__Version__V1__StepCalls *step);
 
-/* Whether the rollout has a single step, and the type has too small a baseline for a comparison. False for a new type. */
+/* Whether the rollout has a single step, and the type has too small a baseline for a comparison. False for a new
+ * type. */
 bool rollout_lacks_control(const rollout_message *rollout, const rollout_type_message *type);
 
 /* All zero if the rollout tolerates nothing. */
@@ -128,11 +130,11 @@ struct endpoint_list rollout_tolerated_endpoints(const rollout_message *rollout)
 /* INVALID_ARGUMENT unless endpoint_is_valid. */
 QVT_MUST_CHECK qvt_status rollout_check_endpoint(const char *name, const char *field, qvt_error *error);
 
-/* INVALID_ARGUMENT, with a field below `root`. tolerance: NULL is fine. */
+/* Checks the tolerance, which may be NULL. INVALID_ARGUMENT, with a field below `root`. */
 QVT_MUST_CHECK qvt_status rollout_check_tolerance(const Quark__Version__V1__Tolerance *tolerance, const char *root,
                                                   qvt_error *error);
 
-/* NULL: all zero. The run time is not set. */
+/* For NULL, both return counts of zero. rollout_read_crashes does not set the run time. */
 struct crashes rollout_read_crashes(const Quark__Version__V1__Crashes *crashes);
 struct comparison rollout_read_comparison(const comparison_message *comparison);
 
@@ -150,7 +152,7 @@ comparison_message *rollout_comparison_make(struct rollout_comparison *room, con
 /* ---- how an open rollout stands ---- */
 
 struct rollout_type_evidence {
-    struct comparison_sides calls; /* of the step that runs */
+    struct comparison_sides calls; /* the calls of the running step */
     struct verdict verdict;
 };
 
@@ -167,7 +169,7 @@ struct rollout_evidence {
     int64_t target_run_us;  /* as the contract's Rollout.target_run_time */
     int64_t current_run_us; /* the same for the current version */
     bool is_note_due;       /* the step lacks an approval, and the record has not changed for some seconds */
-    qvt_slice lacked_type;  /* the target of a service lacks it, and callers still use it; empty: there is none */
+    qvt_slice lacked_type;  /* a type that callers still use, and that the target of a service lacks; empty: none */
     bool lacks_reports;
     bool is_fallback_worse; /* rules/guard/fallback.h */
     bool holds_steps;       /* the tracker takes no steps, because the store may have lost a decision */
@@ -188,7 +190,7 @@ struct rollout_witness {
     /* FAILED_PRECONDITION, reason CALLERS_CUT_OFF, if the target could not serve callers of the type. May be NULL. */
     qvt_status (*check_callers)(void *data, qvt_slice actor_type, qvt_slice target, qvt_error *error);
     void *data;
-    const struct table *clocks; /* of builds (lineup.h); may be NULL */
+    const struct table *clocks; /* the clocks of builds (lineup.h); may be NULL */
 };
 
 /* Two silos that share an address. Both members are NULL if the target shares no address with another build. */
@@ -200,7 +202,7 @@ struct rollout_neighbours {
 struct rollout_view {
     struct rollout_plan_question question;
     struct rollout_plan plan;
-    struct rollout_plan_type *types; /* those of the question */
+    struct rollout_plan_type *types; /* the array that question.types points to */
     const struct rollout_evidence *evidence;
     struct silo_note hold;
     struct rollout_neighbours at_shared_address;
@@ -209,15 +211,15 @@ struct rollout_view {
 };
 
 /* Makes the plan of an open rollout. If `evidence` is NULL, nothing was measured, and the rollout does not go on. Call
- * rollout_view_deinit also after a failure. NO_MEMORY. */
+ * rollout_view_deinit even after a failure. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status rollout_view_init(struct rollout_view *view, const struct registry *registry,
                                             const rollout_message *rollout, const struct rollout_evidence *evidence);
 void rollout_view_deinit(struct rollout_view *view);
 
 #define ROLLOUT_NOTE_EVERY_MIN_US INT64_C(5000000)
 
-/* A tracker writes the step's time and calls down whenever so much of the time has run. A restart repeats at most
- * that much. */
+/* Returns the interval at which a tracker records the step's time and calls. A restart repeats at most that much of the
+ * step. */
 int64_t rollout_note_every_us(const rollout_message *rollout);
 
 #endif

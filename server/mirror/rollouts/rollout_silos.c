@@ -1,6 +1,8 @@
-/* A rollout of a service compares builds. A rollout of actor types compares versions, on the silos that offer its required types. */
+/* A rollout of a service compares builds. A rollout of actor types compares versions, on the silos that offer its
+ * required types. */
 #include "server/mirror/rollouts/rollout_silos.h"
 
+#include "base/minmax.h"
 #include "server/mirror/rollouts/type_state.h"
 #include "server/mirror/state.h"
 
@@ -9,20 +11,25 @@
 static bool offers_required(const rollout_message *rollout, const struct registry_silo *silo)
 {
     size_t missing = 0;
-    qvt_slice versions = silo->versions, actor_type;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        missing += rollout->actor_types[i]->required ? 1 : 0;
+        if (rollout->actor_types[i]->required) {
+            missing++;
+        }
     }
+
+    qvt_slice versions = silo->versions, actor_type;
     while (missing > 0 && silo_view_next_type(&versions, &actor_type)) {
         const rollout_type_message *type = rollout_find_type(rollout, actor_type);
-        missing -= type != NULL && type->required ? 1 : 0;
+        if (type != NULL && type->required) {
+            missing--;
+        }
     }
     return missing == 0;
 }
 
 /* Whether the set's silos offer all required types of the rollout. The set keeps the answer, because it is asked again
  * for each type. */
-static bool set_fits(const rollout_message *rollout, struct version_set *set)
+static bool set_matches_rollout(const rollout_message *rollout, struct version_set *set)
 {
     const uint64_t which = table_hash_number(rollout->number) ^ (uint64_t)timestamp_us(rollout->started_at);
     if (set->judged_for != which && set->member_count > 0) {
@@ -36,7 +43,10 @@ bool rollout_fits_silo(const struct registry *registry, const rollout_message *r
                        const struct registry_silo *silo)
 {
     struct version_set *set = silo_find_set(registry, silo);
-    return set != NULL ? set_fits(rollout, set) : offers_required(rollout, silo);
+    if (set == NULL) {
+        return offers_required(rollout, silo);
+    }
+    return set_matches_rollout(rollout, set);
 }
 
 bool rollout_is_foreign_to(const struct registry *registry, const rollout_message *rollout,
@@ -45,6 +55,7 @@ bool rollout_is_foreign_to(const struct registry *registry, const rollout_messag
     if (rollout_fits_silo(registry, rollout, silo)) {
         return false;
     }
+
     const struct version_set *first =
         version_family_first(&registry->index, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo));
     return first != NULL && (first != silo_find_set(registry, silo) || version_family_next(first, first) != NULL);
@@ -75,12 +86,13 @@ static enum rollout_side side_of_build(const struct registry *registry, const ro
         !qvt_slice_equal(build_service(build)->name, qvt_slice_text(rollout->service))) {
         return ROLLOUT_SIDE_NONE;
     }
+
     bool carries =
         build->standing == STANDING_UNTRIED && build->slots > 0 && !has_proven_slots(build_service(build)->message);
     return build->standing == STANDING_PROVEN || carries ? ROLLOUT_SIDE_CURRENT : ROLLOUT_SIDE_NONE;
 }
 
-/* The versions that a rollout of types compares for one of them. */
+/* The versions that a rollout of types compares for one of its types. */
 struct compared {
     const struct registry_type_state *state; /* NULL: the type is not in this rollout yet, or not any more */
     struct semver target;
@@ -106,7 +118,8 @@ static enum rollout_side side_of_version(const struct registry *registry, const 
     const bool is_from = compared->has_from && placement_is(&compared->from, version);
     bool carries = state != NULL && placement_is(state->placement.current, version) &&
                    !registry_type_was_rolled_back(state, version);
-    if (!(is_target || is_from || carries) || !set_follows_type(registry, set) || !set_fits(rollout, set)) {
+    if (!(is_target || is_from || carries) || !set_uses_type_state(registry, set) ||
+        !set_matches_rollout(rollout, set)) {
         return ROLLOUT_SIDE_NONE;
     }
     return is_target ? ROLLOUT_SIDE_TARGET : ROLLOUT_SIDE_CURRENT;
@@ -115,32 +128,58 @@ static enum rollout_side side_of_version(const struct registry *registry, const 
 struct rollout_place registry_rollout_place(const struct registry *registry, const struct registry_silo *silo,
                                             qvt_slice actor_type)
 {
+    const struct rollout_place nowhere = {.side = ROLLOUT_SIDE_NONE};
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
     if (!registry_has_services(registry) && (state == NULL || registry_open_rollout(registry, state->image) == NULL)) {
-        return (struct rollout_place){.side = ROLLOUT_SIDE_NONE};
+        return nowhere;
     }
+
     struct version_set *set = silo_find_set(registry, silo);
-    const struct version_entry *version = set == NULL ? NULL : set_version(registry, set, actor_type);
+    const struct version_entry *version = set_version(registry, set, actor_type);
+    if (version == NULL) {
+        return nowhere;
+    }
+
+    /* An open rollout of the silo's service goes before one of the type. */
     const struct placement_build *build = set_build(registry, set);
-    struct rollout_place place = {.side = ROLLOUT_SIDE_NONE};
-    if (version != NULL && build != NULL &&
-        (place.rollout = registry_open_rollout(registry, build_service(build)->image)) != NULL) {
+    struct rollout_place place = nowhere;
+    if (build != NULL) {
+        place.rollout = registry_open_rollout(registry, build_service(build)->image);
+    }
+    if (place.rollout != NULL) {
         place.side = side_of_build(registry, place.rollout, set);
-    } else if (version != NULL && state != NULL &&
-               (place.rollout = registry_open_rollout(registry, state->image)) != NULL) {
+    } else if (state != NULL) {
+        place.rollout = registry_open_rollout(registry, state->image);
+        if (place.rollout == NULL) {
+            return nowhere;
+        }
         const struct compared compared =
             read_compared(state, state->target_version, type_state_current(image_message(state->image)));
         place.side = side_of_version(registry, place.rollout, &compared, set, &version->semver);
     }
-    return place.side == ROLLOUT_SIDE_NONE ? (struct rollout_place){.side = ROLLOUT_SIDE_NONE} : place;
+
+    return place.side == ROLLOUT_SIDE_NONE ? nowhere : place;
 }
 
 /* Whether the set has an earlier build that no actor needs. Its state schema must not stop a service's rollout. */
 static bool stands_by(const struct registry *registry, const rollout_message *rollout, const struct version_set *set)
 {
-    const struct placement_build *build = rollout_has_service(rollout) ? set_build(registry, set) : NULL;
+    if (!rollout_has_service(rollout)) {
+        return false;
+    }
+
+    const struct placement_build *build = set_build(registry, set);
     return build != NULL && build->trust > 0 && build->slots == 0 && set->build_key != rollout->target_build->key &&
            set->build_key != rollout->from_build->key;
+}
+
+static enum rollout_side side_of_set(const struct registry *registry, const rollout_message *rollout,
+                                     const struct compared *compared, const struct type_set *set)
+{
+    if (rollout_has_service(rollout)) {
+        return side_of_build(registry, rollout, set->set);
+    }
+    return side_of_version(registry, rollout, compared, set->set, &set->version->semver);
 }
 
 struct version_facts rollout_side_facts(const struct registry *registry, const rollout_message *rollout,
@@ -148,11 +187,13 @@ struct version_facts rollout_side_facts(const struct registry *registry, const r
 {
     const qvt_slice actor_type = qvt_slice_text(type->actor_type);
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
-    const struct compared compared =
-        rollout_has_service(rollout)
-            ? (struct compared){.state = NULL}
-            : read_compared(state != NULL && state->placement.rollout == rollout->number ? state : NULL,
-                            qvt_slice_text(rollout_target(rollout, type)), type->from_version);
+    struct compared compared = {.state = NULL};
+    if (!rollout_has_service(rollout)) {
+        const bool is_in_rollout = state != NULL && state->placement.rollout == rollout->number;
+        compared = read_compared(is_in_rollout ? state : NULL, qvt_slice_text(rollout_target(rollout, type)),
+                                 type->from_version);
+    }
+
     const struct actor_type *hosted = version_index_type(&registry->index, actor_type);
     struct facts_sum sum = {.facts.silos.living = 0};
     for (uint32_t i = 0; hosted != NULL && i < hosted->set_count; i++) {
@@ -160,14 +201,14 @@ struct version_facts rollout_side_facts(const struct registry *registry, const r
         if (!set->runs && !set->has_schema) {
             continue; /* dead silos tell only their schema, and there may be a thousand of them */
         }
-        if (side == (rollout_has_service(rollout)
-                         ? side_of_build(registry, rollout, set->set)
-                         : side_of_version(registry, rollout, &compared, set->set, &set->version->semver))) {
-            if (stands_by(registry, rollout, set->set)) {
-                build_silos_add(&sum.facts.silos, &set->set->silos);
-            } else {
-                facts_sum_add(&sum, set);
-            }
+        if (side_of_set(registry, rollout, &compared, set) != side) {
+            continue;
+        }
+
+        if (stands_by(registry, rollout, set->set)) {
+            build_silos_add(&sum.facts.silos, &set->set->silos);
+        } else {
+            facts_sum_add(&sum, set);
         }
     }
     return facts_sum_end(&sum);
@@ -192,6 +233,7 @@ bool rollout_lacks_states(const struct registry *registry, const rollout_message
     if (state == NULL || (state->placement.state_floor == 0 && trial_schema == 0)) {
         return false;
     }
+
     const struct version_facts target = rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_TARGET);
     return target.silos.living > 0 && !(version_schema_reads(&target.schema, state->placement.state_floor) &&
                                         version_schema_reads(&target.schema, trial_schema));
@@ -208,13 +250,19 @@ static void read_sizes(const struct registry *registry, const rollout_message *r
         registry_read_lineup(&lineup, registry, service->image);
         least = lineup.size;
     }
+
     for (size_t i = 0; service == NULL && i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
         out[i].size = registry_type_size(registry, registry_type_state(registry, qvt_slice_text(type->actor_type)));
-        least = type->required && out[i].size < least ? out[i].size : least;
+        if (type->required) {
+            least = min_u32(least, out[i].size);
+        }
     }
+
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        out[i].size = service != NULL || rollout->actor_types[i]->required ? least : out[i].size;
+        if (service != NULL || rollout->actor_types[i]->required) {
+            out[i].size = least;
+        }
     }
 }
 
@@ -227,25 +275,32 @@ void rollout_read_types(const struct registry *registry, const rollout_message *
             registry_counts(registry)->expiry_paused && target.silos.eligible < target.silos.offered;
         struct placement_rules rules;
         (void)registry_policy_for(registry, rollout_owner(rollout, i).name, &rules);
+
         out[i] = (struct rollout_plan_type){
             .min_ready = rules.min_ready,
             .target = target.silos,
             .current = rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_CURRENT).silos,
             .flags = is_unheard ? ROLLOUT_UNHEARD : 0u,
         };
-        if (target.schema.is_known) {
-            out[i].flags |= (rollout_is_unreadable(registry, rollout, type) ? ROLLOUT_UNREADABLE : 0u) |
-                            (rollout_lacks_states(registry, rollout, type) ? ROLLOUT_LACKS_STATES : 0u);
+
+        if (target.schema.is_known && rollout_is_unreadable(registry, rollout, type)) {
+            out[i].flags |= ROLLOUT_UNREADABLE;
+        }
+        if (target.schema.is_known && rollout_lacks_states(registry, rollout, type)) {
+            out[i].flags |= ROLLOUT_LACKS_STATES;
         }
     }
+
     read_sizes(registry, rollout, out);
 }
 
 struct rollout_neighbours rollout_find_shared_address(const struct registry *registry, const rollout_message *rollout)
 {
-    const struct version_set *first = rollout_has_service(rollout)
-                                          ? version_family_first(&registry->index, qvt_slice_text(rollout->service), 0)
-                                          : NULL;
+    if (!rollout_has_service(rollout)) {
+        return (struct rollout_neighbours){NULL, NULL};
+    }
+
+    const struct version_set *first = version_family_first(&registry->index, qvt_slice_text(rollout->service), 0);
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
         for (uint32_t i = 0; set->build_key == rollout->target_build->key && i < set->member_count; i++) {
             const struct registry_silo *other = registry_other_build_at_address(registry, &set->members[i]->view);
@@ -282,6 +337,7 @@ bool rollout_next_lacked_type(const struct registry *registry, const rollout_mes
         lineup.builds[0].sample != NULL) {
         *rest = ((const struct registry_silo *)lineup.builds[0].sample)->versions;
     }
+
     while (silo_view_next_version(rest, out)) {
         if (!stays_offered(registry, rollout, out->actor_type)) {
             return true;
@@ -295,11 +351,14 @@ bool registry_target_is_to_blame(const struct registry *registry, const struct r
     qvt_slice versions = silo->versions, actor_type;
     while (silo_view_next_type(&versions, &actor_type)) {
         const struct rollout_place place = registry_rollout_place(registry, silo, actor_type);
-        const rollout_type_message *type =
-            place.side == ROLLOUT_SIDE_TARGET ? rollout_find_type(place.rollout, actor_type) : NULL;
+        if (place.side != ROLLOUT_SIDE_TARGET) {
+            continue;
+        }
+        const rollout_type_message *type = rollout_find_type(place.rollout, actor_type);
         if (type == NULL) {
             continue;
         }
+
         struct build_silos current = rollout_side_facts(registry, place.rollout, type, ROLLOUT_SIDE_CURRENT).silos;
         uint64_t suspect = current.offered - current.eligible;
         if (current.eligible > 0 && suspect * 100 <= (uint64_t)current.offered * registry->limits.preserve_percent) {

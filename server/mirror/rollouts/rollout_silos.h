@@ -1,4 +1,5 @@
-/* Says which silos a rollout compares. The answer is the same for its steps, its readiness checks, its calls and its crashes. */
+/* Says which silos a rollout compares. The answer is the same for its steps, its readiness checks, its calls and its
+ * crashes. */
 #ifndef QVT_SERVER_MIRROR_ROLLOUTS_ROLLOUT_SILOS_H
 #define QVT_SERVER_MIRROR_ROLLOUTS_ROLLOUT_SILOS_H
 
@@ -30,11 +31,13 @@ struct version_facts rollout_side_facts(const struct registry *registry, const r
 bool rollout_fits_silo(const struct registry *registry, const rollout_message *rollout,
                        const struct registry_silo *silo);
 
-/* Whether the silo is part of another deployment than the rollout: it lacks a required type, and so did the build before it. */
+/* Whether the silo is part of another deployment than the rollout: it lacks a required type, and so did the build
+ * before it. */
 bool rollout_is_foreign_to(const struct registry *registry, const rollout_message *rollout,
                            const struct registry_silo *silo);
 
-/* What the silos say of each of the rollout's types. Of the flags, only UNREADABLE, LACKS_STATES and UNHEARD are set. */
+/* What the silos say of each of the rollout's types. Of the flags, only UNREADABLE, LACKS_STATES and UNHEARD are
+ * set. */
 void rollout_read_types(const struct registry *registry, const rollout_message *rollout, struct rollout_plan_type *out);
 
 /* Whether the current side cannot read the states that the target saves for this type. */
@@ -50,13 +53,13 @@ struct rollout_neighbours rollout_find_shared_address(const struct registry *reg
 
 struct silo_view_version;
 
-/* Goes through the types that the rollout's service would lose: its current build has them, and neither the target nor silos outside the
- * service do. Start with *rest all zero. False: there are no more. */
+/* Goes through the types that the rollout's service would lose: its current build has them, and neither the target nor
+ * silos outside the service do. Start with *rest all zero. False: there are no more. */
 bool rollout_next_lacked_type(const struct registry *registry, const rollout_message *rollout, qvt_slice *rest,
                               struct silo_view_version *out);
 
-/* Whether the silo has the target of an open rollout, while the silos of the current side still reach the trackers. If such a silo
- * falls silent, its build is a likelier cause than the network. */
+/* Whether the silo has the target of an open rollout, while the silos of the current side still reach the trackers. If
+ * such a silo falls silent, its build is a likelier cause than the network. */
 bool registry_target_is_to_blame(const struct registry *registry, const struct registry_silo *silo);
 
 #endif

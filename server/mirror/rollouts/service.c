@@ -1,7 +1,8 @@
 /* The records of services, and which silos belong to them.
  *
- * Each record gets a view with what a find needs to know of its builds. A set of silos finds its build by the name of its service and
- * by its key. Silos without a service have only a key, and belong to the service that has adopted that key. */
+ * Each record gets a view with what a find needs to know of its builds. A set of silos finds its build by the name of
+ * its service and by its key. Silos without a service have only a key, and belong to the service that has adopted that
+ * key. */
 #include "server/mirror/rollouts/service.h"
 
 #include <stdlib.h>
@@ -20,15 +21,19 @@ qvt_status service_view_new(struct registry_service **out, struct registry *regi
     if (service == NULL) {
         return QVT_NO_MEMORY;
     }
+
     *service = (struct registry_service){
         .image = image,
         .message = message,
         .name = image_key(image),
         .unlisted = {.service = service, .trust = PLACEMENT_UNLISTED, .standing = STANDING_UNTRIED},
     };
+
     for (uint32_t i = 0; i < message->n_builds; i++) {
         const build_message *build = message->builds[i];
-        service->unnamed = build->unnamed ? build : service->unnamed;
+        if (build->unnamed) {
+            service->unnamed = build;
+        }
         service->builds[i] = (struct placement_build){
             .service = service,
             .slot_order = message->slot_order,
@@ -41,6 +46,7 @@ qvt_status service_view_new(struct registry_service **out, struct registry *regi
             .is_unnamed = build->unnamed,
         };
     }
+
     *out = service;
     return QVT_OK;
 }
@@ -54,7 +60,14 @@ void service_view_commit(struct registry *registry, struct record *record, struc
     if (service != NULL && service->unnamed != NULL) {
         table_add(&registry->adopters, service->unnamed->key, service);
     }
-    registry->services += (service != NULL ? 1u : 0u) - (old != NULL ? 1u : 0u);
+
+    if (old != NULL) {
+        registry->services--;
+    }
+    if (service != NULL) {
+        registry->services++;
+    }
+
     record->service = service;
     free(old);
 }
@@ -68,7 +81,11 @@ bool registry_has_services(const struct registry *registry)
 
 const struct registry_service *registry_service(const struct registry *registry, qvt_slice name)
 {
-    const struct record *record = registry->services == 0 ? NULL : records_find(registry, RECORD_KIND_SERVICE, name);
+    if (registry->services == 0) {
+        return NULL;
+    }
+
+    const struct record *record = records_find(registry, RECORD_KIND_SERVICE, name);
     return record == NULL ? NULL : record->service;
 }
 
@@ -96,7 +113,10 @@ static bool has_unnamed_key(const void *item, const void *key)
 
 const struct registry_service *registry_adopter(const struct registry *registry, uint64_t key)
 {
-    return registry->adopters.count == 0 ? NULL : table_find(&registry->adopters, key, has_unnamed_key, &key);
+    if (registry->adopters.count == 0) {
+        return NULL;
+    }
+    return table_find(&registry->adopters, key, has_unnamed_key, &key);
 }
 
 const build_message *service_find_build(const service_message *service, uint64_t key)
@@ -112,15 +132,21 @@ const build_message *service_find_build(const service_message *service, uint64_t
 enum proto_standing service_lasting_standing(const struct registry *registry, const service_message *service,
                                              const build_message *build)
 {
-    const struct image *open =
-        service->rollout != 0 && service->target == build->key ? registry_rollout(registry, service->rollout) : NULL;
+    const struct image *open = NULL;
+    if (service->rollout != 0 && service->target == build->key) {
+        open = registry_rollout(registry, service->rollout);
+    }
+
     const bool is_frozen = open != NULL && rollout_state_of(open) == ROLLOUT_STATE_FROZEN;
     return is_frozen && build != service->builds[0] ? STANDING_REJECTED : (enum proto_standing)build->standing;
 }
 
 const char *build_name(const build_message *build)
 {
-    return build->unnamed ? "(without a service)" : build->build_id[0] != '\0' ? build->build_id : build->version;
+    if (build->unnamed) {
+        return "(without a service)";
+    }
+    return build->build_id[0] != '\0' ? build->build_id : build->version;
 }
 
 skip_message *service_skip(const service_message *service, int64_t now_us)
@@ -131,7 +157,11 @@ skip_message *service_skip(const service_message *service, int64_t now_us)
 int64_t service_damped_until_us(const struct registry *registry, const service_message *service)
 {
     const size_t count = service->n_replaced_at;
-    const int64_t last_us = count < SERVICE_REPLACEMENTS_KEPT ? 0 : timestamp_us(service->replaced_at[count - 1]);
+    if (count < SERVICE_REPLACEMENTS_KEPT) {
+        return 0;
+    }
+
+    const int64_t last_us = timestamp_us(service->replaced_at[count - 1]);
     bool is_damped = last_us != 0 && last_us - timestamp_us(service->replaced_at[0]) <= INT64_C(60000000);
     return is_damped ? last_us + 5 * registry->limits.gone_after_us : 0;
 }
@@ -143,17 +173,26 @@ const struct placement_build *set_build(const struct registry *registry, const s
     if (registry->services == 0 || set == NULL) {
         return NULL;
     }
-    const struct registry_service *service = set->build.service.len > 0 ? registry_service(registry, set->build.service)
-                                                                        : registry_adopter(registry, set->build_key);
-    for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
+
+    const struct registry_service *service;
+    if (set->build.service.len > 0) {
+        service = registry_service(registry, set->build.service);
+    } else {
+        service = registry_adopter(registry, set->build_key);
+    }
+    if (service == NULL) {
+        return NULL;
+    }
+
+    for (size_t i = 0; i < service->message->n_builds; i++) {
         if (service->message->builds[i]->key == set->build_key) {
             return &service->builds[i];
         }
     }
-    return service == NULL ? NULL : &service->unlisted;
+    return &service->unlisted;
 }
 
-bool set_follows_type(const struct registry *registry, const struct version_set *set)
+bool set_uses_type_state(const struct registry *registry, const struct version_set *set)
 {
     return set->build.service.len == 0 || registry_service(registry, set->build.service) == NULL;
 }
@@ -201,7 +240,9 @@ const struct registry_silo *registry_next_unrecorded(const struct registry *regi
     const struct version_set *set;
     while (silo == NULL && registry->index.named_sets > 0 &&
            (set = table_next(&registry->index.families, cursor)) != NULL) {
-        silo = set->build.service.len > 0 && set_follows_type(registry, set) ? find_running(set, NULL) : NULL;
+        if (set->build.service.len > 0 && set_uses_type_state(registry, set)) {
+            silo = find_running(set, NULL);
+        }
     }
     return silo;
 }

@@ -15,7 +15,7 @@ struct registry_service {
     qvt_slice name;
     const build_message *unnamed;    /* the build of the silos without a service; NULL: it has none */
     struct placement_build unlisted; /* stands for all builds that the record lacks */
-    struct placement_build builds[]; /* one for each of the record's */
+    struct placement_build builds[]; /* one for each build of the record */
 };
 
 /* NULL: the service has no record, so its name has no effect. */
@@ -41,7 +41,8 @@ static inline const struct registry_service *build_service(const struct placemen
 /* NULL: the service does not list the key. */
 const build_message *service_find_build(const service_message *service, uint64_t key);
 
-/* The standing that a build of the service would keep if the open rollout were lost. A frozen target is rejected then. */
+/* The standing that a build of the service would keep if the open rollout were lost. A frozen target is rejected
+ * then. */
 enum proto_standing service_lasting_standing(const struct registry *registry, const service_message *service,
                                              const build_message *build);
 
@@ -51,18 +52,19 @@ const char *build_name(const build_message *build);
 /* What the silo's service says of its build. NULL: it belongs to no service. The silo must be one of the registry. */
 const struct placement_build *registry_silo_build(const struct registry *registry, const struct registry_silo *silo);
 
-/* A silo that is not DEAD and that the filter accepts (NULL: any), of the service. If the name is empty, it is one of the silos without a
- * service that have this key. NULL: there is none. */
+/* Returns a silo of the service that is not DEAD and that the filter accepts, or NULL. A NULL filter accepts all. If
+ * the name is empty, it searches the silos without a service that have this key. */
 const struct registry_silo *registry_family_silo(const struct registry *registry, qvt_slice service, uint64_t key,
                                                  bool (*accepts)(const struct registry_silo *));
 
-/* Whether the silo's service must not take effect yet, because silos with the same types place actors by older rules. */
+/* Whether the silo's service must not take effect yet, because silos with the same types place actors by older
+ * rules. */
 bool registry_holds_service_back(const struct registry *registry, const struct registry_silo *silo);
 
 /* Returns the service's pending skip, or NULL if it has none or the skip has expired. now_us is wall time. */
 skip_message *service_skip(const service_message *service, int64_t now_us);
 
-/* A service remembers so many replacements of its rollout. */
+/* A service remembers this many replacements of its rollout. */
 #define SERVICE_REPLACEMENTS_KEPT 3u
 
 /* If the last replacements were all within a minute, no rollout starts by itself before the returned wall time.

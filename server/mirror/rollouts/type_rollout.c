@@ -23,8 +23,12 @@ static const struct version_set *next_set(const struct registry *registry, qvt_s
     if (actor_type.len == 0) {
         return table_next(&registry->index.sets, cursor);
     }
+
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    return type != NULL && *cursor < type->set_count ? type->sets[(*cursor)++].set : NULL;
+    if (type == NULL || *cursor >= type->set_count) {
+        return NULL;
+    }
+    return type->sets[(*cursor)++].set;
 }
 
 const struct registry_silo *registry_next_build(const struct registry *registry, qvt_slice actor_type, size_t *cursor)
@@ -32,7 +36,9 @@ const struct registry_silo *registry_next_build(const struct registry *registry,
     const struct registry_silo *silo = NULL;
     const struct version_set *set;
     while (silo == NULL && (set = next_set(registry, actor_type, cursor)) != NULL) {
-        silo = set_follows_type(registry, set) ? pick_member(set) : NULL;
+        if (set_uses_type_state(registry, set)) {
+            silo = pick_member(set);
+        }
     }
     return silo;
 }
@@ -85,11 +91,14 @@ bool type_state_has_rolled_back(const type_state_message *state, qvt_slice versi
 bool rollout_brings_version(const struct registry *registry, const rollout_message *rollout,
                             const type_state_message *state, const struct silo_view_version *offer)
 {
-    bool has_current = state != NULL && state->current_version[0] != '\0';
-    int order = has_current ? version_order(offer->text, type_state_current(state)) : -1;
+    int order = -1;
+    if (state != NULL && state->current_version[0] != '\0') {
+        order = version_order(offer->text, type_state_current(state));
+    }
     if (order >= 0 || type_state_has_rolled_back(state, offer->text)) {
         return order != 0;
     }
+
     const struct registry_silo *silo;
     size_t cursor = 0;
     while ((silo = registry_next_build(registry, offer->actor_type, &cursor)) != NULL) {
@@ -105,20 +114,23 @@ qvt_slice registry_version_before(const struct registry *registry, qvt_slice act
 {
     const struct registry_type_state *state = registry_type_state(registry, actor_type);
     const struct actor_type *type = version_index_type(&registry->index, actor_type);
+
     const struct version_entry *best = NULL;
     uint32_t most = 0;
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct version_entry *version = type->sets[i].version;
-        if (pick_member(type->sets[i].set) == NULL || !set_follows_type(registry, type->sets[i].set) ||
+        if (pick_member(type->sets[i].set) == NULL || !set_uses_type_state(registry, type->sets[i].set) ||
             is_version(&version->semver, target) || registry_type_was_rolled_back(state, &version->semver)) {
             continue;
         }
+
         uint32_t silos = registry_version_facts(registry, actor_type, &version->semver).silos.eligible;
         if (best == NULL || silos > most || (silos == most && semver_compare(&version->semver, &best->semver) < 0)) {
             best = version;
             most = silos;
         }
     }
+
     return best == NULL ? qvt_slice_make(NULL, 0) : qvt_slice_make(best->text, best->text_len);
 }
 
@@ -128,12 +140,19 @@ bool silo_may_succeed(const struct registry *registry, const struct registry_sil
     if (version_compare_texts(offer->text, current) > 0) {
         return true;
     }
+
     const struct actor_type *type = version_index_type(&registry->index, offer->actor_type);
     const struct version_set *own = silo_find_set(registry, silo);
-    const uint64_t key = own != NULL && !silo->has_service ? own->build_key : silo_view_unnamed_key(silo);
+    uint64_t key;
+    if (own != NULL && !silo->has_service) {
+        key = own->build_key;
+    } else {
+        key = silo_view_unnamed_key(silo);
+    }
+
     bool is_known = false;
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        if (is_version(&type->sets[i].version->semver, current) && set_follows_type(registry, type->sets[i].set)) {
+        if (is_version(&type->sets[i].version->semver, current) && set_uses_type_state(registry, type->sets[i].set)) {
             is_known = true;
             if (type->sets[i].set->build_key == key) {
                 return true;
@@ -146,6 +165,7 @@ bool silo_may_succeed(const struct registry *registry, const struct registry_sil
 qvt_slice registry_next_current(const struct registry *registry, const struct registry_type_state *state)
 {
     const bool has_steps = registry_rollout_policy(registry, state->actor_type).n_steps > 0;
+
     const struct registry_silo *silo;
     qvt_slice best = {NULL, 0};
     size_t cursor = 0;
@@ -155,6 +175,7 @@ qvt_slice registry_next_current(const struct registry *registry, const struct re
                                                 .text = qvt_slice_make(version->text, version->text_len)};
         bool is_target =
             placement_has_rollout(&state->placement) && placement_is(state->placement.target, &version->semver);
+
         if (silo_entry(silo)->set->silos.eligible > 0 && version_compare_texts(offer.text, best) > 0 && !is_target &&
             !registry_type_was_rolled_back(state, &version->semver) &&
             !(has_steps && silo_may_succeed(registry, silo, &offer, state->current_version))) {
@@ -208,6 +229,7 @@ bool registry_follows_builds(const struct registry *registry)
             return true;
         }
     }
+
     record = records_first(registry, RECORD_KIND_ROLLOUT);
     for (; is_of_kind(record, RECORD_KIND_ROLLOUT); record = record->next[0]) {
         const rollout_message *rollout = image_message(record->image);

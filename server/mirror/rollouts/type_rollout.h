@@ -1,5 +1,6 @@
-/* The builds of silos without a service. Such a build is the set of actor types and versions that a silo offers. docs/reference/type-rollouts.md has the rules.
- * Everything that these functions return is borrowed until the next apply. */
+/* The builds of silos without a service. Such a build is the set of actor types and versions that a silo offers.
+ * docs/reference/type-rollouts.md has the rules. Everything that these functions return is borrowed until the next
+ * apply. */
 #ifndef QVT_SERVER_MIRROR_ROLLOUTS_TYPE_ROLLOUT_H
 #define QVT_SERVER_MIRROR_ROLLOUTS_TYPE_ROLLOUT_H
 
@@ -17,7 +18,8 @@ static inline bool silo_is_schedulable(const struct registry_silo *silo)
 }
 
 /* Whether the silo has the build that the rollout brings: it offers a type at the rollout's own version, and each of
- * the rollout's types that it offers is at its target, and it has the required types. The silo must be one of the registry. */
+ * the rollout's types that it offers is at its target, and it has the required types. The silo must be one of the
+ * registry. */
 bool rollout_brings_silo(const struct registry *registry, const rollout_message *rollout,
                          const struct registry_silo *silo);
 
@@ -35,13 +37,15 @@ bool rollout_brings_version(const struct registry *registry, const rollout_messa
  * none that was rolled back. Of two versions with as many silos, it is the lower one. Empty: the type is new. */
 qvt_slice registry_version_before(const struct registry *registry, qvt_slice actor_type, qvt_slice target);
 
-/* Whether the silo's version of a type may follow the current one by itself. A lower version may only do so on a silo with the same
- * types as those of the current version, because other silos may be another deployment. The silo need not be one of the registry. */
+/* Whether the silo's version of a type may follow the current one by itself. A lower version may only do so on a silo
+ * with the same types as those of the current version, because other silos may be another deployment. The silo need not
+ * be one of the registry. */
 bool silo_may_succeed(const struct registry *registry, const struct registry_silo *silo,
                       const struct silo_view_version *offer, qvt_slice current);
 
-/* The version that becomes current if no silo offers the current one any more: the highest one that eligible silos offer. It is never
- * the target of an open rollout, a version that was rolled back, or one that needs a rollout. Empty: there is none. */
+/* The version that becomes current if no silo offers the current one any more: the highest one that eligible silos
+ * offer. It is never the target of an open rollout, a version that was rolled back, or one that needs a rollout. Empty:
+ * there is none. */
 qvt_slice registry_next_current(const struct registry *registry, const struct registry_type_state *state);
 
 /* Whether the silo has a version that was rolled back, or whose rollout was replaced by one that is still open. */
@@ -51,7 +55,7 @@ bool registry_silo_was_given_up(const struct registry *registry, const struct re
 const rollout_message *registry_next_replaced(const struct registry *registry, uint64_t number,
                                               const rollout_message *after);
 
-/* Whether the state lists the version as rolled back. state: NULL is fine. */
+/* Whether the state lists the version as rolled back. state may be NULL. */
 bool type_state_has_rolled_back(const type_state_message *state, qvt_slice version);
 
 /* Whether a policy has steps, or an open rollout takes a whole build or replaced another one. If not,

@@ -14,7 +14,7 @@
 
 typedef Quark__Version__V1__ActorTypeState state_message;
 
-/* Parses the version into *next, which moves on. An empty text is no version: *out stays as it is. */
+/* Parses the version into *next, and advances *next. An empty text is no version: *out stays as it is. */
 static qvt_status read_version(const struct semver **out, struct semver **next, qvt_slice text)
 {
     if (text.len == 0) {
@@ -33,6 +33,7 @@ static qvt_status read_versions(struct type_state *state, const state_message *m
     struct semver *next = state->versions;
     QVT_TRY(read_version(&placement->current, &next, state->view.current_version));
     QVT_TRY(read_version(&placement->target, &next, state->view.target_version));
+
     placement->rolled_back = next;
     for (size_t i = 0; i < message->n_rolled_back_versions; i++) {
         const struct semver *version = NULL;
@@ -50,6 +51,7 @@ qvt_status type_state_new(struct type_state **out, struct image *image)
     if (state == NULL) {
         return QVT_NO_MEMORY;
     }
+
     state->view = (struct registry_type_state){
         .image = image,
         .actor_type = image_key(image),
@@ -64,11 +66,13 @@ qvt_status type_state_new(struct type_state **out, struct image *image)
                       .basis_points = message->basis_points,
                       .state_floor = message->state_floor},
     };
+
     qvt_status status = read_versions(state, message);
     if (status != QVT_OK) {
         free(state);
         return status;
     }
+
     *out = state;
     return QVT_OK;
 }
@@ -104,7 +108,7 @@ bool registry_next_offer(const struct registry *registry, qvt_slice *versions, s
 #define TYPE_STATES_BYTES_MAX (UINT64_C(128) << 20)
 #define RETIRED_KEPT_US (30 * INT64_C(86400000000))
 
-/* Whether the states take at least so many quarters of their room. */
+/* Whether the states take at least this many quarters of their room. */
 static bool states_fill(const struct registry *registry, uint32_t quarters)
 {
     return registry->type_states >= TYPE_STATES_MAX / 4 * quarters ||
@@ -137,7 +141,11 @@ int64_t type_state_expires_us(const struct registry *registry, const struct regi
         has_running_silos(registry, state->actor_type)) {
         return INT64_MAX;
     }
-    return is_short && !has_decision ? 0 : image_origin(state->image).time_us + RETIRED_KEPT_US;
+
+    if (is_short && !has_decision) {
+        return 0;
+    }
+    return image_origin(state->image).time_us + RETIRED_KEPT_US;
 }
 
 /* ---- size and shares ---- */
@@ -168,6 +176,7 @@ static const struct build *give_to_later(struct lineup *lineup, qvt_slice actor_
             best = build;
         }
     }
+
     if (best != NULL) {
         best->basis_points = shares_overflow(lineup->size, lineup->builds[0].silos.offered, best->silos.offered);
     }
@@ -181,11 +190,18 @@ static void share_rollout(struct type_shares *shares, struct lineup *lineup, enu
     const struct build *target = lineup_target(lineup), *current = lineup_current(lineup);
     shares->target_version = target->name;
     shares->basis_points = current == NULL ? ROLLOUT_BASIS_POINTS_ALL : lineup->rollout.basis_points;
-    const struct build *carrier = current == NULL || reach != TYPE_REACH_ALL ? NULL : shares_give_to_two(lineup);
+    if (current == NULL || reach != TYPE_REACH_ALL) {
+        return;
+    }
+
+    const struct build *carrier = shares_give_to_two(lineup);
     if (carrier == NULL || carrier->silos.offered == 0) {
         return;
     }
-    shares->basis_points = target->silos.offered > 0 ? target->basis_points : shares->basis_points;
+
+    if (target->silos.offered > 0) {
+        shares->basis_points = target->basis_points;
+    }
     if (carrier != current && carrier->basis_points > 0) {
         shares->short_version = current->name;
         shares->current_version = carrier->name;
@@ -211,9 +227,14 @@ struct type_shares type_shares_make(const struct registry *registry, const type_
     const qvt_slice actor_type = qvt_slice_text(state->actor_type);
     const bool is_guarded = type_is_guarded(registry, actor_type, lineup);
     const struct build *current = lineup_current(lineup);
-    const struct image *rollout = state->size == 0 && open != 0 ? registry_rollout(registry, open) : NULL;
+
+    const struct image *rollout = NULL;
+    if (state->size == 0 && open != 0) {
+        rollout = registry_rollout(registry, open);
+    }
     const uint32_t size_before = type_kept_size(state, rollout == NULL ? NULL : image_message(rollout));
-    type_follow_size(lineup, is_guarded);
+    type_update_size(lineup, is_guarded);
+
     struct type_shares shares = {.current_version = current == NULL ? qvt_slice_make(NULL, 0) : current->name};
     if (lineup_target(lineup) != NULL) {
         shares.rollout = open;
@@ -223,6 +244,7 @@ struct type_shares type_shares_make(const struct registry *registry, const type_
     } else if (lineup->size > 0 && reach != TYPE_REACH_STEPS) {
         share_overflow(&shares, &(const type_state_message){.rollout = 0}, give_to_later(lineup, actor_type));
     }
+
     shares.size = shares_lasting_size(lineup, size_before);
     return shares;
 }
@@ -233,7 +255,6 @@ struct type_shares registry_type_shares(const struct registry *registry, const s
 {
     const type_state_message *record = image_message(state->image);
     const rollout_message *open = registry_open_rollout(registry, state->image);
-    struct lineup lineup;
     if (open == NULL && type_state_is_open(record)) {
         return (struct type_shares){record->size,
                                     state->current_version,
@@ -243,6 +264,8 @@ struct type_shares registry_type_shares(const struct registry *registry, const s
                                     record->rollout,
                                     false};
     }
+
+    struct lineup lineup;
     type_read_lineup(&lineup, registry, record, open);
     return type_shares_make(registry, record, &lineup, record->rollout, reach);
 }
@@ -257,10 +280,11 @@ bool type_shares_have_changed(const struct type_shares *shares, const type_state
 
 uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state)
 {
-    struct lineup lineup;
     if (state == NULL) {
         return 0;
     }
+
+    struct lineup lineup;
     type_read_lineup(&lineup, registry, image_message(state->image), registry_open_rollout(registry, state->image));
     return lineup.size;
 }

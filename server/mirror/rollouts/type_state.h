@@ -38,8 +38,8 @@ bool type_shares_have_changed(const struct type_shares *shares, const type_state
 /* Whether the version may take the overflow of a type that is not guarded. The lineup has a current version. */
 bool type_may_help(struct lineup *lineup, qvt_slice actor_type, const struct semver *version);
 
-/* The size of the type by its silos of this moment. Its record follows a little later. 0: the type has no current version.
- * state: NULL is fine. */
+/* The size of the type by its present silos. Its record follows a little later. 0: the type has no current version.
+ * state may be NULL. */
 uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state);
 
 /* Whether the cluster has room for the state of one more actor type. */

@@ -1,18 +1,20 @@
 #include "server/mirror/rollouts/version_facts.h"
 
+#include "base/minmax.h"
 #include "server/mirror/state.h"
 
 /* Narrows the schema to what the silos of this set can read too, and raises it to what they write. */
 static void add_schema(struct version_schema *schema, const struct type_set *set)
 {
-    struct state_schema told = set->version->schema;
     if (set->set->member_count == 0 || !set->version->has_schema) {
         return;
     }
+
+    struct state_schema told = set->version->schema;
     if (schema->is_known) {
-        told.reads_min = schema->reads_min > told.reads_min ? schema->reads_min : told.reads_min;
-        told.reads_max = schema->reads_max < told.reads_max ? schema->reads_max : told.reads_max;
-        told.writes = schema->writes > told.writes ? schema->writes : told.writes;
+        told.reads_min = max_u32(schema->reads_min, told.reads_min);
+        told.reads_max = min_u32(schema->reads_max, told.reads_max);
+        told.writes = max_u32(schema->writes, told.writes);
     }
     *schema = (struct version_schema){true, told.reads_min, told.reads_max, told.writes};
 }
@@ -41,7 +43,7 @@ struct version_facts registry_version_facts(const struct registry *registry, qvt
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if ((type->sets[i].runs || type->sets[i].has_schema) &&
             semver_compare(&type->sets[i].version->semver, version) == 0 &&
-            set_follows_type(registry, type->sets[i].set)) {
+            set_uses_type_state(registry, type->sets[i].set)) {
             facts_sum_add(&sum, &type->sets[i]);
         }
     }
@@ -76,7 +78,7 @@ int64_t registry_version_died_us(const struct registry *registry, qvt_slice acto
             if (silo->status != SILO_STATUS_DEAD) {
                 return 0;
             }
-            died_us = silo->dead_since_us > died_us ? silo->dead_since_us : died_us;
+            died_us = later_of(died_us, silo->dead_since_us);
         }
     }
     return died_us;

@@ -5,13 +5,13 @@
 #include "rules/rollouts/shares.h"
 #include "server/mirror/registry.h"
 
-/* Which saved states all living silos of the version can read, and the newest one that any of them writes. If none lives, the
- * dead ones tell what the version can read, because a rollback would start them again. */
+/* Which saved states all living silos of the version can read, and the newest one that any of them writes. If none
+ * lives, the dead ones tell what the version can read, because a rollback would start them again. */
 struct version_schema {
-    bool is_known; /* some silo has told it */
+    bool is_known; /* some silo has declared a schema */
     uint32_t reads_min;
     uint32_t reads_max;
-    uint32_t writes; /* 0: not told */
+    uint32_t writes; /* 0: not declared */
 };
 
 struct version_facts {
@@ -40,10 +40,11 @@ bool registry_has_type_states(const struct registry *registry);
 /* Whether some silo of the version is ACTIVE and SCHEDULABLE. It may be suspect. */
 bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version);
 
-/* When the last silo of the version died, wall clock; 0: one lives, or none is known. version NULL: of any version. */
+/* When the last silo of the version died, by the wall clock; 0: one lives, or none is known. If version is NULL, the
+ * silos of all versions count. */
 int64_t registry_version_died_us(const struct registry *registry, qvt_slice actor_type, const struct semver *version);
 
-/* The silos of the actor type at all versions, also those of services. */
+/* The silos of the actor type at all versions, including those of services. */
 struct build_silos registry_type_silos(const struct registry *registry, qvt_slice actor_type);
 
 /* Gets silos that are not DEAD, one after the other, in no useful order. */

@@ -126,7 +126,7 @@ static unsigned put_back(struct decisions *decisions, struct scene *store)
         count++;
         CU_ASSERT_EQUAL_FATAL(scene_run(later(store), &command), QVT_OK);
         if (store->last.change != NULL) {
-            decisions_follow(decisions, store->last.change);
+            decisions_on_change(decisions, store->last.change);
         }
     }
     decisions_keep_awaited(decisions);
@@ -520,7 +520,7 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
     drain(&tracker, false);
     CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, first.registry, FAIL_OVER), QVT_OK);
     schedule(&first, SCHEDULING_CORDONED);
-    decisions_follow(&decisions, first.last.change);
+    decisions_on_change(&decisions, first.last.change);
     CU_ASSERT_EQUAL(decisions_compare(&decisions, first.registry, second.registry, FAIL_OVER), QVT_OK);
     (void)put_back(&decisions, &second);
     scene_expect_rollout(&second, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
@@ -703,7 +703,7 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
         CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, EMPTIED), QVT_OK);
         CU_ASSERT_FALSE(decisions_are_waiting(&decisions));
         CU_ASSERT_EQUAL(scene_register(later(&store), "s", 1, is_same ? TYPES : "Order=2.0.0"), QVT_OK);
-        decisions_follow(&decisions, store.last.change);
+        decisions_on_change(&decisions, store.last.change);
         (void)put_back(&decisions, &store);
         CU_ASSERT_EQUAL(scene_silo(&store, "s")->was_ready, is_same);
         decisions_deinit(&decisions);
