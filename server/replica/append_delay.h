@@ -14,7 +14,7 @@
 enum {
     APPEND_DELAY_MAX_US = 1000, /* the longest wait */
     APPEND_DELAY_SLOW_US = 200, /* no delay follows an append that was quicker than this */
-    APPEND_DELAY_SKIPS = 64     /* so many appends do not wait after a delay in which no command came */
+    APPEND_DELAY_SKIPS = 64     /* this many appends do not wait after a delay in which no command came */
 };
 
 /* Start from {0}. Times are a monotonic clock's, in microseconds. */
@@ -31,7 +31,7 @@ struct append_delay {
 void append_delay_begin(struct append_delay *delay, size_t answered, size_t waiting, size_t most, int64_t took_us,
                         int64_t now_us);
 
-/* Notes that another command was queued. */
+/* Counts a command that was just queued. */
 static inline void append_delay_count_command(struct append_delay *delay)
 {
     delay->waiting++;

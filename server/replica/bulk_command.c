@@ -19,6 +19,7 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
     struct bulk_command *bulk = data;
     struct replica *replica = bulk->replica;
     int64_t again_us = replica_now_us(replica) + (outcome->status == QVT_OK ? 0 : RECHECK_US);
+
     *bulk->running = false;
     if (bulk->running == &replica->purging) {
         replica->purge_us = again_us;
@@ -28,6 +29,7 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
         replica->conditions_us = again_us;
         replica_retry_conditions(bulk);
     }
+
     bulk_command_free(bulk);
     replica_wake(replica);
 }
@@ -38,12 +40,14 @@ struct bulk_command *bulk_command_new(struct replica *replica, bool *running, si
     if (bulk == NULL) {
         return NULL;
     }
+
     bulk->conditions = malloc((capacity + 1) * sizeof *bulk->conditions);
     bulk->images = malloc((capacity + 1) * sizeof *bulk->images);
     if (bulk->conditions == NULL || bulk->images == NULL) {
         bulk_command_free(bulk);
         return NULL;
     }
+
     bulk->replica = replica;
     bulk->running = running;
     return bulk;

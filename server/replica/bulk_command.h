@@ -16,7 +16,7 @@ struct bulk_command {
 struct bulk_command *bulk_command_new(struct replica *replica, bool *running, size_t capacity);
 void bulk_command_free(struct bulk_command *bulk);
 
-/* A silo that is gone is left out. */
+/* Adds the silo, unless its record is gone. */
 void bulk_command_add(struct bulk_command *bulk, const struct live_silo *live, bool value);
 
 /* Submits the command. It is freed with its outcome. Silos that failed or did not fit are tried again. */

@@ -1,9 +1,15 @@
-/* The way of a command, from the queue to its answer.
+/* Commits commands: this is how each write, such as a registration, reaches the store and then the mirror.
  *
- * 1. replica_submit queues the command.
- * 2. replica_flush takes commands from the queue and proposes them, one after the other, in one batch.
- * 3. The store appends the batch's changes. The same transaction grants and ends leases.
- * 4. The replica applies the changes to the mirror, and then answers the commands.
+ * A command asks for a write. Proposing it (server/propose) gives a change, a refusal, or nothing to do. A change lists
+ * the records to put and to delete. The store keeps the changes in a log, whose last position is its head. The mirror
+ * (server/mirror/registry.h) has the resulting records in memory, and shows only what the store has committed.
+ *
+ * Begin to read at the end of the file:
+ * 1. replica_submit queues the command, and asks the driver for a turn.
+ * 2. In that turn, replica_flush proposes the queued commands in one batch. Each sees the changes of those before it.
+ * 3. store_append writes the batch's changes if the store's head is still the mirror's. The same transaction grants
+ *    and ends leases. One append is in flight at a time, and new commands wait in the queue meanwhile.
+ * 4. on_appended applies the changes to the mirror, and then answers the commands.
  *
  * A batch of only refusals and no-ops has nothing to append. With a shared store, the mirror may be outdated. The
  * replica then confirms that the store's head is the mirror's before it answers.
@@ -15,6 +21,7 @@
  * - Uncertain: the store may have written it. Those commands get UNCERTAIN, and the mirror is loaded again. */
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "server/mirror/registry.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
@@ -66,10 +73,11 @@ static void answer_pending(struct replica *replica, struct pending *pending, con
         outcome.position = pending->proposal.position;
         outcome.image = pending->proposal.image;
         outcome.changed = pending->proposal.change != NULL;
+        if (pending->command.kind == COMMAND_REGISTER_SILO) {
+            replica_check_silo_history(replica, pending->command.register_silo);
+        }
     }
-    if (error == NULL && pending->command.kind == COMMAND_REGISTER_SILO) {
-        replica_note_origin(replica, pending->command.register_silo);
-    }
+
     pending->on_outcome(pending->data, &outcome);
     proposal_deinit(&pending->proposal);
     free(pending->refusal);
@@ -90,10 +98,15 @@ static void renew_unchanged(struct replica *replica, const struct pending *pendi
     if (pending->command.kind != COMMAND_REGISTER_SILO || !unchanged) {
         return;
     }
+
     const struct registry_silo *asked = image_silo(pending->proposal.image);
-    const struct registry_silo *silo = asked == NULL ? NULL : registry_silo(replica->registry, asked->id);
+    if (asked == NULL) {
+        return;
+    }
+
+    const struct registry_silo *silo = registry_silo(replica->registry, asked->id);
     if (silo != NULL && silo->incarnation == asked->incarnation && silo->status != SILO_STATUS_DEAD) {
-        replica_hear_again(replica, silo);
+        replica_renew_registered(replica, silo);
     }
 }
 
@@ -115,6 +128,11 @@ static void requeue_proposed(struct replica *replica)
     requeue_commands(replica, &replica->proposed);
 }
 
+static bool depends_on_append(const struct pending *pending)
+{
+    return pending->depends || pending->proposal.change != NULL;
+}
+
 /* Answers all proposed commands. If the append failed with `error`, the commands that depend on it get that error.
  * The other refusals and no-ops keep their own answer. With a shared store they are proposed again instead, because
  * nothing has confirmed the mirror's head. */
@@ -125,29 +143,34 @@ static void answer_proposed(struct replica *replica, const qvt_error *error)
     bool unchecked = error != NULL && store_is_shared(replica->store);
     list_init(&done);
     list_init(&again);
+
     while (!list_is_empty(&replica->proposed)) {
         struct pending *pending = take_first_pending(&replica->proposed);
-        bool failed = error != NULL && (pending->depends || pending->proposal.change != NULL);
+        bool failed = error != NULL && depends_on_append(pending);
         list_push_back(unchecked && !failed ? &again : &done, &pending->link);
     }
     requeue_commands(replica, &again);
+
     while (!list_is_empty(&done)) {
         struct pending *pending = take_first_pending(&done);
-        bool failed = error != NULL && (pending->depends || pending->proposal.change != NULL);
-        if (!failed) {
+        if (error != NULL && depends_on_append(pending)) {
+            answer_pending(replica, pending, error);
+        } else {
             renew_unchanged(replica, pending);
+            answer_pending(replica, pending, pending->refusal);
         }
-        answer_pending(replica, pending, failed ? error : pending->refusal);
     }
 }
 
 void replica_refuse_all(struct replica *replica, const qvt_error *error)
 {
+    /* The commands move to another list first, because their callbacks may submit new ones. */
     struct list all;
     list_init(&all);
     while (!list_is_empty(&replica->queue)) {
         list_push_back(&all, &take_first_pending(&replica->queue)->link);
     }
+
     while (!list_is_empty(&all)) {
         answer_pending(replica, take_first_pending(&all), error);
     }
@@ -162,26 +185,31 @@ void replica_refuse_closing(struct replica *replica)
 
 /* ---- what an append does to leases ---- */
 
-/* A silo that registers gets a full lease with the commit, and the lease of its previous incarnation ends. last: the
- * silo at the end of the batch, or NULL. */
-static void add_registered(struct replica *replica, const struct registry_silo *silo, const struct registry_silo *last)
+/* A silo that registers gets a full lease with the commit, and the lease of its previous incarnation ends. `last` is
+ * the silo's record at the end of the batch, or NULL. */
+static void add_leases_of_registration(struct replica *replica, const struct registry_silo *silo,
+                                       const struct registry_silo *last)
 {
     const struct registry_silo *old = registry_silo(replica->registry, silo->id);
     if (old != NULL && old->status != SILO_STATUS_DEAD && old->incarnation != silo->incarnation) {
         replica->ends[replica->append.end_count++] = old->incarnation;
     }
+
     /* A later change of the batch may have superseded or deleted the silo. */
     if (last != NULL && last->incarnation == silo->incarnation) {
         replica->grants[replica->append.grant_count++] = (struct store_lease){silo->incarnation, silo->lease_ttl_ms};
     }
 }
 
-static void add_put(struct replica *replica, const struct change *change, struct image *image)
+/* Adds the leases that this record ends or grants. For an expiry, the store must also check that the lease is still
+ * over. */
+static void add_leases_of_put(struct replica *replica, const struct change *change, struct image *image)
 {
     const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) { /* a record of another kind */
         return;
     }
+
     if (silo->status == SILO_STATUS_DEAD) {
         replica->ends[replica->append.end_count++] = silo->incarnation;
     }
@@ -189,13 +217,13 @@ static void add_put(struct replica *replica, const struct change *change, struct
         replica->lapsed[replica->append.lapsed_count++] = silo->incarnation;
     } else if (change->event == CHANGE_EVENT_SILO_REGISTERED && image == change->puts[0] &&
                silo->status != SILO_STATUS_DEAD) {
-        /* The other puts are silos that it displaced. */
-        add_registered(replica, silo, batch_silo(replica->batch, silo->id));
+        /* The first put is the silo that registers. Further silos in the change are those that it displaced. */
+        add_leases_of_registration(replica, silo, batch_silo(replica->batch, silo->id));
     }
 }
 
 /* Ends the lease of a living silo whose cluster is deleted. If the store is not shared, replica_end_lease does that. */
-static void add_deleted(struct replica *replica, qvt_slice silo_id)
+static void add_lease_of_deleted(struct replica *replica, qvt_slice silo_id)
 {
     const struct registry_silo *silo = registry_silo(replica->registry, silo_id);
     if (silo != NULL && silo->status != SILO_STATUS_DEAD) {
@@ -225,6 +253,7 @@ static qvt_status prepare_append(struct replica *replica)
     if (!allocate_leases(replica, count, records)) {
         return QVT_NO_MEMORY;
     }
+
     replica->expected = *registry_head(replica->registry);
     replica->append = (struct store_append){
         .expected = &replica->expected,
@@ -235,13 +264,14 @@ static qvt_status prepare_append(struct replica *replica)
         .lapsed = replica->lapsed,
         .keep_from = replica_keep_from(replica),
     };
+
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < changes[i]->put_count; k++) {
-            add_put(replica, changes[i], changes[i]->puts[k]);
+            add_leases_of_put(replica, changes[i], changes[i]->puts[k]);
         }
         for (size_t k = 0; store_is_shared(replica->store) && k < changes[i]->delete_count; k++) {
             if (changes[i]->deletes[k].kind == RECORD_KIND_SILO) {
-                add_deleted(replica, changes[i]->deletes[k].key);
+                add_lease_of_deleted(replica, changes[i]->deletes[k].key);
             }
         }
     }
@@ -255,6 +285,7 @@ static void end_batch(struct replica *replica)
     free(replica->grants);
     free(replica->lapsed);
     free(replica->ends);
+
     replica->batch = NULL;
     replica->grants = NULL;
     replica->lapsed = replica->ends = NULL;
@@ -262,41 +293,64 @@ static void end_batch(struct replica *replica)
 
 /* ---- applying a change ---- */
 
-bool replica_follow(struct replica *replica, struct change *change)
+static qvt_status apply_to_mirror(struct replica *replica, struct change *change, int64_t now_us)
+{
+    if (replica_is_emptied_by(replica, change)) {
+        return replica_empty(replica, change, now_us);
+    }
+    return registry_apply(replica->registry, change, now_us);
+}
+
+bool replica_apply_change(struct replica *replica, struct change *change)
 {
     int64_t now_us = replica_now_us(replica);
     replica_note_beginning(replica, change);
-    replica_note_before(replica, change);
-    qvt_status status = replica_is_emptied_by(replica, change) ? replica_empty(replica, change, now_us)
-                                                               : registry_apply(replica->registry, change, now_us);
-    if (status == QVT_OK) {
-        replica->deleted_us = 0; /* of a deletion before this change */
-        replica_note_after(replica, change);
-        replica_follow_decisions(replica, change);
-        replica_show_in_view(replica, change);
-        if (replica->observer.on_change != NULL) {
-            replica->observer.on_change(replica->observer.data, change);
-        }
-    } else {
+    replica_before_apply(replica, change);
+
+    if (apply_to_mirror(replica, change, now_us) != QVT_OK) {
         replica_reload(replica);
+        return false;
     }
-    return status == QVT_OK;
+
+    replica->deleted_us = 0; /* a deletion before this change no longer counts */
+    replica_after_apply(replica, change);
+
+    /* These two have work only after the store has lost data. */
+    replica_update_lost_decisions(replica, change);
+    replica_show_in_view(replica, change);
+
+    if (replica->observer.on_change != NULL) {
+        replica->observer.on_change(replica->observer.data, change);
+    }
+    return true;
 }
 
 /* ---- proposing ---- */
+
+/* Refuses a command that its caller no longer wants, or that must wait for the recovery from a loss of data. */
+static qvt_status check_pending(const struct replica *replica, const struct pending *pending, qvt_error *error)
+{
+    if (pending->command.check_wanted != NULL) {
+        QVT_TRY(pending->command.check_wanted(pending->data, error));
+    }
+    return replica_check_step(replica, &pending->command, error);
+}
 
 /* Proposes the command, and keeps its proposal or its refusal until the batch ends. If there is no memory to keep a
  * refusal, the command is answered at once. */
 static void propose_pending(struct replica *replica, struct pending *pending)
 {
-    qvt_error error;
     size_t before;
     (void)batch_changes(replica->batch, &before);
     pending->depends = before > 0;
-    if ((pending->command.check_wanted != NULL && pending->command.check_wanted(pending->data, &error) != QVT_OK) ||
-        replica_check_step(replica, &pending->command, &error) != QVT_OK ||
-        batch_propose(replica->batch, &pending->command, store_wall_us(replica->store), replica->entropy,
-                      &pending->proposal, &error) != QVT_OK) {
+
+    qvt_error error;
+    qvt_status status = check_pending(replica, pending, &error);
+    if (status == QVT_OK) {
+        status = batch_propose(replica->batch, &pending->command, store_wall_us(replica->store), replica->entropy,
+                               &pending->proposal, &error);
+    }
+    if (status != QVT_OK) {
         pending->refusal = malloc(sizeof *pending->refusal);
         if (pending->refusal == NULL) {
             answer_pending(replica, pending, &replica_no_memory);
@@ -304,6 +358,7 @@ static void propose_pending(struct replica *replica, struct pending *pending)
         }
         *pending->refusal = error;
     }
+
     list_push_back(&replica->proposed, &pending->link);
 }
 
@@ -335,6 +390,7 @@ static bool needs_next_batch(const struct replica *replica)
     if (list_is_empty(&replica->proposed)) {
         return false;
     }
+
     enum batching next = command_batching(kind_of(replica->queue.next));
     return next == BATCHING_FIRST || next == BATCHING_ALONE ||
            command_batching(kind_of(replica->proposed.next)) == BATCHING_ALONE ||
@@ -360,25 +416,30 @@ static void on_appended(struct replica *replica, const qvt_error *error)
     size_t count;
     struct change *const *changes = batch_changes(replica->batch, &count);
     begin_append_delay(replica);
+
     for (size_t i = 0; i < count; i++) {
-        if (!replica_follow(replica, changes[i])) {
+        if (!replica_apply_change(replica, changes[i])) {
             break;
         }
     }
+
     end_batch(replica);
     answer_proposed(replica, error);
 }
 
+/* Another replica appended first. Applies the missed changes, or reloads the mirror if the store did not send them. */
 static void on_conflict(struct replica *replica, struct change *const *missed, size_t count)
 {
-    bool follows = count > 0;
-    for (size_t i = 0; follows && i < count; i++) {
-        bool new = missed[i]->position.revision > registry_head(replica->registry)->revision;
-        follows = !new || replica_follow(replica, missed[i]);
+    bool is_in_step = count > 0;
+    for (size_t i = 0; is_in_step && i < count; i++) {
+        if (missed[i]->position.revision > registry_head(replica->registry)->revision) {
+            is_in_step = replica_apply_change(replica, missed[i]);
+        }
     }
+
     end_batch(replica);
     requeue_proposed(replica);
-    if (!follows) {
+    if (!is_in_step) {
         replica_reload(replica);
     }
 }
@@ -390,6 +451,7 @@ static void on_unmet(struct replica *replica)
     struct list expiries;
     list_init(&expiries);
     end_batch(replica);
+
     for (struct list *node = replica->proposed.next; node != &replica->proposed;) {
         struct pending *pending = LIST_ENTRY(node, struct pending, link);
         node = node->next;
@@ -399,6 +461,7 @@ static void on_unmet(struct replica *replica)
         }
     }
     requeue_proposed(replica);
+
     while (!list_is_empty(&expiries)) {
         struct pending *pending = take_first_pending(&expiries);
         proposal_deinit(&pending->proposal);
@@ -412,6 +475,7 @@ static void on_uncertain(struct replica *replica)
     qvt_error error;
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, "UNCERTAIN",
                         "whether the write was committed cannot be known; repeating it with its request_id is safe");
+
     end_batch(replica);
     answer_proposed(replica, &error);
     replica_reload(replica);
@@ -438,6 +502,7 @@ static void on_append(void *data, enum store_append_outcome outcome, struct chan
     if (outcome != STORE_FAILED && outcome != STORE_UNCERTAIN) {
         replica_answered(replica);
     }
+
     switch (outcome) {
     case STORE_APPENDED: on_appended(replica, error); break;
     case STORE_CONFLICT: on_conflict(replica, missed, missed_count); break;
@@ -448,11 +513,12 @@ static void on_append(void *data, enum store_append_outcome outcome, struct chan
         break;
     case STORE_UNCERTAIN: on_uncertain(replica); break;
     }
+
     replica_sync_settle(replica);
     finish_callback(replica);
 }
 
-static void fail_all(struct replica *replica)
+static void fail_all_without_memory(struct replica *replica)
 {
     end_batch(replica);
     answer_proposed(replica, &replica_no_memory);
@@ -461,12 +527,14 @@ static void fail_all(struct replica *replica)
 
 /* ---- batches without a change ---- */
 
+/* The proposed answers hold if the store still has the head and the format with which the batch was made. */
 static void on_head(void *data, qvt_status status, const struct position *head)
 {
     struct replica *replica = data;
     replica_enter(replica);
     replica->asked--;
     replica->confirming = false;
+
     if (status != QVT_OK) {
         qvt_error error;
         replica_refusal(&error, "STORE_UNAVAILABLE", "the store does not answer");
@@ -486,6 +554,7 @@ static void on_head(void *data, qvt_status status, const struct position *head)
             replica_judge_head(replica, &replica->expected, head);
         }
     }
+
     finish_callback(replica);
 }
 
@@ -497,11 +566,14 @@ static void answer_unchanged(struct replica *replica)
         replica_wake_for_queue(replica);
         return;
     }
+
     replica->expected = *registry_head(replica->registry);
     replica->confirming = true;
     replica->asked++;
     store_head(replica->log, on_head, replica);
 }
+
+/* ---- flushing the queue ---- */
 
 bool replica_is_behind(struct replica *replica)
 {
@@ -509,6 +581,7 @@ bool replica_is_behind(struct replica *replica)
         replica->behind.revision = 0;
         return false;
     }
+
     if (replica->behind_us <= replica_now_us(replica)) {
         replica->behind.revision = 0;
         replica_reload(replica);
@@ -535,51 +608,78 @@ static bool prepares_deletion(struct replica *replica)
 {
     enum { KEYS_A_TURN = 4000 };
     const struct command *next = &LIST_ENTRY(replica->queue.next, struct pending, link)->command;
-    const bool prepares = next->kind == COMMAND_DELETE_CLUSTER && next->delete_cluster->force &&
-                          registry_list_some_keys(replica->registry, KEYS_A_TURN);
-    if (prepares) {
-        replica->flush_us = replica_now_us(replica);
-        replica_wake(replica);
+    if (next->kind != COMMAND_DELETE_CLUSTER || !next->delete_cluster->force) {
+        return false;
     }
-    return prepares;
+    if (!registry_list_some_keys(replica->registry, KEYS_A_TURN)) {
+        return false;
+    }
+
+    replica->flush_us = replica_now_us(replica);
+    replica_wake(replica);
+    return true;
 }
 
-void replica_flush(struct replica *replica)
+/* Makes an empty batch on top of the mirror. NO_MEMORY. */
+static qvt_status begin_batch(struct replica *replica)
 {
-    replica->flush_us = INT64_MAX;
-    if (replica->batch != NULL || replica->confirming || list_is_empty(&replica->queue) || replica_is_behind(replica) ||
-        must_wait(replica) || prepares_deletion(replica)) {
-        return;
-    }
-    if (batch_new(&replica->batch, replica->registry) != QVT_OK) {
-        fail_all(replica);
-        return;
-    }
+    QVT_TRY(batch_new(&replica->batch, replica->registry));
+
+    /* Older trackers may share the store, so the batch writes only records that the store's format allows. */
     replica->batch_format = store_format(replica->log);
     replica->had_older_format |= replica->batch_format < RECORD_FORMAT_SERVICES;
     batch_limit_format(replica->batch, replica->batch_format);
+
+    /* If the mirror may lack decisions or silos, as after a loss of data, the batch must not act on their absence. */
     if (!replica_may_step(replica)) {
         batch_set_recovering(replica->batch);
     }
     if (replica_may_lack_silos(replica)) {
         batch_await_silos(replica->batch);
     }
-    if (replica->hold.holders_over_us > replica_now_us(replica)) {
+    if (hold_has_earlier_holders(replica)) {
         batch_note_holders(replica->batch);
+    }
+    return QVT_OK;
+}
+
+/* Sends the batch to the store, which answers through on_append. */
+static void append_batch(struct replica *replica)
+{
+    if (prepare_append(replica) != QVT_OK) {
+        fail_all_without_memory(replica);
+        return;
+    }
+
+    replica->append_us = replica_now_us(replica);
+    replica->asked++;
+    store_append(replica->log, &replica->append, on_append, replica);
+}
+
+void replica_flush(struct replica *replica)
+{
+    replica->flush_us = INT64_MAX;
+    if (replica->batch != NULL || replica->confirming || list_is_empty(&replica->queue)) {
+        return;
+    }
+    if (replica_is_behind(replica) || must_wait(replica) || prepares_deletion(replica)) {
+        return;
+    }
+
+    if (begin_batch(replica) != QVT_OK) {
+        fail_all_without_memory(replica);
+        return;
     }
     while (!list_is_empty(&replica->queue) && has_room(replica) && !needs_next_batch(replica)) {
         propose_pending(replica, take_first_pending(&replica->queue));
     }
+
     size_t count;
     (void)batch_changes(replica->batch, &count);
     if (count == 0) {
         answer_unchanged(replica);
-    } else if (prepare_append(replica) == QVT_OK) {
-        replica->append_us = replica_now_us(replica);
-        replica->asked++;
-        store_append(replica->log, &replica->append, on_append, replica);
     } else {
-        fail_all(replica);
+        append_batch(replica);
     }
 }
 
@@ -600,25 +700,37 @@ void replica_set_witness(struct replica *replica, const struct rollout_witness *
     replica->witness = witness;
 }
 
+static void refuse_at_once(const struct replica *replica, const qvt_error *error, replica_on_outcome on_outcome,
+                           void *data)
+{
+    const struct replica_outcome outcome = {
+        .status = error->status, .error = error, .position = *registry_head(replica->registry)};
+    on_outcome(data, &outcome);
+}
+
 void replica_submit(struct replica *replica, const struct command *command, replica_on_outcome on_outcome, void *data)
 {
     qvt_error refusal;
-    bool refused = replica_ready(replica, &refusal) != QVT_OK || !may_wait(replica, &refusal);
-    struct pending *pending = refused ? NULL : malloc(sizeof *pending);
+    if (replica_ready(replica, &refusal) != QVT_OK || !may_wait(replica, &refusal)) {
+        refuse_at_once(replica, &refusal, on_outcome, data);
+        return;
+    }
+
+    struct pending *pending = malloc(sizeof *pending);
     if (pending == NULL) {
-        const qvt_error *error = refused ? &refusal : &replica_no_memory;
-        struct replica_outcome outcome = {
-            .status = error->status, .error = error, .position = *registry_head(replica->registry)};
-        on_outcome(data, &outcome);
+        refuse_at_once(replica, &replica_no_memory, on_outcome, data);
         return;
     }
     *pending = (struct pending){.command = *command, .on_outcome = on_outcome, .data = data};
     pending->command.witness = replica->witness;
+
+    /* Two kinds go first: a plan of homes, which was made from the present mirror, and decisions that were lost. */
     if (command->kind == COMMAND_PLAN_HOMES || command->kind == COMMAND_PUT_BACK) {
         list_push_front(&replica->queue, &pending->link);
     } else {
         list_push_back(&replica->queue, &pending->link);
     }
+
     append_delay_count_command(&replica->append_delay);
     replica_wake(replica);
 }

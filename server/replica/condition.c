@@ -1,4 +1,4 @@
-/* Sets and clears the conditions of silos: suspect and unhealthy. The replica first notes in the live silo which
+/* Sets and clears the conditions of silos: suspect and unhealthy. The replica first records in the live silo which
  * conditions it should have. One command then changes the records of many silos. */
 #include "server/replica/bulk_command.h"
 
@@ -9,7 +9,7 @@ static bool has_condition(const struct registry_silo *silo, enum condition kind)
     return kind == CONDITION_SUSPECT ? silo->suspect : silo->unhealthy;
 }
 
-/* Notes whether the silo should have the condition. Returns whether its record must change for that. */
+/* Records whether the silo should have the condition. Returns whether its record must change for that. */
 static bool want_condition(struct replica *replica, struct live_silo *live, enum condition kind, bool wanted,
                            bool recorded)
 {
@@ -28,11 +28,12 @@ void replica_judge_heard(struct replica *replica, struct live_silo *live, const 
     if (live->in_time >= replica->limits.recover_renewals || !silo->suspect) {
         changes = want_condition(replica, live, CONDITION_SUSPECT, false, silo->suspect);
     }
+
     enum health_verdict verdict = health_judge(&live->report.health, &replica->limits, live->in_time > 1, &live->fit);
     if (verdict != HEALTH_UNCHANGED) {
-        changes =
-            want_condition(replica, live, CONDITION_UNHEALTHY, verdict == HEALTH_UNHEALTHY, silo->unhealthy) || changes;
+        changes |= want_condition(replica, live, CONDITION_UNHEALTHY, verdict == HEALTH_UNHEALTHY, silo->unhealthy);
     }
+
     if (changes) {
         replica_wake(replica);
     }
@@ -73,12 +74,14 @@ static void collect_conditions(struct bulk_command *bulk, enum condition kind, s
         struct wanted_condition *condition = LIST_ENTRY(list->next, struct wanted_condition, link);
         const struct registry_silo *silo = replica_find_silo(replica, condition->live);
         list_remove(&condition->link);
+
         if (kind == CONDITION_SUSPECT) {
-            /* Another replica may have heard it meanwhile. */
+            /* Another replica may have heard the silo meanwhile. */
             replica_refresh(replica, condition->live);
             condition->wanted = condition->wanted &&
                                 live_silo_is_silent(&replica->live_silos, condition->live, replica_now_us(replica));
         }
+
         if (silo != NULL && has_condition(silo, kind) != condition->wanted) {
             bulk_command_add(bulk, condition->live, condition->wanted);
         }
@@ -91,11 +94,13 @@ static void send_conditions(struct replica *replica, enum condition kind)
     if (replica->sending_conditions[kind] || most == 0 || replica->conditions_us > replica_now_us(replica)) {
         return;
     }
+
     struct bulk_command *bulk = bulk_command_new(replica, &replica->sending_conditions[kind], most);
     if (bulk == NULL) {
         replica->conditions_us = replica_now_us(replica) + RECHECK_US;
         return;
     }
+
     collect_conditions(bulk, kind, most);
     if (bulk->count == 0) {
         bulk_command_free(bulk);

@@ -19,6 +19,7 @@ qvt_status replica_empty(struct replica *replica, struct change *change, int64_t
 {
     struct registry *next;
     QVT_TRY(registry_replace_with_empty(&next, replica->registry, change, now_us));
+
     replica->deleted = (struct deleted_cluster){.registry = replica->registry,
                                                 .live_silos = live_silos_take_all(&replica->live_silos)};
     replica->registry = next;
@@ -47,6 +48,7 @@ void replica_free_some_deleted(struct replica *replica)
     if (!replica_is_freeing_silos(replica) || deleted->next_us > replica_now_us(replica)) {
         return;
     }
+
     if (registry_has_read_view(deleted->registry)) {
         deleted->next_us = replica_now_us(replica) + RECHECK_US;
     } else if (free_live_silos(replica, SILOS_A_TURN) && store_free_some(replica->log, SILOS_A_TURN) &&
@@ -95,9 +97,12 @@ int64_t replica_next_forget_us(const struct replica *replica)
 void replica_check_deleted(struct replica *replica)
 {
     bool is_deleted = registry_is_deleted(replica->registry);
-    if (is_deleted != (replica->deleted_us != 0)) {
-        replica->deleted_us = is_deleted ? replica_now_us(replica) : 0;
+    if (!is_deleted) {
+        replica->deleted_us = 0;
+    } else if (replica->deleted_us == 0) {
+        replica->deleted_us = replica_now_us(replica);
     }
+
     if (replica_next_forget_us(replica) <= replica_now_us(replica) && !replica->repairing) {
         replica_begin_repair(replica);
         store_forget(replica->log, registry_head(replica->registry), replica_end_repair, replica);

@@ -37,6 +37,7 @@ static void on_strays_checked(void *data, qvt_status status, const qvt_error *er
     (void)error;
     replica_enter(replica);
     replica->asked--;
+
     for (size_t i = 0; i < strays->count; i++) {
         if (is_stray(replica, strays->incarnations[i])) {
             strays->incarnations[count++] = strays->incarnations[i];
@@ -45,26 +46,34 @@ static void on_strays_checked(void *data, qvt_status status, const qvt_error *er
     if (status == QVT_OK && replica->phase == REPLICA_READY && count > 0) {
         store_drop(replica->log, strays->incarnations, count);
     }
+
     free(strays);
     replica_leave(replica);
 }
 
-/* Drops the leases that belong to no living silo, once the mirror shows that. Returns how many they seem to be.
- * A lease that is newer than the mirror does not count for that, because the mirror may only lack its silo. */
+/* Drops the leases that belong to no living silo, once the mirror has caught up. Returns how many leases seem to be
+ * strays. That count leaves out leases that are newer than the mirror, because the mirror may only lack their silos. */
 static size_t drop_strays(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
     struct strays *strays = malloc(sizeof *strays + count * sizeof *incarnations);
+    if (strays == NULL) {
+        return 0;
+    }
+
     size_t found = 0, likely = 0;
-    for (size_t i = 0; strays != NULL && i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         if (is_stray(replica, incarnations[i])) {
             strays->incarnations[found++] = incarnations[i];
-            likely += incarnations[i] <= registry_last_incarnation(replica->registry) ? 1 : 0;
+            if (incarnations[i] <= registry_last_incarnation(replica->registry)) {
+                likely++;
+            }
         }
     }
     if (found == 0) {
         free(strays);
         return 0;
     }
+
     strays->replica = replica;
     strays->count = found;
     replica->asked++;
@@ -72,12 +81,16 @@ static size_t drop_strays(struct replica *replica, const uint64_t *incarnations,
     return likely;
 }
 
-/* The lapsed silos that are alive by the log, as many as one change takes. NULL: out of memory. */
+/* Collects the lapsed silos that the log still shows as alive, up to the limit of one change. NULL: out of memory. */
 static struct bulk_command *collect_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
     size_t most = replica->limits.bulk_silos;
-    struct bulk_command *bulk = bulk_command_new(replica, &replica->expiring, count < most ? count : most);
-    for (size_t i = 0; bulk != NULL && i < count; i++) {
+    struct bulk_command *bulk = bulk_command_new(replica, &replica->expiring, min_size(count, most));
+    if (bulk == NULL) {
+        return NULL;
+    }
+
+    for (size_t i = 0; i < count; i++) {
         struct live_silo *live = replica_find_living(replica, incarnations[i]);
         if (live != NULL) {
             live_silo_end(live, replica_now_us(replica));
@@ -95,14 +108,13 @@ static void doubt_recent_leases(const struct replica *replica, struct bulk_comma
 {
     int64_t connected_for_us = replica_now_us(replica) - store_connected_us(replica->log);
     for (size_t i = 0; store_is_shared(replica->store) && i < bulk->count; i++) {
-        bulk->conditions[i].value =
-            connected_for_us >
-            (int64_t)registry_silo(replica->registry, bulk->conditions[i].silo_id)->lease_ttl_ms * 1000;
+        const struct registry_silo *silo = registry_silo(replica->registry, bulk->conditions[i].silo_id);
+        bulk->conditions[i].value = connected_for_us > (int64_t)silo->lease_ttl_ms * 1000;
     }
 }
 
 /* Submits the command that the verdict asks for, or frees it. */
-static void follow_verdict(struct replica *replica, enum lapse_verdict verdict, struct bulk_command *bulk)
+static void act_on_verdict(struct replica *replica, enum lapse_verdict verdict, struct bulk_command *bulk)
 {
     switch (verdict) {
     case LAPSE_EXPIRE:
@@ -117,6 +129,7 @@ static void follow_verdict(struct replica *replica, enum lapse_verdict verdict, 
     case LAPSE_WAIT:
     case LAPSE_HOLD: replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US); break;
     }
+
     bulk_command_free(bulk);
 }
 
@@ -143,15 +156,23 @@ static void expire_urgent(struct replica *replica, const uint64_t *incarnations,
 {
     size_t most = replica->limits.bulk_silos;
     struct bulk_command *bulk = bulk_command_new(replica, &replica->expiring, most);
-    for (size_t i = 0; bulk != NULL && i < count && bulk->count < most; i++) {
+    if (bulk == NULL) {
+        return;
+    }
+
+    for (size_t i = 0; i < count && bulk->count < most; i++) {
         const struct live_silo *live = replica_find_living(replica, incarnations[i]);
         if (live != NULL && cannot_wait(replica, live)) {
             bulk_command_add(bulk, live, true);
         }
     }
-    if (bulk != NULL) {
-        follow_verdict(replica, LAPSE_EXPIRE, bulk);
-    }
+    act_on_verdict(replica, LAPSE_EXPIRE, bulk);
+}
+
+static void retry_expiry_later(struct replica *replica)
+{
+    replica->expiry_us = replica_now_us(replica) + RECHECK_US;
+    replica_recheck_at(replica, replica->expiry_us);
 }
 
 static void judge_lapsed(struct replica *replica, qvt_status status, const uint64_t *incarnations, size_t count)
@@ -161,24 +182,30 @@ static void judge_lapsed(struct replica *replica, qvt_status status, const uint6
         replica->expiry_delay.waiting_us = INT64_MAX;
         return;
     }
-    size_t dropped = status == QVT_OK ? drop_strays(replica, incarnations, count) : 0;
+    if (status != QVT_OK) {
+        retry_expiry_later(replica);
+        return;
+    }
+
+    size_t dropped = drop_strays(replica, incarnations, count);
     if (dropped > 0 && count >= replica->lapsed_most) {
         /* The strays filled the store's answer, so it may lack lapsed silos. */
         replica_recheck_at(replica, replica_now_us(replica) + STRAYS_PAUSE_US);
         return;
     }
-    struct bulk_command *bulk = status == QVT_OK ? collect_lapsed(replica, incarnations, count) : NULL;
+
+    struct bulk_command *bulk = collect_lapsed(replica, incarnations, count);
     if (bulk == NULL) {
-        replica->expiry_us = replica_now_us(replica) + RECHECK_US;
-        replica_recheck_at(replica, replica->expiry_us);
+        retry_expiry_later(replica);
         return;
     }
     if (bulk->count == 0 && count > dropped) {
-        /* These silos are not known here yet, and the store does not tell of their leases again by itself. */
+        /* The mirror lacks these silos so far, and the store does not report their leases again by itself. */
         replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US);
     }
+
     enum lapse_verdict verdict = replica_judge_lapsed(replica, incarnations, count, dropped);
-    follow_verdict(replica, verdict, bulk);
+    act_on_verdict(replica, verdict, bulk);
     if ((verdict == LAPSE_WAIT || verdict == LAPSE_HOLD) && may_have_urgent(replica)) {
         expire_urgent(replica, incarnations, count);
     }
@@ -190,6 +217,7 @@ static void on_lapsed(void *data, qvt_status status, const uint64_t *incarnation
     replica_enter(replica);
     replica->asked--;
     replica->expiring = false;
+
     judge_lapsed(replica, status, incarnations, count);
     if (replica->phase != REPLICA_CLOSING) {
         replica_wake(replica);
@@ -201,8 +229,10 @@ static void on_lapsed(void *data, qvt_status status, const uint64_t *incarnation
  * one microsecond for each silo, so counting takes only a small part of the time. */
 static int64_t next_count_us(const struct replica *replica)
 {
-    bool is_needed = replica_count_judged(replica) == 0;
-    return is_needed ? replica->expiry_delay.judged_us + (int64_t)replica->live_silos.table.count : INT64_MIN;
+    if (replica_count_judged(replica) > 0) {
+        return INT64_MIN;
+    }
+    return replica->expiry_delay.judged_us + (int64_t)replica->live_silos.table.count;
 }
 
 int64_t replica_next_expiry_us(const struct replica *replica)
@@ -221,14 +251,15 @@ static size_t lapsed_most(const struct replica *replica)
     const struct registry_limits *limits = &replica->limits;
     size_t judged = replica_count_judged(replica);
     if (judged > 0) {
-        return judged < limits->bulk_silos ? judged : limits->bulk_silos;
+        return min_size(judged, limits->bulk_silos);
     }
     if (registry_counts(replica->registry)->expiry_paused && may_have_urgent(replica)) {
         return replica->live_silos.table.count + limits->bulk_silos; /* expire_urgent needs all */
     }
-    size_t telling = replica->live_silos.table.count * limits->preserve_percent / 100 + 1;
-    telling = telling < limits->preserve_silos ? limits->preserve_silos : telling;
-    return telling < limits->bulk_silos ? limits->bulk_silos : telling;
+
+    size_t above_percent = replica->live_silos.table.count * limits->preserve_percent / 100 + 1;
+    size_t enough_to_pause = max_size(above_percent, limits->preserve_silos);
+    return max_size(enough_to_pause, limits->bulk_silos);
 }
 
 void replica_check_expiry(struct replica *replica)
@@ -242,20 +273,21 @@ void replica_check_expiry(struct replica *replica)
     }
 }
 
-/* ---- purging dead silos ---- */
-
-#define PURGE_EVERY_US INT64_C(60000000)
-
 void replica_recheck_at(struct replica *replica, int64_t when_us)
 {
     replica->recheck_us = earlier_of(when_us, replica->recheck_us);
 }
+
+/* ---- purging dead silos ---- */
+
+#define PURGE_EVERY_US INT64_C(60000000)
 
 void replica_arm_purge(struct replica *replica)
 {
     if (registry_counts(replica->registry)->silos_by_status[SILO_STATUS_DEAD] == 0) {
         return;
     }
+
     if (registry_must_purge(replica->registry, store_wall_us(replica->store))) {
         replica->purge_us = replica_now_us(replica);
     } else if (replica->purge_us == INT64_MAX) {
@@ -268,10 +300,16 @@ void replica_check_purge(struct replica *replica)
     if (replica->purging || replica->purge_us > replica_now_us(replica)) {
         return;
     }
-    bool any_dead = registry_counts(replica->registry)->silos_by_status[SILO_STATUS_DEAD] > 0;
-    replica->purge_us = any_dead ? replica_now_us(replica) + PURGE_EVERY_US : INT64_MAX;
-    bool must_purge = registry_must_purge(replica->registry, store_wall_us(replica->store));
-    struct bulk_command *bulk = must_purge ? bulk_command_new(replica, &replica->purging, 0) : NULL;
+
+    replica->purge_us = INT64_MAX;
+    if (registry_counts(replica->registry)->silos_by_status[SILO_STATUS_DEAD] > 0) {
+        replica->purge_us = replica_now_us(replica) + PURGE_EVERY_US;
+    }
+    if (!registry_must_purge(replica->registry, store_wall_us(replica->store))) {
+        return;
+    }
+
+    struct bulk_command *bulk = bulk_command_new(replica, &replica->purging, 0);
     if (bulk != NULL) {
         bulk_command_submit(bulk, COMMAND_PURGE);
     }

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "server/replica/replica_state.h"
 
 /* ---- the rule ---- */
@@ -24,24 +25,26 @@ static bool is_too_many(const struct registry_limits *limits, uint32_t lapsed, u
     return lapsed >= limits->preserve_silos && (uint64_t)lapsed * 100 > (uint64_t)expected * limits->preserve_percent;
 }
 
-enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *scene)
+enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *counts)
 {
     /* A silo that is only late here may have lapsed at the replica that began the pause. */
-    bool may_be_too_many = is_too_many(limits, scene->lapsed + scene->late, scene->expected);
-    if (scene->paused) {
-        return may_be_too_many && scene->paused_us < limits->preserve_max_us ? LAPSE_HOLD : LAPSE_RESUME;
+    bool may_be_too_many = is_too_many(limits, counts->lapsed + counts->late, counts->expected);
+    if (counts->paused) {
+        return may_be_too_many && counts->paused_us < limits->preserve_max_us ? LAPSE_HOLD : LAPSE_RESUME;
     }
-    if (is_too_many(limits, scene->lapsed, scene->expected)) {
+    if (is_too_many(limits, counts->lapsed, counts->expected)) {
         return LAPSE_PAUSE;
     }
+
     /* Silos that died together lapse one after the other, so the first must wait until the others are seen. The wait
      * is limited, because silos with slow heartbeats are late again and again. */
-    return may_be_too_many && scene->waited_us < window_us(limits) ? LAPSE_WAIT : LAPSE_EXPIRE;
+    return may_be_too_many && counts->waited_us < window_us(limits) ? LAPSE_WAIT : LAPSE_EXPIRE;
 }
 
 /* ---- silos that expired ---- */
 
-/* Many silos expire in several changes. One count of all silos is enough for them, if they follow so soon. */
+/* Many silos expire in several changes. One count of all silos is enough for the changes that follow within this
+ * time. */
 #define JUDGED_US INT64_C(1000000)
 
 /* An expired silo. It counts during a pause and in the window in which it lapsed, until its id registers again. */
@@ -93,7 +96,7 @@ void expiry_delay_deinit(struct expiry_delay *delay)
     table_deinit(&delay->ids);
 }
 
-void replica_note_registered(struct replica *replica, qvt_slice silo_id)
+void replica_forget_lapse(struct replica *replica, qvt_slice silo_id)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
     struct lapse *lapse = table_find(&delay->ids, table_hash(silo_id, 0), has_id, &silo_id);
@@ -102,7 +105,7 @@ void replica_note_registered(struct replica *replica, qvt_slice silo_id)
     }
 }
 
-/* When the window began that ends now. */
+/* The start of the window that ends now. */
 static int64_t window_began_us(const struct replica *replica)
 {
     return replica_now_us(replica) - window_us(&replica->limits);
@@ -118,20 +121,25 @@ static bool was_alive(const struct live_silo *live, int64_t at_us)
     return !live->leaving && !live->given_up && live->begun_us <= at_us && live_silo_end_us(live) > at_us;
 }
 
-void replica_note_expired(struct replica *replica, const struct live_silo *live)
+void replica_record_lapse(struct replica *replica, const struct live_silo *live)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
-    replica_note_registered(replica, live_silo_id(live)); /* forgets an earlier lapse of this id */
-    bool counts = was_alive(live, window_began_us(replica)) && table_reserve(&delay->ids, 1) == QVT_OK;
-    struct lapse *lapse = counts ? malloc(sizeof *lapse + live->id_len) : NULL;
-    if (lapse != NULL) {
-        lapse->lapsed_us = live_silo_end_us(live);
-        lapse->team = live->team;
-        lapse->id_len = live->id_len;
-        memcpy(lapse->silo_id, live->silo_id, live->id_len);
-        list_push_back(&delay->lapses, &lapse->link);
-        table_add(&delay->ids, table_hash(id_of(lapse), 0), lapse);
+    replica_forget_lapse(replica, live_silo_id(live));
+    if (!was_alive(live, window_began_us(replica)) || table_reserve(&delay->ids, 1) != QVT_OK) {
+        return;
     }
+
+    struct lapse *lapse = malloc(sizeof *lapse + live->id_len);
+    if (lapse == NULL) {
+        return;
+    }
+    lapse->lapsed_us = live_silo_end_us(live);
+    lapse->team = live->team;
+    lapse->id_len = live->id_len;
+    memcpy(lapse->silo_id, live->silo_id, live->id_len);
+
+    list_push_back(&delay->lapses, &lapse->link);
+    table_add(&delay->ids, table_hash(id_of(lapse), 0), lapse);
 }
 
 /* ---- the pause ---- */
@@ -144,8 +152,10 @@ void replica_note_expired(struct replica *replica, const struct live_silo *live)
 static int64_t new_lease_left_us(const struct live_silo *live, int64_t renewed_us, int64_t now_us)
 {
     bool was_heard = !live->assumed && live->heard_us > renewed_us + ROUNDING_US;
-    int64_t left_us = renewed_us + (int64_t)live->ttl_ms * 1000 - now_us;
-    return renewed_us == 0 || was_heard || live->leaving || left_us < 0 ? 0 : left_us;
+    if (renewed_us == 0 || was_heard || live->leaving) {
+        return 0;
+    }
+    return longer_of(renewed_us + (int64_t)live->ttl_ms * 1000 - now_us, 0);
 }
 
 /* Whether the silo was not heard since the store restarted all leases. It may have been dead for long. */
@@ -158,19 +168,23 @@ void replica_begin_pause(struct replica *replica)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
     int64_t now_us = replica_now_us(replica);
-    size_t cursor = 0;
-    struct live_silo *live;
     replica_forget_old_lapses(replica);
     delay->paused_wall_us = registry_counts(replica->registry)->expiry_paused_since_us;
     delay->paused_us = now_us;
     delay->members = (uint32_t)list_count(&delay->lapses, UINT32_MAX);
+
+    size_t cursor = 0;
+    struct live_silo *live;
     while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
         if (live_silo_is_late(live, now_us)) {
             replica_refresh(replica, live);
         }
         live->member = was_alive(live, window_began_us(replica));
-        delay->members += live->member ? 1u : 0u;
+        if (live->member) {
+            delay->members++;
+        }
     }
+
     replica_recheck_at(replica, now_us + RECHECK_US);
 }
 
@@ -183,12 +197,12 @@ void replica_load_pause(struct replica *replica)
     if (since_us != delay->paused_wall_us) {
         int64_t ago_us = store_wall_us(replica->store) - since_us;
         delay->paused_wall_us = since_us;
-        delay->paused_us = replica_now_us(replica) - (ago_us > 0 ? ago_us : 0);
+        delay->paused_us = replica_now_us(replica) - longer_of(ago_us, 0);
     }
 }
 
 /* Whether the silo was only assumed to be heard, and the store says that less than `ms` of its lease is left. */
-static bool has_less(const struct replica *replica, const struct live_silo *live, uint32_t ms)
+static bool has_less_lease_left(const struct replica *replica, const struct live_silo *live, uint32_t ms)
 {
     return live->assumed && store_lease_remaining_ms(replica->log, live->incarnation) < ms;
 }
@@ -199,13 +213,15 @@ void replica_end_pause(struct replica *replica)
     size_t cursor = 0;
     struct live_silo *live;
     forget_lapses(&replica->expiry_delay, INT64_MAX);
+
     while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
         if (live_silo_is_late(live, now_us)) {
             replica_refresh(replica, live);
         }
-        live->given_up = live_silo_is_late(live, now_us) || has_less(replica, live, live->ttl_ms / 2) ||
+        live->given_up = live_silo_is_late(live, now_us) || has_less_lease_left(replica, live, live->ttl_ms / 2) ||
                          has_new_lease(replica, live);
     }
+
     replica_recheck_at(replica, now_us);
 }
 
@@ -216,7 +232,7 @@ struct team_counts {
     uint32_t silent; /* lapsed or late */
 };
 
-/* The team without which not too many silos would be silent; 0: there is none. */
+/* Returns the team that alone makes the silent silos too many; 0: there is none. */
 static uint8_t find_silent_team(const struct registry_limits *limits, const struct team_counts teams[SILO_TEAMS])
 {
     struct team_counts all = teams[0];
@@ -224,10 +240,35 @@ static uint8_t find_silent_team(const struct registry_limits *limits, const stru
     for (unsigned team = 1; team < SILO_TEAMS; team++) {
         all.expected += teams[team].expected;
         all.silent += teams[team].silent;
-        most = teams[team].silent > teams[most].silent ? team : most;
+        if (teams[team].silent > teams[most].silent) {
+            most = team;
+        }
     }
+
     bool are_others_well = !is_too_many(limits, all.silent - teams[most].silent, all.expected - teams[most].expected);
     return are_others_well && teams[most].silent >= limits->preserve_silos ? (uint8_t)most : 0;
+}
+
+/* Adds an expected silo to the counts of the cluster and of its team. */
+static void count_expected(const struct replica *replica, const struct live_silo *live, int64_t now_us,
+                           struct lapse_counts *counts, struct team_counts *team)
+{
+    bool lapsed = live_silo_end_us(live) <= now_us || (counts->paused && has_less_lease_left(replica, live, 1));
+    bool late = live_silo_is_late(live, now_us) || has_less_lease_left(replica, live, live->ttl_ms / 2) ||
+                (counts->paused && has_new_lease(replica, live));
+
+    team->expected++;
+    if (!counts->paused) { /* a pause keeps the number with which it began */
+        counts->expected++;
+    }
+
+    if (lapsed) {
+        counts->lapsed++;
+        team->silent++;
+    } else if (late) {
+        counts->late++;
+        team->silent++;
+    }
 }
 
 /* Counts the expected, late and lapsed silos, and sets silent_team. */
@@ -240,50 +281,50 @@ static struct lapse_counts count_silos(struct replica *replica, bool paused)
     if (!paused) {
         replica_forget_old_lapses(replica);
     }
+
     uint32_t expired = 0;
-    for (struct list *node = delay->lapses.next; node != &delay->lapses; node = node->next, expired++) {
+    for (struct list *node = delay->lapses.next; node != &delay->lapses; node = node->next) {
         struct team_counts *team = &teams[LIST_ENTRY(node, struct lapse, link)->team];
         team->expected++;
         team->silent++;
+        expired++;
     }
-    struct lapse_counts scene = {
+
+    struct lapse_counts counts = {
         .expected = paused ? delay->members : expired,
         .lapsed = expired,
         .paused = paused,
         .paused_us = now_us - delay->paused_us,
         .waited_us = delay->waiting_us == INT64_MAX ? 0 : now_us - delay->waiting_us,
     };
+
     size_t cursor = 0;
     struct live_silo *live;
     while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
         if (paused || live_silo_is_late(live, now_us)) {
             replica_refresh(replica, live);
         }
-        if (paused ? live->member && !live->leaving : was_alive(live, began_us)) {
-            bool lapsed = live_silo_end_us(live) <= now_us || (paused && has_less(replica, live, 1));
-            bool late = live_silo_is_late(live, now_us) || has_less(replica, live, live->ttl_ms / 2) ||
-                        (paused && has_new_lease(replica, live));
-            scene.expected += paused ? 0u : 1u;
-            scene.lapsed += lapsed ? 1u : 0u;
-            scene.late += !lapsed && late ? 1u : 0u;
-            teams[live->team].expected++;
-            teams[live->team].silent += lapsed || late ? 1u : 0u;
+        if ((paused && live->member && !live->leaving) || (!paused && was_alive(live, began_us))) {
+            count_expected(replica, live, now_us, &counts, &teams[live->team]);
         }
     }
+
     delay->silent_team = find_silent_team(&replica->limits, teams);
-    return scene;
+    return counts;
 }
 
 /* Counts silos as lapsed that were heard here, but whose leases the store reports as over. They would expire too. */
 static void count_unconfirmed(struct replica *replica, const uint64_t *incarnations, size_t count,
-                              struct lapse_counts *scene)
+                              struct lapse_counts *counts)
 {
     int64_t now_us = replica_now_us(replica);
     for (size_t i = 0; i < count; i++) {
         const struct live_silo *live = live_silos_find(&replica->live_silos, incarnations[i]);
         if (live != NULL && live_silo_end_us(live) > now_us && was_alive(live, window_began_us(replica))) {
-            scene->lapsed++;
-            scene->late -= live_silo_is_late(live, now_us) ? 1u : 0u;
+            counts->lapsed++;
+            if (live_silo_is_late(live, now_us)) {
+                counts->late--;
+            }
         }
     }
 }
@@ -305,11 +346,13 @@ enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t 
         delay->judged -= count;
         return LAPSE_EXPIRE;
     }
-    struct lapse_counts scene = count_silos(replica, paused);
+
+    struct lapse_counts counts = count_silos(replica, paused);
     if (!paused) {
-        count_unconfirmed(replica, incarnations, count, &scene);
+        count_unconfirmed(replica, incarnations, count, &counts);
     }
-    enum lapse_verdict verdict = expiry_delay_decide(&replica->limits, &scene);
+    enum lapse_verdict verdict = expiry_delay_decide(&replica->limits, &counts);
+
     size_t expired = replica->limits.bulk_silos + strays;
     delay->judged = verdict == LAPSE_EXPIRE && count > expired ? count - expired : 0;
     delay->judged_us = replica_now_us(replica);
@@ -329,15 +372,15 @@ static int64_t longest_new_lease_us(const struct replica *replica)
 {
     int64_t renewed_us = store_renewed_us(replica->log);
     int64_t now_us = replica_now_us(replica);
-    int64_t longest_us = 0;
-    size_t cursor = 0;
-    const struct live_silo *live;
     if (renewed_us == 0 || now_us - renewed_us > (int64_t)replica->live_silos.longest_ttl_ms * 1000) {
         return 0;
     }
+
+    int64_t longest_us = 0;
+    size_t cursor = 0;
+    const struct live_silo *live;
     while ((live = table_next(&replica->live_silos.table, &cursor)) != NULL) {
-        int64_t left_us = new_lease_left_us(live, renewed_us, now_us);
-        longest_us = left_us > longest_us ? left_us : longest_us;
+        longest_us = longer_of(longest_us, new_lease_left_us(live, renewed_us, now_us));
     }
     return longest_us;
 }
@@ -349,8 +392,9 @@ struct replica_expiry_delay replica_expiry_delay(const struct replica *replica)
     }
     if (registry_counts(replica->registry)->expiry_paused) {
         int64_t left_us = replica->expiry_delay.paused_us + replica->limits.preserve_max_us - replica_now_us(replica);
-        return (struct replica_expiry_delay){EXPIRY_DELAY_SILENT_SILOS, left_us > 0 ? left_us : 0};
+        return (struct replica_expiry_delay){EXPIRY_DELAY_SILENT_SILOS, longer_of(left_us, 0)};
     }
+
     int64_t left_us = longest_new_lease_us(replica);
     return (struct replica_expiry_delay){left_us > 0 ? EXPIRY_DELAY_NEW_LEASES : EXPIRY_DELAY_NONE, left_us};
 }

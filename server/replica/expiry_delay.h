@@ -27,21 +27,23 @@ enum lapse_verdict {
 
 struct lapse_counts {
     uint32_t expected; /* silos that should be alive */
-    uint32_t lapsed;   /* of those: lapsed within the window, expired ones too; in a pause: lapsed now */
-    uint32_t late;     /* of those: not lapsed, but a heartbeat is missing */
+    /* Expected silos that lapsed within the window, even if they have expired; in a pause: those that are lapsed
+     * now. */
+    uint32_t lapsed;
+    uint32_t late; /* expected silos that have not lapsed, but have missed a heartbeat */
     bool paused;
-    int64_t paused_us; /* for how long */
+    int64_t paused_us; /* how long the pause has lasted */
     int64_t waited_us; /* how long the verdict has been LAPSE_WAIT already */
 };
 
-/* Pure. */
-enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *scene);
+/* Applies the rule above. It has no side effects. */
+enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *counts);
 
 /* What a replica remembers for the rule. Times are monotonic, unless their name says `wall`. */
 struct expiry_delay {
     struct list lapses;     /* struct lapse: silos that expired */
     struct table ids;       /* the same by silo id */
-    size_t judged;          /* so many lapsed silos were judged and may expire: replica_count_judged */
+    size_t judged;          /* this many lapsed silos were judged and may expire: replica_count_judged */
     int64_t judged_us;      /* when they were judged */
     uint32_t members;       /* how many silos the pause waits for */
     int64_t paused_wall_us; /* the start of the pause as the log has it, which names the pause; 0: none */

@@ -39,6 +39,7 @@ void replica_wait_for_replication(struct replica *replica, store_on_replicated o
         on_replicated(data, &replica_no_memory);
         return;
     }
+
     *call = (struct replication_call){replica, on_replicated, data};
     replica->asked++;
     store_wait_for_replication(replica->log, on_replication_known, call);
@@ -46,14 +47,13 @@ void replica_wait_for_replication(struct replica *replica, store_on_replicated o
 
 /* ---- waiting until the mirror is up to date ---- */
 
-/* A caller of replica_sync. It is a read that must not be outdated, or a heartbeat that an outdated mirror would
- * refuse. */
-
 #define SYNC_MAX_US INT64_C(2000000)
 
+/* A caller of replica_sync. It is a read that must not be outdated, or a heartbeat that an outdated mirror would
+ * refuse. */
 struct sync_wait {
     struct list link;
-    struct position target; /* once known */
+    struct position target; /* valid in WAIT_KNOWN */
     enum {
         WAIT_UNASKED,
         WAIT_ASKED,
@@ -113,6 +113,7 @@ void replica_sync_settle(struct replica *replica)
 {
     struct list all;
     take_all(replica, &all);
+
     while (!list_is_empty(&all)) {
         struct sync_wait *wait = take_first(&all);
         if (wait->state == WAIT_KNOWN && has_reached(replica, &wait->target)) {
@@ -126,25 +127,29 @@ void replica_sync_settle(struct replica *replica)
 }
 
 /* Marks the waits that the check of the head, which begins now, will answer. */
-static void note_waits_asked(struct replica *replica)
+static void mark_waits_asked(struct replica *replica)
 {
     for (struct list *node = replica->waits.next; node != &replica->waits; node = node->next) {
         struct sync_wait *wait = LIST_ENTRY(node, struct sync_wait, link);
-        wait->state = wait->state == WAIT_KNOWN ? WAIT_KNOWN : WAIT_ASKED;
+        if (wait->state != WAIT_KNOWN) {
+            wait->state = WAIT_ASKED;
+        }
     }
 }
 
 /* Gives the waits their target after a check of the head. `head` is NULL if the check failed. */
-static void note_waits_answered(struct replica *replica, const struct position *head)
+static void set_wait_targets(struct replica *replica, const struct position *head)
 {
     struct list all;
     take_all(replica, &all);
+
     while (!list_is_empty(&all)) {
         struct sync_wait *wait = take_first(&all);
         if (wait->state == WAIT_ASKED && head == NULL) {
             fail_wait(wait, "STORE_UNAVAILABLE", "the store does not answer");
             continue;
         }
+
         if (wait->state == WAIT_ASKED) {
             /* An emptied store has no head to catch up with. It is asked again until a replica has refilled it. */
             bool emptied = head->revision == 0 && registry_head(replica->registry)->revision > 0;
@@ -153,6 +158,7 @@ static void note_waits_answered(struct replica *replica, const struct position *
         }
         list_push_back(&replica->waits, &wait->link);
     }
+
     replica_sync_settle(replica);
 }
 
@@ -195,17 +201,23 @@ void replica_sync(struct replica *replica, const struct position *least, replica
         on_synced(data, QVT_OK, NULL);
         return;
     }
+
     struct sync_wait *wait = calloc(1, sizeof *wait);
     if (wait == NULL) {
         on_synced(data, QVT_NO_MEMORY, &replica_no_memory);
         return;
     }
-    wait->state = least == NULL ? WAIT_UNASKED : WAIT_KNOWN;
-    wait->target = least == NULL ? wait->target : *least;
+
+    wait->state = WAIT_UNASKED;
+    if (least != NULL) {
+        wait->state = WAIT_KNOWN;
+        wait->target = *least;
+    }
     wait->due_us = replica_now_us(replica) + SYNC_MAX_US;
     wait->on_synced = on_synced;
     wait->data = data;
     list_push_back(&replica->waits, &wait->link);
+
     if (replica->phase == REPLICA_CLOSING) {
         replica_sync_refuse_all(replica);
     }
@@ -216,21 +228,26 @@ void replica_sync(struct replica *replica, const struct position *least, replica
 
 #define HEAD_CHECK_EVERY_US INT64_C(1000000)
 
+/* Returns at least 1, because an age of 0 means that the answer is current. */
 static uint32_t age_ms(int64_t age_us)
 {
-    int64_t ms = age_us / 1000;
-    return ms <= 0 ? 1 : ms >= UINT32_MAX ? UINT32_MAX : (uint32_t)ms;
+    return (uint32_t)min_i64(max_i64(age_us / 1000, 1), UINT32_MAX);
 }
 
 uint32_t replica_mirror_age_ms(const struct replica *replica)
 {
-    return replica_is_degraded(replica) ? age_ms(replica_now_us(replica) - replica->answered_us) : 0;
+    if (!replica_is_degraded(replica)) {
+        return 0;
+    }
+    return age_ms(replica_now_us(replica) - replica->answered_us);
 }
 
 uint32_t replica_age_ms(const struct replica *replica)
 {
-    return replica->view != NULL ? age_ms(replica_now_us(replica) - replica->view_began_us)
-                                 : replica_mirror_age_ms(replica);
+    if (replica->view != NULL) {
+        return age_ms(replica_now_us(replica) - replica->view_began_us);
+    }
+    return replica_mirror_age_ms(replica);
 }
 
 bool replica_is_degraded(const struct replica *replica)
@@ -258,8 +275,11 @@ void replica_end_repair(void *data, qvt_status status, const struct position *he
     replica_enter(replica);
     replica->asked--;
     replica->repairing = false;
+
     replica_reload(replica);
-    replica->reload_us += status == QVT_OK ? 0 : RECHECK_US;
+    if (status != QVT_OK) {
+        replica->reload_us += RECHECK_US;
+    }
     replica_leave(replica);
 }
 
@@ -279,6 +299,7 @@ void replica_disown(struct replica *replica, const struct position *seen)
     if (replica->repairing) {
         return;
     }
+
     position_make_store_id(store_id, replica->entropy);
     replica_begin_repair(replica);
     store_reset(replica->log, seen, store_id, replica_end_repair, replica);
@@ -296,17 +317,22 @@ void replica_judge_head(struct replica *replica, const struct position *asked, c
     if (position_equal(asked, head) || position_equal(mine, head)) {
         return;
     }
+
     if (head->revision == 0 && registry_is_deleted(replica->registry)) {
         replica_reload(replica);
     } else if (head->revision == 0) {
+        /* The store has lost everything. */
         replica_refill(replica);
     } else if (asked->revision > 0 && strcmp(asked->store_id, head->store_id) != 0) {
+        /* The store has another history. The replica may have loaded it since it asked. */
         if (strcmp(mine->store_id, head->store_id) != 0) {
             replica_reload(replica);
         }
     } else if (head->revision < asked->revision || (head->revision == asked->revision && head->token != asked->token)) {
+        /* The store has lost changes that the mirror has. */
         replica_disown(replica, head);
     } else if (head->revision > mine->revision && replica->behind.revision == 0) {
+        /* The store is ahead. */
         replica->behind = *head;
         replica->behind_us = replica_now_us(replica) + BEHIND_MAX_US;
     }
@@ -314,7 +340,7 @@ void replica_judge_head(struct replica *replica, const struct position *asked, c
 
 /* Loads the mirror again after `qvtctl store upgrade`, if some service waits for its record. That command makes no
  * change, so nothing else would wake the code that creates it. */
-static void follow_format(struct replica *replica)
+static void reload_if_format_raised(struct replica *replica)
 {
     size_t cursor = 0;
     if (replica->had_older_format && store_format(replica->log) >= RECORD_FORMAT_SERVICES) {
@@ -331,14 +357,16 @@ static void on_head_checked(void *data, qvt_status status, const struct position
     replica_enter(replica);
     replica->asked--;
     replica->checking_head = false;
+
     if (status == QVT_OK) {
         replica_answered(replica);
     }
     if (status == QVT_OK && replica->phase == REPLICA_READY) {
         replica_judge_head(replica, &replica->checked_from, head);
-        follow_format(replica);
+        reload_if_format_raised(replica);
     }
-    note_waits_answered(replica, status == QVT_OK ? head : NULL);
+
+    set_wait_targets(replica, status == QVT_OK ? head : NULL);
     replica_wake(replica);
     replica_leave(replica);
 }
@@ -349,7 +377,7 @@ static void check_head(struct replica *replica)
     replica->asked++;
     replica->head_check_us = replica_now_us(replica) + HEAD_CHECK_EVERY_US;
     replica->checked_from = *registry_head(replica->registry);
-    note_waits_asked(replica);
+    mark_waits_asked(replica);
     store_head(replica->log, on_head_checked, replica);
 }
 
@@ -358,9 +386,13 @@ void replica_check_store(struct replica *replica)
     if (!store_is_shared(replica->store)) {
         return;
     }
+
     replica_check_view(replica);
-    (void)(replica->phase == REPLICA_READY && replica_is_behind(replica));
+    if (replica->phase == REPLICA_READY) {
+        (void)replica_is_behind(replica); /* reloads if the missing changes are overdue */
+    }
     replica_sync_settle(replica);
+
     bool wanted = replica->head_check_us <= replica_now_us(replica) || waits_need_check(replica);
     if (wanted && !replica->checking_head && replica->loaded) {
         check_head(replica);
@@ -372,10 +404,14 @@ int64_t replica_next_check_us(const struct replica *replica)
     if (!store_is_shared(replica->store)) {
         return INT64_MAX;
     }
-    /* The driver needs a turn at the moment when answers begin to carry their age. */
-    bool ages = replica->loaded && !replica_is_degraded(replica);
-    int64_t next_us = ages ? replica->answered_us + REPLICA_SILENCE_US + 1 : INT64_MAX;
-    next_us = earlier_of(next_us, next_wait_due_us(replica));
-    next_us = replica->checking_head ? next_us : earlier_of(next_us, replica->head_check_us);
+
+    int64_t next_us = next_wait_due_us(replica);
+    if (replica->loaded && !replica_is_degraded(replica)) {
+        /* The driver needs a turn at the moment when answers begin to carry their age. */
+        next_us = earlier_of(next_us, replica->answered_us + REPLICA_SILENCE_US + 1);
+    }
+    if (!replica->checking_head) {
+        next_us = earlier_of(next_us, replica->head_check_us);
+    }
     return earlier_of(next_us, replica_next_view_us(replica));
 }

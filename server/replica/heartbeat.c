@@ -1,7 +1,11 @@
 /* Answers heartbeats, and adds what they reported to the answers of GetSilo and ListSilos.
  *
- * A heartbeat is checked against the mirror. Then the store renews the lease, and the live silo takes the report.
- * Nothing is written to the log, unless the silo was displaced and must be offered to callers again.
+ * 1. renew_lease checks the silo's incarnation against the mirror, and asks the store to renew the lease.
+ * 2. on_renew checks the silo again, and records the heartbeat and its report in the live silo (live_silo.h).
+ * 3. end_renewed answers.
+ *
+ * Nothing is written to the log, unless another silo at the same address has displaced this one. The heartbeat then
+ * shows that the silo lives, so it is offered to callers again.
  *
  * A heartbeat is refused if its silo is unknown or superseded, or if its lease is gone. With a shared store the
  * mirror may only be behind, so the replica catches up and tries once more. If the store does not answer, the answer
@@ -9,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/version/v1/silo.fields.h"
 #include "rules/address.h"
@@ -19,19 +24,19 @@
 /* A heartbeat that has no answer yet. */
 struct beat {
     struct replica *replica;
-    uint64_t asked_incarnation; /* 0: whichever there is */
+    uint64_t asked_incarnation; /* 0: any incarnation */
     uint64_t incarnation;
     bool checked; /* the mirror has caught up, so a refusal is final */
     struct report report;
     struct silo_condition condition; /* for the command that offers a displaced silo again */
-    uint32_t remaining_ms;           /* of the lease, kept until that command has ended */
+    uint32_t remaining_ms;           /* what is left of the lease; kept until that command has ended */
     replica_on_heartbeat on_heartbeat;
     void *data;
     size_t id_len;
     char silo_id[];
 };
 
-/* silo: NULL if there is an error. */
+/* silo is NULL if there is an error. */
 static void answer_beat(struct replica *replica, const struct beat *beat, const qvt_error *error, uint32_t remaining_ms,
                         const struct registry_silo *silo)
 {
@@ -50,25 +55,21 @@ static void answer_beat(struct replica *replica, const struct beat *beat, const 
 static qvt_status check_renewed(const struct beat *beat, const struct registry_silo *silo, qvt_status status,
                                 uint32_t remaining_ms, qvt_error *error)
 {
-    qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
     if (status != QVT_OK) {
         (void)qvt_error_set(error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "the lease could not be renewed: %s",
                             qvt_status_text(status));
         error->retry_delay_ms = RETRY_DELAY_MS;
         return QVT_UNAVAILABLE;
     }
+
+    qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
     QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, beat->incarnation, true, error));
     if (remaining_ms == 0) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED",
                              "the lease of silo \"%.*s\" is over: register again", (int)beat->id_len, beat->silo_id);
     }
-    /* Refuses, because the answer would name the lost history, and the lease would outlast the hold of the new one. */
-    if (registry_silo_homed(silo) != HOMED_NOT &&
-        store_renewed_elsewhere(beat->replica->log, registry_head(beat->replica->registry)->store_id)) {
-        replica_refusal(error, "BEHIND", "the store lost data, and this replica has not loaded it again yet");
-        return QVT_UNAVAILABLE;
-    }
-    return QVT_OK;
+
+    return hold_check_renewal(beat->replica, silo, error);
 }
 
 static void end_beat(struct beat *beat, const qvt_error *error, uint32_t remaining_ms, const struct registry_silo *silo)
@@ -95,6 +96,7 @@ static void end_renewed(struct beat *beat, const struct registry_silo *silo, uin
         end_beat(beat, NULL, remaining_ms, silo);
         return;
     }
+
     beat->remaining_ms = remaining_ms;
     beat->condition = (struct silo_condition){qvt_slice_make(beat->silo_id, beat->id_len), beat->incarnation, true};
     const struct command command = {.kind = COMMAND_OFFER_AGAIN, .conditions = {&beat->condition, 1}};
@@ -136,10 +138,12 @@ static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
     struct replica *replica = beat->replica;
     const struct registry_silo *silo = registry_silo(replica->registry, qvt_slice_make(beat->silo_id, beat->id_len));
     qvt_error error;
+
     replica_enter(replica);
     if (status == QVT_OK) {
         replica_answered(replica);
     }
+
     if (check_renewed(beat, silo, status, remaining_ms, &error) == QVT_OK) {
         replica_hear(replica, silo, &beat->report);
         end_renewed(beat, silo, remaining_ms);
@@ -159,6 +163,7 @@ static void renew_lease(struct beat *beat)
         refuse_or_retry(beat, &error);
         return;
     }
+
     struct store_lease lease = {silo->incarnation, silo->lease_ttl_ms};
     beat->incarnation = silo->incarnation;
     store_renew(replica->log, &lease, on_renew, beat);
@@ -171,8 +176,10 @@ static struct beat *make_beat(struct replica *replica, const Quark__Version__V1_
     if (beat == NULL) {
         return NULL;
     }
+
     beat->replica = replica;
     beat->asked_incarnation = beat->incarnation = request->incarnation;
+
     if (request->health != NULL) {
         const Quark__Version__V1__Health *health = request->health;
         beat->report.health = health_make(health->cpu_percent, health->memory_percent, health->latency_ms);
@@ -182,6 +189,7 @@ static struct beat *make_beat(struct replica *replica, const Quark__Version__V1_
         beat->report.activity.base.n_unknown_fields = 0;
         beat->report.activity.base.unknown_fields = NULL;
     }
+
     beat->id_len = len;
     memcpy(beat->silo_id, request->silo_id, len);
     return beat;
@@ -197,6 +205,7 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
         answer_beat(replica, &refused, &error, 0, NULL);
         return;
     }
+
     struct beat *beat = make_beat(replica, request);
     if (beat == NULL) {
         answer_beat(replica, &refused, &replica_no_memory, 0, NULL);
@@ -204,11 +213,13 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
     }
     beat->on_heartbeat = on_heartbeat;
     beat->data = data;
+
     replica->asked++;
     replica_enter(replica);
     if (loaded) {
         renew_lease(beat);
     } else {
+        /* The heartbeat waits until the cluster is loaded from the shared store. */
         replica_sync(replica, NULL, on_checked, beat);
     }
     replica_leave(replica);
@@ -223,7 +234,7 @@ static uint32_t left_ms(const struct replica *replica, const struct registry_sil
         return store_lease_remaining_ms(replica->log, silo->incarnation);
     }
     int64_t left_us = live_silo_end_us(live) - replica_now_us(replica);
-    return left_us <= 0 ? 0 : (uint32_t)((left_us + 999) / 1000);
+    return (uint32_t)((longer_of(left_us, 0) + 999) / 1000);
 }
 
 /* When the silo was last heard; 0: not since this process started. With a shared store, the rest of the lease tells
@@ -234,7 +245,7 @@ static int64_t last_heard_wall_us(const struct replica *replica, const struct li
         return live->heard_wall_us;
     }
     int64_t renewed_us = store_wall_us(replica->store) - ((int64_t)live->ttl_ms - remaining_ms) * 1000;
-    return renewed_us > live->heard_wall_us ? renewed_us : live->heard_wall_us;
+    return later_of(renewed_us, live->heard_wall_us);
 }
 
 static qvt_status put_message(struct buf *out, uint32_t number, const ProtobufCMessage *message)
@@ -251,10 +262,11 @@ static qvt_status append_fields(const struct replica *replica, const struct regi
 {
     uint32_t remaining_ms = left_ms(replica, silo, live);
     int64_t heard_wall_us = last_heard_wall_us(replica, live, remaining_ms);
-    const struct health *health = &live->report.health;
     if (heard_wall_us != 0) {
         QVT_TRY(wire_put_time_us(out, SILO_INFO_FIELD_LAST_HEARTBEAT, heard_wall_us));
     }
+
+    const struct health *health = &live->report.health;
     if (health->known) {
         const Quark__Version__V1__Health said = {
             .base = PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__health__descriptor),
@@ -265,6 +277,7 @@ static qvt_status append_fields(const struct replica *replica, const struct regi
         };
         QVT_TRY(put_message(out, SILO_INFO_FIELD_HEALTH, &said.base));
     }
+
     if (live->report.activity.base.descriptor != NULL) {
         QVT_TRY(put_message(out, SILO_INFO_FIELD_ACTIVITY, &live->report.activity.base));
     }
@@ -275,10 +288,11 @@ qvt_status replica_append_heartbeat_fields(const struct replica *replica, const 
                                            struct buf *out)
 {
     const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
-    size_t before = out->len;
     if (live == NULL || silo->status == SILO_STATUS_DEAD) {
         return QVT_OK;
     }
+
+    size_t before = out->len;
     qvt_status status = append_fields(replica, silo, live, out);
     if (status != QVT_OK) {
         out->len = before;

@@ -5,15 +5,17 @@
  *
  * A deleted cluster may leave holders behind, although the store is old. So the replica remembers until when their
  * leases may hold. If the store cannot tell its age, the hold lasts its whole time. */
-#include "server/replica/replica_state.h"
+#include "server/replica/hold.h"
 
 #include "base/minmax.h"
+#include "server/replica/replica_state.h"
 
-void hold_note_end(struct replica *replica, bool is_load)
+void hold_before_unload(struct replica *replica, bool is_load)
 {
     struct hold *hold = &replica->hold;
     const struct registry *registry = replica->registry;
     int64_t over_us = replica_now_us(replica) + last_leases_longest_us(replica);
+
     if (registry_has_holders(registry)) {
         hold->holders_over_us = later_of(hold->holders_over_us, over_us);
     }
@@ -22,7 +24,7 @@ void hold_note_end(struct replica *replica, bool is_load)
     }
 }
 
-void hold_note_load(struct replica *replica)
+void hold_on_load(struct replica *replica)
 {
     struct hold *hold = &replica->hold;
     hold->is_new = false;
@@ -37,6 +39,7 @@ static void on_began(void *data, int64_t began_us)
     struct replica *replica = data;
     replica_enter(replica);
     replica->asked--;
+
     if (--replica->hold.questions == 0) {
         replica->hold.store_over_us = began_us + (int64_t)replica->limits.home_lease_ms * 1000;
         replica->planner.due_us = 0;
@@ -45,7 +48,7 @@ static void on_began(void *data, int64_t began_us)
     replica_leave(replica);
 }
 
-void hold_note_change(struct replica *replica, const struct change *change)
+void hold_on_change(struct replica *replica, const struct change *change)
 {
     struct hold *hold = &replica->hold;
     if (change->event == CHANGE_EVENT_SNAPSHOT_RESTORED) {
@@ -57,6 +60,22 @@ void hold_note_change(struct replica *replica, const struct change *change)
         replica->asked++;
         store_began(replica->log, on_began, replica);
     }
+}
+
+bool hold_has_earlier_holders(const struct replica *replica)
+{
+    return replica->hold.holders_over_us > replica_now_us(replica);
+}
+
+qvt_status hold_check_renewal(const struct replica *replica, const struct registry_silo *silo, qvt_error *error)
+{
+    /* The answer would name the lost history, and the lease would outlast the hold of the new one. */
+    if (registry_silo_homed(silo) != HOMED_NOT &&
+        store_renewed_elsewhere(replica->log, registry_head(replica->registry)->store_id)) {
+        replica_refusal(error, "BEHIND", "the store lost data, and this replica has not loaded it again yet");
+        return QVT_UNAVAILABLE;
+    }
+    return QVT_OK;
 }
 
 int64_t replica_earlier_leases_over_us(const struct replica *replica)

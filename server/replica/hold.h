@@ -2,8 +2,10 @@
 #ifndef QVT_SERVER_REPLICA_HOLD_H
 #define QVT_SERVER_REPLICA_HOLD_H
 
+#include "qvt/error.h"
 #include "server/record/change.h"
 
+struct registry_silo;
 struct replica;
 
 /* Start from {0}. Moments are by the monotonic clock. */
@@ -15,13 +17,21 @@ struct hold {
     bool is_new;             /* the replica has followed the history from its first change */
 };
 
-/* A load or a deletion is about to take the records of the mirror away. */
-void hold_note_end(struct replica *replica, bool is_load);
+/* Call it before a load or a deletion removes the records of the mirror. Remembers how long their leases may last. */
+void hold_before_unload(struct replica *replica, bool is_load);
 
-/* The mirror was loaded. Call it after planner_begin. */
-void hold_note_load(struct replica *replica);
+/* Call it after the mirror was loaded, and after planner_begin. */
+void hold_on_load(struct replica *replica);
 
-/* The mirror shows the change now. */
-void hold_note_change(struct replica *replica, const struct change *change);
+/* Call it after the change was applied to the mirror. */
+void hold_on_change(struct replica *replica, const struct change *change);
+
+/* Whether holders that an earlier mirror knew may still have leases. */
+bool hold_has_earlier_holders(const struct replica *replica);
+
+/* Checks a renewal of the silo's lease. Returns UNAVAILABLE if the silo has homes, and the store has renewed the lease
+ * in another history than the mirror's. */
+QVT_MUST_CHECK qvt_status hold_check_renewal(const struct replica *replica, const struct registry_silo *silo,
+                                             qvt_error *error);
 
 #endif

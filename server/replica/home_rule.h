@@ -11,7 +11,8 @@ typedef qvt_status (*replica_home_rule)(void *data, qvt_slice actor_type, struct
 /* False during the hold, while the store does not answer, and while the mirror may lack a change of this replica. */
 bool replica_may_plan_homes(const struct replica *replica);
 
-/* Plans the type now, with the rule. Only if replica_may_plan_homes. Does nothing while an earlier plan of the type is pending. */
+/* Plans the type now, with the rule. Call it only if replica_may_plan_homes is true. Does nothing while an earlier plan
+ * of the type is pending. */
 void replica_plan_homes(struct replica *replica, qvt_slice actor_type, replica_home_rule rule, void *data);
 
 #endif

@@ -31,8 +31,8 @@ struct move_time {
     bool is_stopping; /* the holder drains behind proxies */
 };
 
-/* How long the slots of one actor type have been moving, and how long they rest after a move that was given up. Each replica
- * measures this for itself, from when it sees a move. Start from {0}. */
+/* How long the slots of one actor type have been moving, and how long they rest after a move that was given up. Each
+ * replica measures this for itself, from when it sees a move. Start from {0}. */
 struct move_times {
     struct move_time *slots; /* NULL while no slot moves or rests */
 };
@@ -46,25 +46,27 @@ static void move_times_deinit(struct move_times *times)
 static int64_t next_rest_us(const struct move_time *timed, const struct home_scene *scene)
 {
     const struct home_silo *target = home_scene_find(scene, timed->seen.target);
-    /* The slot may go to another silo at once if this one has ended, or if the links keep it from there. */
+    /* The slot may go to another silo at once if its target has ended, or if the links bar that target. */
     if (target == NULL || target->role >= HOME_ENDED ||
         home_links_bar(&scene->links, timed->seen.holder, timed->seen.target)) {
         return 0;
     }
+
     if (timed->seen.is_cancelled || timed->rest_us == REST_LONGEST_US) {
         return REST_LONGEST_US;
     }
     return timed->rest_us == 0 ? REST_FIRST_US : 2 * timed->rest_us;
 }
 
-static void note_slot(struct move_time *timed, const struct home_slot *slot, const struct home_scene *scene,
-                      int64_t now_us)
+static void update_move_time(struct move_time *timed, const struct home_slot *slot, const struct home_scene *scene,
+                             int64_t now_us)
 {
     if (slot->holder != timed->seen.holder || (slot->is_from_storage && !timed->seen.is_from_storage)) {
         timed->rest_us = 0;
     } else if (slot->term != timed->seen.term) {
         timed->rest_us = next_rest_us(timed, scene);
     }
+
     /* A stop has little time, and proxies cut a long request only while its slot moves. */
     const struct home_silo *holder = home_scene_find(scene, slot->holder);
     const bool is_stopping = holder != NULL && holder->role == HOME_LEAVES && holder->awaits_proxies;
@@ -72,6 +74,7 @@ static void note_slot(struct move_time *timed, const struct home_slot *slot, con
         timed->rest_us = shorter_of(timed->rest_us, REST_FIRST_US);
     }
     timed->is_stopping = is_stopping;
+
     if (slot->term != timed->seen.term || slot->target_term != timed->seen.target_term) {
         timed->since_us = now_us;
     }
@@ -88,28 +91,36 @@ static bool has_moves(const struct registry_homes *homes)
     return false;
 }
 
-/* Compares the slots with those of the last call. Marks moves as overdue, and fills homes->scene.rests. Lowers *due_us to the
- * moment when time alone changes the result. NO_MEMORY. */
-static qvt_status move_times_follow(struct move_times *times, struct registry_homes *homes, int64_t overdue_us,
+/* Compares the slots with those of the last call. Marks moves as overdue, and fills homes->scene.rests. Lowers *due_us
+ * to the moment when time alone changes the result. NO_MEMORY. */
+static qvt_status move_times_update(struct move_times *times, struct registry_homes *homes, int64_t overdue_us,
                                     int64_t now_us, int64_t *due_us)
 {
     bool is_needed = has_moves(homes);
-    if (times->slots == NULL && is_needed) {
-        times->slots = calloc(HOME_SLOTS, sizeof *times->slots);
-    }
     if (times->slots == NULL) {
-        return is_needed ? QVT_NO_MEMORY : QVT_OK;
+        if (!is_needed) {
+            return QVT_OK;
+        }
+        times->slots = calloc(HOME_SLOTS, sizeof *times->slots);
+        if (times->slots == NULL) {
+            return QVT_NO_MEMORY;
+        }
     }
+
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         struct move_time *timed = &times->slots[i];
         struct home_slot *slot = &homes->slots[i];
-        note_slot(timed, slot, &homes->scene, now_us);
+        update_move_time(timed, slot, &homes->scene, now_us);
+
         int64_t end_us = timed->since_us + (slot->target != 0 ? overdue_us : timed->rest_us);
         slot->is_overdue |= slot->target != 0 && end_us <= now_us;
         homes->scene.rests[i] = slot->target == 0 && end_us > now_us;
-        *due_us = end_us > now_us && end_us < *due_us ? end_us : *due_us;
+        if (end_us > now_us) {
+            *due_us = earlier_of(*due_us, end_us);
+        }
         is_needed |= timed->rest_us > 0 && end_us + REST_LONGEST_US > now_us;
     }
+
     if (!is_needed) {
         move_times_deinit(times);
     }
@@ -120,7 +131,7 @@ static qvt_status move_times_follow(struct move_times *times, struct registry_ho
 
 static void wait_at_least(struct last_leases *leases, int64_t over_us)
 {
-    leases->others_over_us = over_us > leases->others_over_us ? over_us : leases->others_over_us;
+    leases->others_over_us = later_of(leases->others_over_us, over_us);
 }
 
 /* Returns the longest lease that a silo with homes may have. It is above the limit if an operator has lowered that
@@ -129,8 +140,11 @@ int64_t last_leases_longest_us(const struct replica *replica)
 {
     const struct registry *registry = replica->registry;
     uint32_t longest_ms = replica->limits.home_lease_ms;
-    const struct registry_silo *silo =
-        registry_has_homes(registry) ? registry_silo_after(registry, qvt_slice_make(NULL, 0)) : NULL;
+    const struct registry_silo *silo = NULL;
+    if (registry_has_homes(registry)) {
+        silo = registry_silo_after(registry, qvt_slice_make(NULL, 0));
+    }
+
     for (; silo != NULL; silo = registry_silo_next(silo)) {
         if (silo->lease_ttl_ms > longest_ms && !silo->is_lease_over && registry_silo_homed(silo) != HOMED_NOT) {
             longest_ms = silo->lease_ttl_ms;
@@ -139,7 +153,7 @@ int64_t last_leases_longest_us(const struct replica *replica)
     return (int64_t)longest_ms * 1000;
 }
 
-/* The mirror was loaded, or a history begins: nothing is known of earlier leases. */
+/* Call it when the mirror was loaded, or when a history begins. The replica then knows nothing about earlier leases. */
 static void last_leases_begin(struct replica *replica)
 {
     buf_clear(&replica->last_leases.seen);
@@ -157,6 +171,7 @@ static void last_leases_put(struct last_leases *leases, struct last_lease lease,
         }
     }
     leases->seen.len = kept * sizeof *seen;
+
     if (buf_append_slice(&leases->seen, qvt_slice_make(&lease, sizeof lease)) != QVT_OK) {
         wait_at_least(leases, lease.over_us);
     }
@@ -166,15 +181,19 @@ static void last_leases_put(struct last_leases *leases, struct last_lease lease,
  * silo knows that exactly. */
 static int64_t lease_end_us(const struct replica *replica, const struct registry_silo *silo)
 {
-    const struct live_silo *live =
-        store_is_shared(replica->store) ? NULL : live_silos_find(&replica->live_silos, silo->incarnation);
-    return live != NULL ? live_silo_end_us(live) : replica_now_us(replica) + (int64_t)silo->lease_ttl_ms * 1000;
+    if (!store_is_shared(replica->store)) {
+        const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
+        if (live != NULL) {
+            return live_silo_end_us(live);
+        }
+    }
+    return replica_now_us(replica) + (int64_t)silo->lease_ttl_ms * 1000;
 }
 
-/* Notes the last lease of a silo with homes, when a change ends its incarnation. Its live silo still exists. `now` is
+/* Records the last lease of a silo with homes, when a change ends its incarnation. Its live silo still exists. `now` is
  * NULL if the record is deleted. */
-static void last_leases_note(struct replica *replica, const struct registry_silo *before,
-                             const struct registry_silo *now)
+static void last_leases_record_end(struct replica *replica, const struct registry_silo *before,
+                                   const struct registry_silo *now)
 {
     struct last_leases *leases = &replica->last_leases;
     bool is_same = now != NULL && now->incarnation == before->incarnation;
@@ -183,6 +202,7 @@ static void last_leases_note(struct replica *replica, const struct registry_silo
     if (!ends && !is_over) {
         return;
     }
+
     int64_t now_us = replica_now_us(replica);
     const struct last_lease lease = {before->incarnation, is_over ? now_us : lease_end_us(replica, before)};
     last_leases_put(leases, lease, now_us);
@@ -193,10 +213,11 @@ static void last_leases_note(struct replica *replica, const struct registry_silo
 
 /* Ends the leases of the predecessors whose processes are known to have ended. If the silo is JOINING, they last a
  * moment longer. Otherwise the slots would go to other silos, and come back when it is ACTIVE. */
-static void last_leases_note_proofs(struct replica *replica, const struct registry_silo *silo)
+static void last_leases_end_predecessors(struct replica *replica, const struct registry_silo *silo)
 {
     int64_t now_us = replica_now_us(replica);
     int64_t longest_us = silo->status == SILO_STATUS_JOINING ? SUCCESSOR_WAIT_US : 0;
+
     qvt_slice rest = image_value(silo->image);
     struct silo_predecessor predecessor;
     while (registry_silo_homed(silo) != HOMED_NOT && silo_view_next_predecessor(&rest, &predecessor)) {
@@ -222,6 +243,7 @@ int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incar
     if (silo != NULL && silo->is_lease_over) {
         return 0;
     }
+
     for (size_t i = leases->seen.len / sizeof *seen; i-- > 0;) {
         if (seen[i].incarnation == incarnation) {
             return left_us(replica, seen[i].over_us);
@@ -230,7 +252,7 @@ int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incar
     return left_us(replica, leases->others_over_us);
 }
 
-/* Other requests are served after so many plans. */
+/* The tracker serves other requests after this many plans. */
 #define PLANS_A_TURN 16u
 
 struct planned_type {
@@ -300,6 +322,7 @@ static qvt_status add_type(struct replica *replica, qvt_slice name)
     if (type == NULL) {
         return QVT_NO_MEMORY;
     }
+
     type->replica = replica;
     type->name_len = name.len;
     memcpy(type->name, name.data, name.len);
@@ -339,7 +362,7 @@ void planner_begin(struct replica *replica)
     planner->due_us = 0;
 }
 
-/* Returns whether the planner knows any of the types. */
+/* Asks for new plans for the silo's types. Returns whether the planner knows any of them. */
 static bool outdate_types(struct replica *replica, const struct registry_silo *silo)
 {
     bool knows = false;
@@ -351,22 +374,27 @@ static bool outdate_types(struct replica *replica, const struct registry_silo *s
     return knows;
 }
 
-void planner_note_silo(struct replica *replica, const struct registry_silo *before, const struct registry_silo *now)
+void planner_on_silo(struct replica *replica, const struct registry_silo *before, const struct registry_silo *now)
 {
     if (!registry_has_homes(replica->registry)) {
         return;
     }
+
     /* An older tracker registers a holder again without its wish for homes, so the names of its types count too. */
-    if (before != NULL && (outdate_types(replica, before) || registry_silo_homed(before) != HOMED_NOT)) {
-        last_leases_note(replica, before, now);
+    if (before != NULL) {
+        bool has_planned_type = outdate_types(replica, before);
+        if (has_planned_type || registry_silo_homed(before) != HOMED_NOT) {
+            last_leases_record_end(replica, before, now);
+        }
     }
+
     if (now != NULL) {
         (void)outdate_types(replica, now);
-        last_leases_note_proofs(replica, now);
+        last_leases_end_predecessors(replica, now);
     }
 }
 
-static void note_record(struct replica *replica, uint32_t kind, qvt_slice key)
+static void outdate_by_record(struct replica *replica, uint32_t kind, qvt_slice key)
 {
     qvt_slice name;
     uint32_t block;
@@ -374,13 +402,16 @@ static void note_record(struct replica *replica, uint32_t kind, qvt_slice key)
         outdate_all(replica);
     } else if (kind == RECORD_KIND_ACTOR_TYPE || kind == RECORD_KIND_POLICY) {
         (void)outdate_plan(replica, key);
-    } else if (kind == RECORD_KIND_HOMES && home_key_read(key, &name, &block) && !outdate_plan(replica, name)) {
-        replica->planner.must_list = true;
-        replica->planner.due_us = 0;
+    } else if (kind == RECORD_KIND_HOMES && home_key_read(key, &name, &block)) {
+        bool is_known = outdate_plan(replica, name);
+        if (!is_known) {
+            replica->planner.must_list = true;
+            replica->planner.due_us = 0;
+        }
     }
 }
 
-void planner_note_change(struct replica *replica, const struct change *change)
+void planner_on_change(struct replica *replica, const struct change *change)
 {
     if (change->position.revision == 1 || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         planner_begin(replica);
@@ -389,11 +420,12 @@ void planner_note_change(struct replica *replica, const struct change *change)
     if (change->event == CHANGE_EVENT_HOLD_ENDED) {
         replica->planner.due_us = 0;
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
-        note_record(replica, image_kind(change->puts[i]), image_key(change->puts[i]));
+        outdate_by_record(replica, image_kind(change->puts[i]), image_key(change->puts[i]));
     }
     for (size_t i = 0; i < change->delete_count; i++) {
-        note_record(replica, change->deletes[i].kind, change->deletes[i].key);
+        outdate_by_record(replica, change->deletes[i].kind, change->deletes[i].key);
     }
 }
 
@@ -401,7 +433,10 @@ void planner_note_change(struct replica *replica, const struct change *change)
 
 static int64_t again_us(const struct replica *replica, qvt_status status)
 {
-    return status == QVT_OK ? 0 : replica_now_us(replica) + RECHECK_US;
+    if (status == QVT_OK) {
+        return 0;
+    }
+    return replica_now_us(replica) + RECHECK_US;
 }
 
 static void on_planned(void *data, const struct replica_outcome *outcome)
@@ -421,6 +456,7 @@ static void find_gone(struct planned_type *type, struct home_scene *scene)
         if (silo->role != HOME_ENDED) {
             continue;
         }
+
         int64_t left_us = replica_last_lease_left_us(type->replica, silo->incarnation);
         if (left_us == 0) {
             silo->role = HOME_GONE;
@@ -430,7 +466,8 @@ static void find_gone(struct planned_type *type, struct home_scene *scene)
     }
 }
 
-/* Makes the plan, and submits it if it changes something. It then takes *homes. `rule` may be NULL. */
+/* Makes the plan, and submits it if it changes something. The type then owns *homes, which is set to NULL. `rule` may
+ * be NULL. */
 static qvt_status submit_plan(struct planned_type *type, struct registry_homes **homes, replica_home_rule rule,
                               void *data)
 {
@@ -438,8 +475,9 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
     struct home_slot *slots = (*homes)->slots;
     struct home_slot before[HOME_SLOTS];
     memcpy(before, slots, sizeof before);
+
     find_gone(type, &(*homes)->scene);
-    QVT_TRY(move_times_follow(&type->times, *homes, replica->limits.move_overdue_us, replica_now_us(replica),
+    QVT_TRY(move_times_update(&type->times, *homes, replica->limits.move_overdue_us, replica_now_us(replica),
                               &type->due_us));
     QVT_TRY(home_joins_follow(&type->joins, &(*homes)->scene, replica->limits.replace_wait_us, replica_now_us(replica),
                               &type->due_us));
@@ -447,6 +485,7 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
     if (rule != NULL) {
         QVT_TRY(rule(data, name_of(type), *homes));
     }
+
     bool is_unused = (*homes)->scene.silo_count == 0;
     bool changes = is_unused || (*homes)->has_stale_links;
     type->has_rests = false;
@@ -456,6 +495,7 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
         type->has_rests |= (*homes)->scene.rests[i];
         planned.reports_overdue |= slots[i].is_overdue && !before[i].is_overdue;
     }
+
     if (changes) {
         type->planned = *homes;
         *homes = NULL;
@@ -476,12 +516,16 @@ static void plan_type(struct planned_type *type, replica_home_rule rule, void *d
         free_type(type);
         return;
     }
+
     type->is_outdated = false;
     type->due_us = INT64_MAX;
-    status = status == QVT_OK ? submit_plan(type, &homes, rule, data) : status;
+    if (status == QVT_OK) {
+        status = submit_plan(type, &homes, rule, data);
+    }
     if (status != QVT_OK) {
         type->due_us = again_us(replica, status);
     }
+
     registry_homes_free(homes);
 }
 
@@ -521,21 +565,29 @@ bool replica_is_silo_waiting(const struct replica *replica, qvt_slice actor_type
 static void plan_due_types(struct planner *planner, int64_t now_us)
 {
     struct planned_type *due[PLANS_A_TURN], *type;
-    size_t count = 0, cursor = 0;
-    for (size_t seen = 0; seen < planner->types.count && count < PLANS_A_TURN; seen += type != NULL) {
+    size_t count = 0, seen = 0;
+    while (seen < planner->types.count && count < PLANS_A_TURN) {
         type = table_next(&planner->types, &planner->cursor);
         if (type == NULL) {
             planner->cursor = 0;
-        } else if (type->planned == NULL && type->due_us <= now_us) {
+            continue;
+        }
+        seen++;
+        if (type->planned == NULL && type->due_us <= now_us) {
             due[count++] = type;
         }
     }
+
     for (size_t i = 0; i < count; i++) {
         plan_type(due[i], NULL, NULL);
     }
+
+    size_t cursor = 0;
     planner->due_us = INT64_MAX;
     while ((type = table_next(&planner->types, &cursor)) != NULL) {
-        planner->due_us = earlier_of(planner->due_us, type->planned == NULL ? type->due_us : INT64_MAX);
+        if (type->planned == NULL) {
+            planner->due_us = earlier_of(planner->due_us, type->due_us);
+        }
     }
 }
 
@@ -552,6 +604,7 @@ static void end_hold_in_time(struct replica *replica)
     struct planner *planner = &replica->planner;
     int64_t left_us = replica_hold_left_us(replica);
     planner->due_us = replica_now_us(replica) + left_us;
+
     if (left_us == 0) {
         const struct command command = {
             .kind = COMMAND_END_HOLD,
@@ -568,8 +621,10 @@ int64_t planner_next_us(const struct replica *replica)
 {
     const struct planner *planner = &replica->planner;
     bool has_types = planner->types.count > 0 || planner->must_list;
-    return !has_types || planner->ends_hold || replica->batch != NULL || replica->confirming ? INT64_MAX
-                                                                                             : planner->due_us;
+    if (!has_types || planner->ends_hold || replica->batch != NULL || replica->confirming) {
+        return INT64_MAX;
+    }
+    return planner->due_us;
 }
 
 void planner_turn(struct replica *replica)
@@ -579,6 +634,7 @@ void planner_turn(struct replica *replica)
     if (due_us == INT64_MAX || due_us > replica_now_us(replica)) {
         return;
     }
+
     if (planner->must_list && list_types(replica) != QVT_OK) {
         planner->due_us = again_us(replica, QVT_NO_MEMORY);
     } else if (registry_has_homes(replica->registry) && registry_homes_are_on_hold(replica->registry)) {

@@ -9,9 +9,9 @@ struct replica;
 
 /* When the last leases of ended incarnations with homed types are over.
  *
- * The store renews no lease after the change that ends its incarnation. So the lease is over one lease time after a replica
- * sees that change, whichever replica renewed it last. For what ended before the mirror was loaded, the time counts from the
- * load. Only the monotonic clock is used. */
+ * The store renews no lease after the change that ends its incarnation. So the lease is over one lease time after a
+ * replica sees that change, whichever replica renewed it last. For what ended before the mirror was loaded, the time
+ * counts from the load. Only the monotonic clock is used. */
 struct last_lease {
     uint64_t incarnation;
     int64_t over_us;
@@ -29,7 +29,7 @@ int64_t last_leases_longest_us(const struct replica *replica);
 /* Start from {0}. */
 struct planner {
     struct table types; /* struct planned_type, by name */
-    int64_t due_us;     /* no type needs a plan before; monotonic */
+    int64_t due_us;     /* no type needs a plan before this time; monotonic */
     size_t cursor;      /* in types: where the last turn stopped */
     bool must_list;     /* the mirror may have types with homes that are not in the table */
     bool ends_hold;     /* COMMAND_END_HOLD is pending */
@@ -39,14 +39,14 @@ struct planner {
 /* No command of the planner may be pending. */
 void planner_deinit(struct planner *planner);
 
-/* The mirror was loaded, or a history begins. */
+/* Marks all plans as outdated. Call it when the mirror was loaded, or when a history begins. */
 void planner_begin(struct replica *replica);
 
-/* As registry_on_silo. */
-void planner_note_silo(struct replica *replica, const struct registry_silo *before, const struct registry_silo *now);
+/* Marks the plans of the silo's types as outdated. The arguments are those of registry_on_silo. */
+void planner_on_silo(struct replica *replica, const struct registry_silo *before, const struct registry_silo *now);
 
-/* The mirror shows the change now. */
-void planner_note_change(struct replica *replica, const struct change *change);
+/* Marks the plans that the change concerns as outdated. Call it after the change was applied to the mirror. */
+void planner_on_change(struct replica *replica, const struct change *change);
 
 /* Submits the plans that are due. */
 void planner_turn(struct replica *replica);

@@ -1,6 +1,6 @@
 /* Keeps a live silo (live_silo.h) for each silo of the mirror that is not DEAD.
  *
- * A load or a change of the mirror adds, replaces and removes them. A heartbeat or a registration notes that the
+ * A load or a change of the mirror adds, replaces and removes them. A heartbeat or a registration records that the
  * silo was heard. A heap of deadlines finds the silos that have become silent.
  *
  * If there is no memory for a live silo, the mirror is loaded again, because that silo would never expire. */
@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/record/silo_view.h"
 #include "server/replica/replica_state.h"
 
@@ -52,12 +53,14 @@ static void begin_live_silo(struct live_silos *live_silos, struct live_silo *liv
         memcpy(live->silo_id, silo_id.data, silo_id.len);
     }
     live->id_len = silo_id.len;
+
     for (size_t i = 0; i < CONDITION_COUNT; i++) {
         live->conditions[i].live = live;
         list_init(&live->conditions[i].link);
     }
+
     table_add(&live_silos->table, table_hash_number(incarnation), live);
-    live_silo_hear(live_silos, live, now_us, 0);
+    live_silo_record_heartbeat(live_silos, live, now_us, 0);
     live->in_time = 0; /* nothing was heard yet */
 }
 
@@ -70,13 +73,14 @@ qvt_status live_silos_add(struct live_silos *live_silos, uint64_t incarnation, q
     if (live == NULL) {
         return QVT_NO_MEMORY;
     }
+
     live->late.index = DEADLINE_NONE;
     begin_live_silo(live_silos, live, incarnation, silo_id, ttl_ms, now_us);
     *out = live;
     return QVT_OK;
 }
 
-/* Removes it from the table and the lists, but not from the heap of deadlines. */
+/* Removes the live silo from the table and the lists, but not from the heap of deadlines. */
 static void unlink_live_silo(struct live_silos *live_silos, struct live_silo *live)
 {
     table_remove(&live_silos->table, table_hash_number(live->incarnation), live);
@@ -107,7 +111,7 @@ void live_silo_end(struct live_silo *live, int64_t now_us)
     }
 }
 
-/* Returns so many quarters of the time between two heartbeats. That time is a third of the lease. */
+/* Returns `count` quarters of the time between two heartbeats. That time is a third of the lease. */
 static int64_t quarter_intervals_us(const struct live_silo *live, int64_t count)
 {
     return (int64_t)live->ttl_ms * 1000 / 12 * count;
@@ -123,8 +127,10 @@ static int64_t quarter_intervals_us(const struct live_silo *live, int64_t count)
 static int64_t suspect_at_us(const struct live_silos *live_silos, const struct live_silo *live)
 {
     int64_t silent_us = quarter_intervals_us(live, 4 * (int64_t)live_silos->suspect_missed + 1);
-    int64_t known_us = live_silos->shared && !live->heard_here ? quarter_intervals_us(live, 6) + LOOKED_UP_US : 0;
-    return live->heard_us + (silent_us > known_us ? silent_us : known_us);
+    if (live_silos->shared && !live->heard_here) {
+        silent_us = longer_of(silent_us, quarter_intervals_us(live, 6) + LOOKED_UP_US);
+    }
+    return live->heard_us + silent_us;
 }
 
 bool live_silo_is_late(const struct live_silo *live, int64_t now_us)
@@ -150,10 +156,14 @@ static void arm_deadline(struct live_silos *live_silos, struct live_silo *live)
     }
 }
 
-void live_silo_hear(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us)
+void live_silo_record_heartbeat(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us)
 {
-    live_silos->longest_ttl_ms = live->ttl_ms > live_silos->longest_ttl_ms ? live->ttl_ms : live_silos->longest_ttl_ms;
-    live->in_time = live_silo_is_late(live, now_us) ? 1 : live->in_time + 1;
+    live_silos->longest_ttl_ms = max_u32(live_silos->longest_ttl_ms, live->ttl_ms);
+    if (live_silo_is_late(live, now_us)) {
+        live->in_time = 0;
+    }
+    live->in_time++;
+
     live->heard_us = now_us;
     live->heard_wall_us = wall_us;
     live->assumed = wall_us == 0;
@@ -163,16 +173,23 @@ void live_silo_hear(struct live_silos *live_silos, struct live_silo *live, int64
 
 void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int64_t heard_us)
 {
-    if (heard_us > live->heard_us) {
-        /* For a heartbeat that came here, the store's time may differ a little from the replica's. */
-        bool is_newer = heard_us - live->heard_us > quarter_intervals_us(live, 1);
-        live->heard_wall_us += live->heard_wall_us == 0 ? 0 : heard_us - live->heard_us;
-        live->heard_us = heard_us;
-        live->heard_here = live->heard_here && !is_newer;
-        live->assumed = false;
-        live->given_up = live->given_up && !is_newer;
-        arm_deadline(live_silos, live);
+    if (heard_us <= live->heard_us) {
+        return;
     }
+
+    /* For a heartbeat that came here, the store's time may differ a little from the replica's. */
+    bool is_newer = heard_us - live->heard_us > quarter_intervals_us(live, 1);
+    if (is_newer) {
+        live->heard_here = false;
+        live->given_up = false;
+    }
+
+    if (live->heard_wall_us != 0) {
+        live->heard_wall_us += heard_us - live->heard_us;
+    }
+    live->heard_us = heard_us;
+    live->assumed = false;
+    arm_deadline(live_silos, live);
 }
 
 /* No heartbeat could be heard until now, so the silo counts as heard now. */
@@ -217,6 +234,7 @@ void replica_refresh(struct replica *replica, struct live_silo *live)
     if (!live->assumed && !store_is_shared(replica->store)) {
         return; /* every renewal came here */
     }
+
     uint32_t remaining_ms = store_lease_remaining_ms(replica->log, live->incarnation);
     if (remaining_ms > 0 && remaining_ms <= live->ttl_ms) {
         int64_t ago_us = ((int64_t)live->ttl_ms - remaining_ms) * 1000;
@@ -236,13 +254,15 @@ static void want_as_recorded(struct live_silo *live, const struct registry_silo 
 static struct live_silo *ensure_live_silo(struct replica *replica, const struct registry_silo *silo, int64_t now_us)
 {
     struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
-    if (live == NULL && live_silos_add(&replica->live_silos, silo->incarnation, silo->id, silo->lease_ttl_ms, now_us,
-                                       &live) == QVT_OK) {
+    if (live == NULL) {
+        if (live_silos_add(&replica->live_silos, silo->incarnation, silo->id, silo->lease_ttl_ms, now_us, &live) !=
+            QVT_OK) {
+            return NULL;
+        }
         want_as_recorded(live, silo);
     }
-    if (live != NULL) {
-        live->team = silo->team;
-    }
+
+    live->team = silo->team;
     return live;
 }
 
@@ -252,14 +272,17 @@ static bool lives(const struct registry_silo *silo)
 }
 
 /* The live silo for the record `now`, which replaces `before`. NULL: out of memory. */
-static struct live_silo *follow_live_silo(struct replica *replica, const struct registry_silo *before,
+static struct live_silo *update_live_silo(struct replica *replica, const struct registry_silo *before,
                                           const struct registry_silo *now, int64_t now_us)
 {
-    bool is_superseded = lives(before) && before->incarnation != now->incarnation;
-    struct live_silo *live = is_superseded ? live_silos_find(&replica->live_silos, before->incarnation) : NULL;
+    struct live_silo *live = NULL;
+    if (lives(before) && before->incarnation != now->incarnation) {
+        live = live_silos_find(&replica->live_silos, before->incarnation);
+    }
     if (live == NULL) {
         return ensure_live_silo(replica, now, now_us);
     }
+
     live_silos_replace(&replica->live_silos, live, now->incarnation, now->id, now->lease_ttl_ms, now_us);
     want_as_recorded(live, now);
     return live;
@@ -274,16 +297,20 @@ void replica_end_lease(struct replica *replica, const struct live_silo *live)
 
 static void end_live_silo(struct replica *replica, const struct change *change, const struct registry_silo *before)
 {
-    struct live_silo *live = lives(before) ? live_silos_find(&replica->live_silos, before->incarnation) : NULL;
-    if (live != NULL && change->event == CHANGE_EVENT_SILO_EXPIRED) {
-        replica_note_expired(replica, live);
+    if (!lives(before)) {
+        return;
     }
-    if (live != NULL && change->event == CHANGE_EVENT_CLUSTER_DELETED) {
+    struct live_silo *live = live_silos_find(&replica->live_silos, before->incarnation);
+    if (live == NULL) {
+        return;
+    }
+
+    if (change->event == CHANGE_EVENT_SILO_EXPIRED) {
+        replica_record_lapse(replica, live);
+    } else if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         replica_end_lease(replica, live);
     }
-    if (live != NULL) {
-        live_silos_remove(&replica->live_silos, live);
-    }
+    live_silos_remove(&replica->live_silos, live);
 }
 
 void replica_note_silo(void *data, const struct change *change, const struct registry_silo *before,
@@ -291,44 +318,48 @@ void replica_note_silo(void *data, const struct change *change, const struct reg
 {
     struct replica *replica = data;
     int64_t now_us = replica_now_us(replica);
-    planner_note_silo(replica, before, now);
+    planner_on_silo(replica, before, now);
     if (!lives(now)) {
         end_live_silo(replica, change, before);
         return;
     }
-    struct live_silo *live = follow_live_silo(replica, before, now, now_us);
+
+    struct live_silo *live = update_live_silo(replica, before, now, now_us);
     if (live == NULL) {
         replica_reload(replica);
         return;
     }
     live->ttl_ms = now->lease_ttl_ms;
     live->leaving = now->status == SILO_STATUS_SHUTTING_DOWN;
+
+    /* A registration counts as a heartbeat. */
     if (change->event == CHANGE_EVENT_SILO_REGISTERED && now->image == change->puts[0]) {
-        replica_note_registered(replica, now->id);
+        replica_forget_lapse(replica, now->id);
         live->heard_here = false;
-        live_silo_hear(&replica->live_silos, live, now_us, store_wall_us(replica->store));
+        live_silo_record_heartbeat(&replica->live_silos, live, now_us, store_wall_us(replica->store));
     }
 }
 
-void replica_note_before(struct replica *replica, const struct change *change)
+void replica_before_apply(struct replica *replica, const struct change *change)
 {
     if (change->event == CHANGE_EVENT_SILO_EXPIRED && !registry_counts(replica->registry)->expiry_paused) {
         /* Done here too, because a replica that is always slower than another one never judges lapsed leases. */
         replica_forget_old_lapses(replica);
     } else if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
-        hold_note_end(replica, false);
+        hold_before_unload(replica, false);
     }
 }
 
-void replica_note_after(struct replica *replica, const struct change *change)
+void replica_after_apply(struct replica *replica, const struct change *change)
 {
     if (change->event == CHANGE_EVENT_EXPIRY_PAUSED) {
         replica_begin_pause(replica);
     } else if (change->event == CHANGE_EVENT_EXPIRY_RESUMED) {
         replica_end_pause(replica);
     }
-    planner_note_change(replica, change);
-    hold_note_change(replica, change);
+
+    planner_on_change(replica, change);
+    hold_on_change(replica, change);
     replica_arm_purge(replica);
 }
 
@@ -336,13 +367,17 @@ void replica_note_after(struct replica *replica, const struct change *change)
 static int64_t begun_us(const struct replica *replica, const struct registry_silo *silo)
 {
     int64_t age_us = store_wall_us(replica->store) - silo->registered_at_us;
-    return age_us < 0 ? INT64_MIN : replica_now_us(replica) - age_us;
+    if (age_us < 0) {
+        return INT64_MIN;
+    }
+    return replica_now_us(replica) - age_us;
 }
 
 qvt_status replica_load_live_silos(struct replica *replica)
 {
     live_silos_deinit(&replica->live_silos);
     replica->expiry_delay.members = 0;
+
     const struct registry_silo *silo = registry_silo_after(replica->registry, qvt_slice_make(NULL, 0));
     for (; silo != NULL; silo = registry_silo_next(silo)) {
         if (silo->status == SILO_STATUS_DEAD) {
@@ -352,11 +387,15 @@ qvt_status replica_load_live_silos(struct replica *replica)
         if (live == NULL) {
             return QVT_NO_MEMORY;
         }
+
         live->begun_us = begun_us(replica, silo);
         live->leaving = silo->status == SILO_STATUS_SHUTTING_DOWN;
         live->member = !live->leaving;
-        replica->expiry_delay.members += live->member ? 1u : 0u;
+        if (live->member) {
+            replica->expiry_delay.members++;
+        }
     }
+
     replica_load_pause(replica);
     return QVT_OK;
 }
@@ -370,14 +409,16 @@ void replica_hear(struct replica *replica, const struct registry_silo *silo, con
     if (live == NULL) {
         return;
     }
+
     live->heard_here = true;
-    live_silo_hear(&replica->live_silos, live, now_us, store_wall_us(replica->store));
+    live_silo_record_heartbeat(&replica->live_silos, live, now_us, store_wall_us(replica->store));
     if (report->health.known) {
         live->report.health = report->health;
     }
     if (report->activity.base.descriptor != NULL) {
         live->report.activity = report->activity;
     }
+
     replica_judge_heard(replica, live, silo);
 }
 
@@ -397,7 +438,7 @@ static void on_renewed_again(void *data, qvt_status status, uint32_t remaining_m
     (void)remaining_ms;
 }
 
-void replica_hear_again(struct replica *replica, const struct registry_silo *silo)
+void replica_renew_registered(struct replica *replica, const struct registry_silo *silo)
 {
     static const struct report nothing = {.health = {.known = false}};
     struct store_lease lease = {silo->incarnation, silo->lease_ttl_ms};

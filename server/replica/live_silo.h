@@ -62,7 +62,7 @@ struct live_silos {
     struct deadlines late;
     struct list conditions[CONDITION_COUNT]; /* wanted_condition.link */
     uint32_t longest_ttl_ms;                 /* at least the longest lease of all silos that were ever heard */
-    uint32_t suspect_missed;                 /* so many missed heartbeats make a silo suspect: 1 or 2 */
+    uint32_t suspect_missed;                 /* this many missed heartbeats make a silo suspect: 1 or 2 */
     bool shared;                             /* silos send heartbeats to other replicas too */
 };
 
@@ -79,8 +79,8 @@ struct live_silo *live_silos_find(const struct live_silos *live_silos, uint64_t 
 QVT_MUST_CHECK qvt_status live_silos_add(struct live_silos *live_silos, uint64_t incarnation, qvt_slice silo_id,
                                          uint32_t ttl_ms, int64_t now_us, struct live_silo **out);
 
-/* Notes a heartbeat, and sets the time at which the silo will be suspect. */
-void live_silo_hear(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us);
+/* Records a heartbeat, and sets the time at which the silo will be suspect. */
+void live_silo_record_heartbeat(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us);
 
 /* The next silo that is silent at now_us, or NULL. It is not returned again until it has been heard. */
 struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t now_us);
@@ -88,10 +88,10 @@ struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t no
 /* Whether so many heartbeats are missing that the silo is suspect. */
 bool live_silo_is_silent(const struct live_silos *live_silos, const struct live_silo *live, int64_t now_us);
 
-/* Another replica heard the silo at heard_us. Does nothing if a later heartbeat is known. */
+/* Records that another replica heard the silo at heard_us. Does nothing if a later heartbeat is known. */
 void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int64_t heard_us);
 
-/* The store says that the lease is over. That overrules an assumed heartbeat. */
+/* Records that the store reports the lease as over. This overrules an assumed heartbeat. */
 void live_silo_end(struct live_silo *live, int64_t now_us);
 
 /* When the lease ends, as far as this replica knows. */

@@ -1,12 +1,18 @@
-/* What a replica does when a shared store has lost data that the mirror still has.
+/* Recovers when a shared store has lost data that the mirror still has. docs/internals/adr/recovery.md says why.
  *
- * If the store is empty, the replica refills it: one change brings back the records that are not silos, and the
- * silos register again. Another replica may be faster. It begins a new history with a write, or with a refill from
- * its own mirror. Then this replica loads that history.
+ * A history is the series of changes under one store id. Each loss begins a new history. A decision is a write that no
+ * silo repeats when it registers again, such as a rollback, a cordon or a drain.
  *
- * After each load, the replica keeps what the store lacks (server/mirror/decisions.h), and COMMAND_PUT_BACK puts it
- * back. Until then, the old mirror answers finds and lists (view.c), and rollouts and drains take no step. A command
- * or a refill that fails is tried again after a pause.
+ * 1. head_check.c or a load notices the loss. After a fail-over, the replica only gives the history a new store id.
+ *    If the store is empty, replica_refill writes one change with the records that are not silos. Another replica may
+ *    be faster, and begin the new history with a write or with a refill from its own mirror.
+ * 2. The replica loads the new history. replica_keep_lost_records keeps what that history lacks
+ *    (server/mirror/decisions.h).
+ * 3. replica_put_back submits COMMAND_PUT_BACK, which writes these decisions again.
+ * 4. The silos register again by themselves.
+ *
+ * Until step 3 has ended, the old mirror answers finds and lists (view.c), and rollouts and drains take no step. A
+ * command or a refill that fails is tried again after a pause.
  *
  * Nothing is put back into a cluster that an operator has reset or deleted. The first change of a history tells the
  * cases apart:
@@ -49,9 +55,13 @@ static bool has_just_reconnected(const struct replica *replica)
 
 bool replica_may_step(const struct replica *replica)
 {
-    if (replica->phase != REPLICA_READY || !store_is_shared(replica->store)) {
-        return replica->phase == REPLICA_READY;
+    if (replica->phase != REPLICA_READY) {
+        return false;
     }
+    if (!store_is_shared(replica->store)) {
+        return true;
+    }
+
     return !replica_is_degraded(replica) && !decisions_are_waiting(&replica->put_back.decisions) &&
            replica->steps_held_us <= replica_now_us(replica) && !has_just_reconnected(replica);
 }
@@ -83,6 +93,7 @@ qvt_status replica_check_step(const struct replica *replica, const struct comman
     if (!takes_a_step(command) || replica_may_step(replica)) {
         return QVT_OK;
     }
+
     replica_refusal(error, "STORE_UNAVAILABLE", "the store may have lost a decision, so steps wait for a moment");
     return QVT_UNAVAILABLE;
 }
@@ -108,8 +119,10 @@ static bool is_reset_or_deletion(const struct change *change)
 /* Whether no reset or deletion is known to have come before this first change of a history. */
 static bool begins_unbroken(const struct change *first)
 {
-    return first->position.revision == 1 ? !is_reset(first)
-                                         : qvt_slice_equal(first->why, qvt_slice_text(UNBROKEN_REFILL_WHY));
+    if (first->position.revision == 1) {
+        return !is_reset(first);
+    }
+    return qvt_slice_equal(first->why, qvt_slice_text(UNBROKEN_REFILL_WHY));
 }
 
 /* Whether this first change is a refill by a replica that had the same history as the mirror. */
@@ -127,13 +140,21 @@ static size_t count_changes(const struct store_snapshot *snapshot)
 /* The snapshot's changes, oldest first. A fail-over closes a history, and the next one goes on from it. */
 static const struct change *change_at(const struct store_snapshot *snapshot, size_t index)
 {
-    return index < snapshot->closed_count ? snapshot->closed[index] : snapshot->history[index - snapshot->closed_count];
+    if (index < snapshot->closed_count) {
+        return snapshot->closed[index];
+    }
+    return snapshot->history[index - snapshot->closed_count];
 }
 
 /* The change that was written into an empty store. NULL: the store no longer has it. */
 static const struct change *find_first_change(const struct store_snapshot *snapshot)
 {
-    return count_changes(snapshot) > 0 && change_at(snapshot, 0)->previous_token == 0 ? change_at(snapshot, 0) : NULL;
+    if (count_changes(snapshot) == 0) {
+        return NULL;
+    }
+
+    const struct change *oldest = change_at(snapshot, 0);
+    return oldest->previous_token == 0 ? oldest : NULL;
 }
 
 const struct change *replica_first_change_after_loss(const struct replica *replica,
@@ -141,22 +162,31 @@ const struct change *replica_first_change_after_loss(const struct replica *repli
 {
     const struct position *mine = registry_head(replica->registry);
     const struct change *first = find_first_change(snapshot);
-    bool is_other = store_is_shared(replica->store) && mine->revision > 0 && first != NULL &&
-                    strcmp(mine->store_id, snapshot->head.store_id) != 0 &&
-                    first->position.token != replica->beginning.token;
-    return is_other && !is_reset(first) ? first : NULL;
+    if (!store_is_shared(replica->store) || mine->revision == 0 || first == NULL || is_reset(first)) {
+        return NULL;
+    }
+
+    /* A fail-over also changes the store id, but it keeps the first change. */
+    bool is_other =
+        strcmp(mine->store_id, snapshot->head.store_id) != 0 && first->position.token != replica->beginning.token;
+    return is_other ? first : NULL;
 }
 
 /* Whether the change brings records from before the history's beginning. */
 static bool shows_earlier_history(const struct replica *replica, const struct change *change)
 {
-    for (size_t i = 0; change->event == CHANGE_EVENT_DECISIONS_PUT_BACK && i < change->put_count; i++) {
+    if (change->event != CHANGE_EVENT_DECISIONS_PUT_BACK) {
+        return change->event == CHANGE_EVENT_CLUSTER_CREATED && !is_reset(change); /* a refill */
+    }
+
+    /* Audit entries keep their time when they are put back. */
+    for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_AUDIT &&
             audit_view(change->puts[i]).time_us < replica->beginning.wall_us) {
             return true;
         }
     }
-    return change->event == CHANGE_EVENT_CLUSTER_CREATED && !is_reset(change);
+    return false;
 }
 
 void replica_note_beginning(struct replica *replica, const struct change *change)
@@ -167,14 +197,19 @@ void replica_note_beginning(struct replica *replica, const struct change *change
         *beginning = (struct history_beginning){
             .token = change->position.token,
             .wall_us = change->time_us,
-            .time_us = replica_now_us(replica) - (since_us < 0 ? 0 : since_us),
+            .time_us = replica_now_us(replica) - longer_of(since_us, 0),
             .is_unbroken = begins_unbroken(change),
         };
     }
+
     if (is_reset_or_deletion(change)) {
-        replica->found_empty = beginning->is_unbroken = beginning->follows_loss = false;
+        replica->found_empty = false;
+        beginning->is_unbroken = false;
+        beginning->follows_loss = false;
     }
-    beginning->follows_loss = beginning->follows_loss || shows_earlier_history(replica, change);
+    if (!beginning->follows_loss) {
+        beginning->follows_loss = shows_earlier_history(replica, change);
+    }
 }
 
 static bool began_within(const struct replica *replica, int64_t duration_us)
@@ -183,12 +218,16 @@ static bool began_within(const struct replica *replica, int64_t duration_us)
            replica_now_us(replica) - replica->beginning.time_us < duration_us;
 }
 
-/* Longer than a replica needs to connect again and to check the head. */
+/* How long the store keeps the first change of a history. This is longer than a replica needs to connect again and to
+ * check the head. */
 #define BEGINNING_KEPT_US INT64_C(10000000)
 
 uint64_t replica_keep_from(const struct replica *replica)
 {
-    return began_within(replica, BEGINNING_KEPT_US) ? 0 : registry_history_first(replica->registry);
+    if (began_within(replica, BEGINNING_KEPT_US)) {
+        return 0;
+    }
+    return registry_history_first(replica->registry);
 }
 
 /* A replica that has started since the loss has no view. It learns of the loss from the changes. */
@@ -212,8 +251,8 @@ bool replica_has_lost_history(const struct replica *replica, const char *store_i
     return strcmp(store_id, replica->put_back.store_id_before) == 0;
 }
 
-/* Notes whether nobody knew the cluster when its history began. */
-static void note_found_empty(struct replica *replica, const struct store_snapshot *snapshot)
+/* Records whether the history began in an empty store while this replica knew no earlier one. */
+static void update_found_empty(struct replica *replica, const struct store_snapshot *snapshot)
 {
     const struct change *first = find_first_change(snapshot);
     bool began_empty =
@@ -221,13 +260,14 @@ static void note_found_empty(struct replica *replica, const struct store_snapsho
     replica->found_empty = began_empty && (!replica->loaded || replica->found_empty);
 }
 
-void replica_note_origin(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request)
+void replica_check_silo_history(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request)
 {
     const char *held = request->held == NULL ? "" : request->held->store_id;
     if (!replica->found_empty || held[0] == '\0' || strcmp(held, registry_head(replica->registry)->store_id) == 0 ||
         replica_has_lost_history(replica, held)) {
         return;
     }
+
     replica->found_empty = false;
     if (replica->observer.on_other_history != NULL) {
         replica->observer.on_other_history(replica->observer.data, request->silo->silo_id, held);
@@ -249,7 +289,7 @@ static struct span span_of(const struct registry *registry)
     for (; image != NULL; image = registry_record_after(registry, image_kind(image), image_key(image))) {
         int64_t time_us = image_origin(image).time_us;
         span.oldest_us = earlier_of(span.oldest_us, time_us);
-        span.newest_us = time_us > span.newest_us ? time_us : span.newest_us;
+        span.newest_us = later_of(span.newest_us, time_us);
     }
     return span;
 }
@@ -264,10 +304,19 @@ static bool has_reset_or_deletion(const struct store_snapshot *snapshot, int64_t
     return false;
 }
 
-/* Whether an operator has reset or deleted the cluster since the mirror got its records. If the store no longer shows
- * that, it is assumed when all of the store's records are newer than the mirror's. */
+/* Whether the snapshot would show a reset or a deletion, if there had been one. */
+static bool would_show_reset(const struct replica *replica, const struct store_snapshot *snapshot,
+                             const struct change *after_loss)
+{
+    if (after_loss == NULL) {
+        return find_first_change(snapshot) != NULL;
+    }
+    return begins_unbroken(after_loss) || refills_mirror(replica, after_loss);
+}
+
+/* Whether an operator has reset or deleted the cluster since the mirror got its records. */
 static bool was_emptied_on_purpose(const struct replica *replica, const struct store_snapshot *snapshot,
-                                   const struct registry *next, const struct change *anew)
+                                   const struct registry *next, const struct change *after_loss)
 {
     const char *store_id = snapshot->head.store_id;
     bool is_known = strcmp(store_id, registry_head(replica->registry)->store_id) == 0 ||
@@ -275,44 +324,56 @@ static bool was_emptied_on_purpose(const struct replica *replica, const struct s
     if (snapshot->head.revision == 0 || (!is_known && snapshot->history_count > 0 && is_reset(snapshot->history[0]))) {
         return true;
     }
+
     const struct span mine = span_of(replica->registry);
     if (has_reset_or_deletion(snapshot, mine.oldest_us)) {
         return true;
     }
-    bool would_show_it =
-        anew == NULL ? find_first_change(snapshot) != NULL : begins_unbroken(anew) || refills_mirror(replica, anew);
-    return !would_show_it && mine.newest_us != INT64_MIN && span_of(next).oldest_us > mine.newest_us;
+    if (would_show_reset(replica, snapshot, after_loss)) {
+        return false;
+    }
+
+    /* The changes no longer show what happened. The replica assumes a reset if all of the store's records are newer
+ * than the mirror's. */
+    return mine.newest_us != INT64_MIN && span_of(next).oldest_us > mine.newest_us;
 }
 
 /* ---- keeping what the store has lost ---- */
 
-/* Sets the time when the first drain ends that waits for its silo to register. */
+/* A drain that was put back waits for its silo to register. Sets the time when the first such wait ends. */
 static void time_awaited_drains(struct replica *replica, const struct registry *registry)
 {
     int64_t until_us = registry_awaited_until_us(registry);
+    if (until_us == 0) {
+        replica->put_back.awaited_us = 0;
+        return;
+    }
+
     int64_t left_us = until_us - store_wall_us(replica->store);
-    replica->put_back.awaited_us = until_us == 0 ? 0 : replica_now_us(replica) + (left_us < 0 ? 0 : left_us) + 1;
+    replica->put_back.awaited_us = replica_now_us(replica) + longer_of(left_us, 0) + 1;
 }
 
 /* Keeps the records of the mirror that `next` lacks. NO_MEMORY. */
 static qvt_status keep_lost(struct replica *replica, const struct store_snapshot *snapshot, const struct registry *next,
-                            const struct change *anew)
+                            const struct change *after_loss)
 {
     struct replica_put_back *put_back = &replica->put_back;
-    const struct position *mine = registry_head(replica->registry);
-    if (was_emptied_on_purpose(replica, snapshot, next, anew)) {
+    if (was_emptied_on_purpose(replica, snapshot, next, after_loss)) {
         decisions_deinit(&put_back->decisions);
         replica->beginning.is_unbroken = false;
         return QVT_OK;
     }
-    const struct store_loss loss = {
-        .was_emptied = anew != NULL,
-        .refill_revision = anew != NULL && refills_mirror(replica, anew) ? anew->position.revision : 0,
-    };
+
+    struct store_loss loss = {.was_emptied = after_loss != NULL};
+    if (after_loss != NULL && refills_mirror(replica, after_loss)) {
+        loss.refill_revision = after_loss->position.revision;
+    }
     QVT_TRY(decisions_compare(&put_back->decisions, replica->registry, next, loss));
     for (size_t i = 0; i < count_changes(snapshot); i++) {
         decisions_drop_rewritten(&put_back->decisions, change_at(snapshot, i));
     }
+
+    const struct position *mine = registry_head(replica->registry);
     if (strcmp(mine->store_id, snapshot->head.store_id) != 0) {
         memcpy(put_back->store_id_before, mine->store_id, sizeof put_back->store_id_before);
         put_back->lost_us = replica_now_us(replica);
@@ -321,21 +382,22 @@ static qvt_status keep_lost(struct replica *replica, const struct store_snapshot
     return QVT_OK;
 }
 
-qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot,
-                             const struct registry *next, const struct change *anew)
+qvt_status replica_keep_lost_records(struct replica *replica, const struct store_snapshot *snapshot,
+                                     const struct registry *next, const struct change *after_loss)
 {
     time_awaited_drains(replica, next);
     if (store_is_shared(replica->store) && registry_head(replica->registry)->revision > 0) {
-        QVT_TRY(keep_lost(replica, snapshot, next, anew));
+        QVT_TRY(keep_lost(replica, snapshot, next, after_loss));
     }
-    note_found_empty(replica, snapshot);
+
+    update_found_empty(replica, snapshot);
     for (size_t i = 0; i < count_changes(snapshot); i++) {
         replica_note_beginning(replica, change_at(snapshot, i));
     }
     return QVT_OK;
 }
 
-void replica_follow_decisions(struct replica *replica, const struct change *change)
+void replica_update_lost_decisions(struct replica *replica, const struct change *change)
 {
     decisions_on_change(&replica->put_back.decisions, change);
     if (change->event == CHANGE_EVENT_DECISIONS_PUT_BACK) {
@@ -348,7 +410,7 @@ bool replica_is_putting_back(const struct replica *replica)
     return replica->put_back.hides_mirror;
 }
 
-/* ---- putting it back ---- */
+/* ---- putting lost decisions back ---- */
 
 static void on_put_back(void *data, const struct replica_outcome *outcome)
 {
@@ -360,6 +422,8 @@ static void on_put_back(void *data, const struct replica_outcome *outcome)
     } else if (put_back->is_whole) {
         decisions_keep_awaited(&put_back->decisions);
     }
+
+    /* The mirror stays hidden only if the command succeeded, but its change had no room for all decisions. */
     if (put_back->hides_mirror && (outcome->status != QVT_OK || put_back->is_whole)) {
         put_back->hides_mirror = false;
         replica_renew_view(replica);
@@ -372,6 +436,7 @@ static void on_drains_ended(void *data, const struct replica_outcome *outcome)
     struct replica *replica = data;
     (void)outcome;
     replica->put_back.is_running = false;
+
     time_awaited_drains(replica, replica->registry);
     if (replica->put_back.awaited_us != 0 && replica->put_back.awaited_us < replica_now_us(replica) + RECHECK_US) {
         replica->put_back.awaited_us = replica_now_us(replica) + RECHECK_US;
@@ -383,6 +448,8 @@ void replica_put_back(struct replica *replica)
 {
     struct replica_put_back *put_back = &replica->put_back;
     int64_t now_us = replica_now_us(replica);
+
+    /* The replica waits for silos to register again only as long as the longest lease lasts. */
     if (put_back->decisions.awaited.table.count > 0 &&
         now_us - put_back->lost_us >= (int64_t)replica->limits.lease_max_ms * 1000) {
         images_deinit(&put_back->decisions.awaited);
@@ -390,6 +457,7 @@ void replica_put_back(struct replica *replica)
     if (replica_next_put_back_us(replica) > now_us) {
         return;
     }
+
     put_back->is_running = true;
     if (decisions_are_waiting(&put_back->decisions) || put_back->hides_mirror) {
         const struct command command = {.kind = COMMAND_PUT_BACK,
@@ -426,6 +494,7 @@ static void on_refilled(void *data, enum store_append_outcome outcome, struct ch
     change_unref(replica->refill);
     replica->asked--;
     replica->repairing = false;
+
     if (outcome == STORE_FAILED && replica->phase == REPLICA_LOADING) {
         replica_fail_load(replica, error->status, error);
     } else {
@@ -444,6 +513,7 @@ static qvt_status make_refill(struct replica *replica, const struct images *kept
         return QVT_NO_MEMORY;
     }
     images_list(kept, puts);
+
     struct change draft = {
         .position = {.revision = lost->revision + 1, .token = entropy_u64(replica->entropy)},
         .event = CHANGE_EVENT_CLUSTER_CREATED,
@@ -455,6 +525,7 @@ static qvt_status make_refill(struct replica *replica, const struct images *kept
         .put_count = kept->table.count,
     };
     position_make_store_id(draft.position.store_id, replica->entropy);
+
     qvt_status status = change_new(out, &draft);
     free(puts);
     return status;
@@ -488,6 +559,7 @@ void replica_refill(struct replica *replica)
     if (replica->repairing || replica->batch != NULL || prepare_refill(replica) != QVT_OK) {
         return;
     }
+
     replica->append = (struct store_append){.expected = &none, .changes = &replica->refill, .change_count = 1};
     replica_begin_repair(replica);
     store_append(replica->log, &replica->append, on_refilled, replica);

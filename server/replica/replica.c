@@ -45,11 +45,13 @@ static void on_changes(void *data, struct change *const *changes, size_t count)
     struct replica *replica = data;
     replica_enter(replica);
     replica_answered(replica);
+
     for (size_t i = 0; replica->phase == REPLICA_READY && i < count; i++) {
         if (changes[i]->position.revision > registry_head(replica->registry)->revision) {
-            (void)replica_follow(replica, changes[i]);
+            (void)replica_apply_change(replica, changes[i]);
         }
     }
+
     replica_sync_settle(replica);
     replica_wake_for_queue(replica);
     replica_leave(replica);
@@ -59,6 +61,7 @@ static void free_replica(struct replica *replica)
 {
     void (*on_closed)(void *data) = replica->on_closed;
     void *data = replica->on_closed_data;
+
     replica_free_deleted(replica);
     store_close_log(replica->log);
     live_silos_deinit(&replica->live_silos);
@@ -69,6 +72,7 @@ static void free_replica(struct replica *replica)
     registry_free(replica->view);
     registry_free(replica->registry);
     free(replica);
+
     if (on_closed != NULL) {
         on_closed(data);
     }
@@ -93,6 +97,7 @@ qvt_status replica_new(struct replica **out, const struct replica_options *optio
     if (replica == NULL) {
         return QVT_NO_MEMORY;
     }
+
     memcpy(replica->cluster, options->cluster, len);
     replica->store = options->store;
     replica->entropy = options->entropy;
@@ -100,11 +105,13 @@ qvt_status replica_new(struct replica **out, const struct replica_options *optio
     replica->observer = options->observer;
     replica->reload_us = replica->recheck_us = replica->purge_us = INT64_MAX;
     replica->head_check_us = replica->flush_us = INT64_MAX;
+
     list_init(&replica->queue);
     list_init(&replica->proposed);
     list_init(&replica->waits);
     expiry_delay_init(&replica->expiry_delay);
     live_silos_init(&replica->live_silos, options->limits.suspect_missed, store_is_shared(options->store));
+
     qvt_status status = registry_new(&replica->registry, &replica->limits);
     if (status == QVT_OK) {
         status = store_open_log(replica->store, replica->cluster, on_changes, replica, &replica->log);
@@ -114,6 +121,7 @@ qvt_status replica_new(struct replica **out, const struct replica_options *optio
         free(replica);
         return status;
     }
+
     *out = replica;
     load_log(replica);
     return QVT_OK;
@@ -126,6 +134,7 @@ void replica_close(struct replica *replica, void (*on_closed)(void *data), void 
     replica->on_closed = on_closed;
     replica->on_closed_data = data;
     replica->observer = (struct replica_observer){.on_wake = NULL};
+
     replica_refuse_closing(replica);
     replica_sync_refuse_all(replica);
     replica_leave(replica);
@@ -147,23 +156,26 @@ static qvt_status fill_registry(struct registry *registry, const struct store_sn
     return registry_load_end(registry, &snapshot->head);
 }
 
-static qvt_status take_snapshot(struct replica *replica, const struct store_snapshot *snapshot)
+/* Makes a new mirror from the snapshot, and replaces the old one with it. */
+static qvt_status install_snapshot(struct replica *replica, const struct store_snapshot *snapshot)
 {
-    const struct change *anew = replica_first_change_after_loss(replica, snapshot);
+    const struct change *after_loss = replica_first_change_after_loss(replica, snapshot);
     struct registry *registry;
     QVT_TRY(registry_new(&registry, &replica->limits));
     qvt_status status = fill_registry(registry, snapshot);
     if (status == QVT_OK) {
-        status = registry_inherit_requests(registry, replica->registry, anew != NULL);
+        status = registry_inherit_requests(registry, replica->registry, after_loss != NULL);
         registry_inherit_incarnations(registry, replica->registry);
     }
     if (status == QVT_OK) {
-        status = replica_note_lost(replica, snapshot, registry, anew);
+        status = replica_keep_lost_records(replica, snapshot, registry, after_loss);
     }
     if (status != QVT_OK) {
         registry_free(registry);
         return status;
     }
+
+    /* These steps still need the old mirror. */
     if (replica->observer.on_unload != NULL) {
         replica->observer.on_unload(replica->observer.data);
     }
@@ -171,14 +183,16 @@ static qvt_status take_snapshot(struct replica *replica, const struct store_snap
         strcmp(registry_head(replica->registry)->store_id, snapshot->head.store_id) != 0) {
         replica_hold_steps(replica);
     }
-    hold_note_end(replica, true);
-    replica_keep_view(replica, anew);
+    hold_before_unload(replica, true);
+    replica_keep_view(replica, after_loss);
+
     registry_free(replica->registry);
     replica->registry = registry;
     registry_listen(registry, replica_note_silo, replica);
+
     replica_renew_view(replica);
     planner_begin(replica);
-    hold_note_load(replica);
+    hold_on_load(replica);
     return replica_load_live_silos(replica);
 }
 
@@ -193,6 +207,7 @@ static bool was_lost(const struct replica *replica, const struct store_snapshot 
     if (mine->revision >= snapshot->head.revision) {
         return !position_equal(mine, &snapshot->head);
     }
+
     uint64_t first = snapshot->history_count > 0 ? snapshot->history[0]->position.revision : 0;
     return first > 0 && mine->revision >= first &&
            snapshot->history[mine->revision - first]->position.token != mine->token;
@@ -207,17 +222,19 @@ void replica_fail_load(struct replica *replica, qvt_status status, const qvt_err
         (void)qvt_error_set(&replica->load_error, status, NULL, "records of cluster %s cannot be loaded: %s",
                             replica->cluster, qvt_status_text(status));
     }
+
     replica_refuse_all(replica, &replica->load_error);
     replica_wake(replica);
 }
 
-/* Begins to repair the store if it has lost changes that this replica has. Returns whether that is so; the snapshot is
- * then not used. */
+/* Begins to repair the store if it has lost changes that this replica has. Returns true in that case, and the caller
+ * must not use the snapshot. */
 static bool repair_if_lost(struct replica *replica, const struct store_snapshot *snapshot)
 {
     if (!store_is_shared(replica->store) || !replica->loaded) {
         return false;
     }
+
     if (snapshot->head.revision == 0 && registry_head(replica->registry)->revision > 0) {
         if (registry_is_deleted(replica->registry)) {
             return false;
@@ -228,6 +245,7 @@ static bool repair_if_lost(struct replica *replica, const struct store_snapshot 
         }
         return true;
     }
+
     if (was_lost(replica, snapshot)) {
         replica_disown(replica, &snapshot->head);
         return true;
@@ -241,21 +259,26 @@ static void finish_load(struct replica *replica, qvt_status status, const struct
     if (status == QVT_OK && repair_if_lost(replica, snapshot)) {
         return;
     }
+
     if (status == QVT_OK) {
-        status = take_snapshot(replica, snapshot);
+        status = install_snapshot(replica, snapshot);
     }
     if (status != QVT_OK) {
         replica_fail_load(replica, status, error);
         return;
     }
+
     replica->phase = REPLICA_READY;
-    replica->loaded_us = replica->loaded ? replica->loaded_us : replica_now_us(replica);
+    if (!replica->loaded) {
+        replica->loaded_us = replica_now_us(replica);
+    }
     replica->loaded = true;
     replica->behind.revision = 0;
     replica_answered(replica);
     replica->head_check_us = replica_now_us(replica);
     replica->load_error.status = QVT_OK;
     replica->recheck_us = replica->purge_us = replica_now_us(replica);
+
     if (replica->observer.on_ready != NULL) {
         replica->observer.on_ready(replica->observer.data);
     }
@@ -301,10 +324,11 @@ bool replica_load_failed(const struct replica *replica)
 
 qvt_status replica_ready(const struct replica *replica, qvt_error *error)
 {
-    qvt_error refusal;
     if (replica->phase == REPLICA_READY || (replica->phase == REPLICA_LOADING && replica->loaded)) {
         return QVT_OK;
     }
+
+    qvt_error refusal;
     if (replica_load_failed(replica)) {
         refusal = replica->load_error;
     } else {
@@ -312,6 +336,7 @@ qvt_status replica_ready(const struct replica *replica, qvt_error *error)
                             replica->cluster);
         refusal.retry_delay_ms = RETRY_DELAY_MS;
     }
+
     if (error != NULL) {
         *error = refusal;
     }
@@ -353,10 +378,16 @@ static int64_t next_silo_check_us(const struct replica *replica)
     if (replica_is_degraded(replica)) {
         return INT64_MAX;
     }
+
     int64_t next_us = earlier_of(replica_next_conditions_us(replica), replica_next_expiry_us(replica));
     next_us = earlier_of(next_us, planner_next_us(replica));
-    next_us = replica->behind.revision > 0 ? earlier_of(replica->behind_us, next_us) : next_us;
-    return replica->purging ? next_us : earlier_of(replica->purge_us, next_us);
+    if (replica->behind.revision > 0) {
+        next_us = earlier_of(next_us, replica->behind_us);
+    }
+    if (!replica->purging) {
+        next_us = earlier_of(next_us, replica->purge_us);
+    }
+    return next_us;
 }
 
 /* The mirror is not replaced while an append or a confirmation is in flight. */
@@ -371,10 +402,12 @@ void replica_turn(struct replica *replica)
     replica->wake_asked = false;
     replica_free_some_deleted(replica);
     replica_check_store(replica);
+
     bool due = replica->reload_us <= store_monotonic_us(replica->store);
     if (replica->phase == REPLICA_LOADING && due && may_load(replica)) {
         load_log(replica);
     }
+
     if (replica->phase == REPLICA_READY) {
         check_silos(replica);
         replica_put_back(replica);
@@ -391,9 +424,11 @@ int64_t replica_deadline_us(const struct replica *replica)
         next_us = earlier_of(next_us, next_silo_check_us(replica));
         next_us = earlier_of(next_us, replica_next_put_back_us(replica));
         next_us = earlier_of(next_us, replica_next_forget_us(replica));
-        return earlier_of(next_us, replica->flush_us);
+        next_us = earlier_of(next_us, replica->flush_us);
+    } else if (may_load(replica)) {
+        next_us = earlier_of(next_us, replica->reload_us);
     }
-    return may_load(replica) ? earlier_of(next_us, replica->reload_us) : next_us;
+    return next_us;
 }
 
 /* ---- values that trackers publish ---- */
@@ -423,6 +458,7 @@ void replica_collect(struct replica *replica, const char *key, store_on_collect 
         callback(data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
+
     *collection = (struct collection){replica, callback, data};
     replica->asked++;
     store_collect(replica->log, key, on_collect, collection);

@@ -13,7 +13,8 @@ struct replica;
 
 /* Called by the replica; each may be NULL. None may free the replica. */
 struct replica_observer {
-    /* Call replica_turn once this loop turn's input has been read. Asked at most once until the turn. */
+    /* The driver should call replica_turn once it has read the input of this loop iteration. The replica asks at most
+     * once before each turn. */
     void (*on_wake)(void *data);
     /* The mirror is at the change's position now. Called once per applied change, in order. */
     void (*on_change)(void *data, struct change *change);
@@ -22,7 +23,7 @@ struct replica_observer {
     void *data;
     /* The mirror is about to be replaced: end all walks, forget what was borrowed from the registry. */
     void (*on_unload)(void *data);
-    /* replica_view answers otherwise than before, although the mirror has not changed. */
+    /* The contents of replica_view have changed, although the mirror has not. */
     void (*on_view)(void *data);
     /* A silo has come from a history that this replica never knew. Called once for a store that was found empty. */
     void (*on_other_history)(void *data, const char *silo_id, const char *store_id);
@@ -36,22 +37,24 @@ struct replica_options {
     struct replica_observer observer;
 };
 
-/* Opens the cluster's log and begins to load it: replica_ready until then refuses. The store must outlive it. Callbacks
- * may run before this returns; *out is set before the first. NO_MEMORY. */
+/* Opens the cluster's log and begins to load it. replica_ready fails until the load has ended. The store must outlive
+ * the replica. Callbacks may run before this returns; *out is set before the first one. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status replica_new(struct replica **out, const struct replica_options *options);
 
-/* Answers what waits with UNAVAILABLE, lets an append in flight end, then frees it. on_closed may run at once; NULL is
- * fine for it. */
+/* Answers all waiting callers with UNAVAILABLE, lets an append in flight end, and then frees the replica. on_closed may
+ * be NULL, and may run before this returns. */
 void replica_close(struct replica *replica, void (*on_closed)(void *data), void *data);
 
-/* Whether there is a mirror to read: OK from the first load on, also while it is loaded anew or the store is out of
- * reach. Else UNAVAILABLE reason WARMING_UP, or why loading failed. error may be NULL. */
+/* Returns OK if there is a mirror to read. That is so after the first load, even during a reload or while the store is
+ * unreachable. Otherwise it returns UNAVAILABLE with reason WARMING_UP, or the error of the failed load. error may be
+ * NULL. */
 QVT_MUST_CHECK qvt_status replica_ready(const struct replica *replica, qvt_error *error);
 
 /* Whether the last load failed, as replica_ready tells, and the next one has not succeeded yet. */
 bool replica_load_failed(const struct replica *replica);
 
-/* The mirror, for reads; at revision 0 until ready. Borrowed. Walks need it without const. */
+/* The mirror, borrowed for reads. It is at revision 0 until the replica is ready. It is not const, because walks link
+ * themselves into it. */
 struct registry *replica_registry(struct replica *replica);
 
 /* As store_format. */
@@ -61,8 +64,8 @@ enum record_format replica_format(const struct replica *replica);
  * it (view.c). Borrowed. */
 struct registry *replica_view(struct replica *replica);
 
-/* Whether the mirror has just lost decisions that this replica is about to put back. Watchers should not see it yet. The
- * observer's on_view tells the end. */
+/* Whether the mirror has just lost decisions that this replica is about to put back. Watchers should not see the mirror
+ * yet. The replica calls the observer's on_view when this ends. */
 bool replica_is_putting_back(const struct replica *replica);
 
 /* If a shared store does not answer for this long, the tracker's answers carry their age. */
@@ -78,22 +81,22 @@ uint32_t replica_mirror_age_ms(const struct replica *replica);
  * it was emptied. Nobody is told when it ends, so ask again after a moment. */
 bool replica_may_lack_silos(const struct replica *replica);
 
-/* The same for silos that are ready. It is also true if a fail-over has lost one that this replica knew, until that silo
- * is ready again or a lease time has passed. */
+/* The same for silos that are ready. It is also true if a fail-over has lost one that this replica knew, until that
+ * silo is ready again or a lease time has passed. */
 bool replica_may_lack_ready_silos(const struct replica *replica);
 
 /* Whether the history with this store id was the last one that the store lost. A reset by an operator is no loss. */
 bool replica_has_lost_history(const struct replica *replica, const char *store_id);
 
-/* Whether a rollout may take a step, or a queued drain may begin. False while the store may have lost a decision that this
- * tracker or another one still has to put back. Nobody is told when it is true again, so ask again after a moment. While it
- * is false, commands that would take such a step are refused with UNAVAILABLE. */
+/* Whether a rollout may take a step, or a queued drain may begin. False while the store may have lost a decision that
+ * this tracker or another one still has to put back. Nobody is told when it is true again, so ask again after a moment.
+ * While it is false, commands that would take such a step are refused with UNAVAILABLE. */
 bool replica_may_step(const struct replica *replica);
 
 /* Whether the store has lost data, and other trackers may not have noticed that yet. */
 bool replica_is_recovering(const struct replica *replica);
 
-/* error NULL: the mirror shows it, or the position is of another history. */
+/* error is NULL if the mirror has reached the position, or if the position belongs to another history. */
 typedef void (*replica_on_synced)(void *data, qvt_status status, const qvt_error *error);
 
 /* Waits until the mirror is at the position `least`. If that is NULL, it waits until the mirror shows everything
@@ -120,7 +123,7 @@ struct replica_expiry_delay replica_expiry_delay(const struct replica *replica);
 /* As store_renewed_us. */
 int64_t replica_renewed_us(const struct replica *replica);
 
-/* Leases of the cluster's silos, as the store has them. */
+/* How many leases the store has for the cluster's silos. */
 size_t replica_lease_count(const struct replica *replica);
 
 /* Whether silos of a deleted cluster are still being freed. */
@@ -135,27 +138,28 @@ bool replica_has_resting_slots(const struct replica *replica, qvt_slice actor_ty
 /* Whether the silo is new, and waits for the slots of the next one that leaves (rules/homes/home_joins.h). */
 bool replica_is_silo_waiting(const struct replica *replica, qvt_slice actor_type, uint64_t incarnation);
 
-/* While registry_homes_are_on_hold: after how long this replica ends the hold. */
+/* The time until this replica ends the hold. Valid while registry_homes_are_on_hold is true. */
 int64_t replica_hold_left_us(const struct replica *replica);
 
-/* Whether the history may be younger than a lease of a silo with homes. Leases of an earlier history may then still hold. */
+/* Whether the history may be younger than a lease of a silo with homes. Leases of an earlier history may then still
+ * hold. */
 bool replica_is_history_young(const struct replica *replica);
 
-/* Until when silos that a deletion or a loss of data took out of the mirror may have leases; store_monotonic_us. Only the
- * replica knows this, so keep it open until then. */
+/* Until when silos that a deletion or a loss of data took out of the mirror may have leases; store_monotonic_us. Only
+ * the replica knows this, so keep it open until then. */
 int64_t replica_earlier_leases_over_us(const struct replica *replica);
 
 /* ---- writes ---- */
 
 struct replica_outcome {
     qvt_status status;        /* OK: committed, or nothing was to be changed */
-    const qvt_error *error;   /* of the refusal or failure; NULL when OK */
-    struct position position; /* of the change, of the repeated change, or the head */
+    const qvt_error *error;   /* why the command was refused or failed; NULL when OK */
+    struct position position; /* the position of the change or of the repeated change, or else the head */
     struct image *image;      /* the record to answer with, borrowed; NULL: none */
     bool changed;             /* the command made the change at `position` */
 };
 
-/* The mirror already shows the change. */
+/* When the replica calls this, the mirror already shows the change. */
 typedef void (*replica_on_outcome)(void *data, const struct replica_outcome *outcome);
 
 /* Gives this witness to all commands from now on, because any change of a silo may start a rollout. It must stay until
@@ -166,7 +170,7 @@ void replica_set_witness(struct replica *replica, const struct rollout_witness *
  * once. It comes before this returns if the replica is warming up or out of memory. */
 void replica_submit(struct replica *replica, const struct command *command, replica_on_outcome on_outcome, void *data);
 
-/* As store_wait_for_replication. The callback comes exactly once, also if the replica is being closed. */
+/* As store_wait_for_replication. The callback comes exactly once, even if the replica is being closed. */
 void replica_wait_for_replication(struct replica *replica, store_on_replicated on_replicated, void *data);
 
 /* ---- heartbeats ---- */
@@ -182,8 +186,8 @@ struct replica_heartbeat {
 
 typedef void (*replica_on_heartbeat)(void *data, const struct replica_heartbeat *answer);
 
-/* Renews the silo's lease and takes its health and activity. The request is borrowed until this returns; the answer
- * comes exactly once, maybe before that. */
+/* Renews the silo's lease, and records its health and activity. The request is borrowed until this returns. The
+ * callback comes exactly once, and may run before this returns. */
 void replica_heartbeat(struct replica *replica, const Quark__Version__V1__HeartbeatRequest *request,
                        replica_on_heartbeat on_heartbeat, void *data);
 
@@ -201,7 +205,7 @@ uint32_t replica_actors(const struct replica *replica, const struct registry_sil
 QVT_MUST_CHECK qvt_status replica_publish(struct replica *replica, const char *tracker, const char *key,
                                           qvt_slice value, uint32_t ttl_ms);
 
-/* The callback comes exactly once, also if the replica is being closed. It may run before this returns. */
+/* The callback comes exactly once, even if the replica is being closed. It may run before this returns. */
 void replica_collect(struct replica *replica, const char *key, store_on_collect callback, void *data);
 
 /* ---- the driver ---- */
@@ -213,7 +217,8 @@ void replica_turn(struct replica *replica);
 /* Asks the driver for a turn. */
 void replica_wake(struct replica *replica);
 
-/* When replica_turn must be called next even if nobody asks, store_monotonic_us; INT64_MAX: never. */
+/* When replica_turn must be called next, even if the replica has not asked for it. The clock is store_monotonic_us;
+ * INT64_MAX: never. */
 int64_t replica_deadline_us(const struct replica *replica);
 
 #endif

@@ -1,5 +1,8 @@
-/* The state of a replica, and the functions that its files share. Private to this folder.
- * Times are those of replica_now_us, unless their name says `wall`. */
+/* The state of a replica, and the functions of replica.c that its other files call. Private to this folder. Times are
+ * those of replica_now_us, unless their name says `wall`.
+ *
+ * Each group of members names the file that owns it. The header of that file declares its functions. There, each
+ * replica_next_…_us says when the function before it has work to do; INT64_MAX: never. */
 #ifndef QVT_SERVER_REPLICA_REPLICA_STATE_H
 #define QVT_SERVER_REPLICA_REPLICA_STATE_H
 
@@ -37,7 +40,7 @@ struct history_beginning {
 /* The decisions that the store lost, and the command that puts them back. */
 struct replica_put_back {
     struct decisions decisions;
-    char store_id_before[STORE_ID_LEN + 1]; /* of the history before the last loss */
+    char store_id_before[STORE_ID_LEN + 1]; /* the store id of the history before the last loss */
     bool is_running;                        /* a command is pending */
     bool is_whole;                          /* as in struct put_back */
     bool hides_mirror;                      /* as replica_is_putting_back */
@@ -119,7 +122,7 @@ struct replica {
     bool expiring; /* that question, or the command that follows it, is pending */
     bool purging;
 
-    /* homes.c */
+    /* homes/ */
     struct planner planner;
     struct last_leases last_leases;
     struct hold hold;
@@ -131,10 +134,6 @@ struct replica {
     void *on_closed_data;
     char cluster[];
 };
-
-/* Below, each replica_next_…_us says when the function before it has work to do. INT64_MAX: never. */
-
-/* ---- replica.c ---- */
 
 /* The store's monotonic clock. */
 int64_t replica_now_us(const struct replica *replica);
@@ -167,13 +166,13 @@ void replica_flush(struct replica *replica);
 bool replica_is_behind(struct replica *replica);
 
 /* Applies the change to the mirror. False: that failed, and the mirror is loaded again. */
-bool replica_follow(struct replica *replica, struct change *change);
+bool replica_apply_change(struct replica *replica, struct change *change);
 
 /* Answers all commands in the queue with the error, or with SHUTTING_DOWN. */
 void replica_refuse_all(struct replica *replica, const qvt_error *error);
 void replica_refuse_closing(struct replica *replica);
 
-/* Stops counting at `most`. */
+/* Counts the nodes of the list, and stops at `most`. */
 size_t list_count(const struct list *list, size_t most);
 
 /* ---- head_check.c ---- */
@@ -181,7 +180,7 @@ size_t list_count(const struct list *list, size_t most);
 /* Whether a shared store has not answered for REPLICA_SILENCE_US. Then no silo expires, and writes fail. */
 bool replica_is_degraded(const struct replica *replica);
 
-/* Notes that the store has just answered. */
+/* Records that the store has just answered. */
 void replica_answered(struct replica *replica);
 
 /* Checks the store's head, and ends the view and the waits of replica_sync, when they are due. */
@@ -195,7 +194,7 @@ void replica_judge_head(struct replica *replica, const struct position *asked, c
 /* The store, whose head is `seen`, has lost changes that the mirror has. Gives its history a new store id. */
 void replica_disown(struct replica *replica, const struct position *seen);
 
-/* Comes before a call that resets, refills or forgets the log. Commands wait until the log is loaded again. */
+/* Call it before the store is asked to reset, refill or forget the log. Commands wait until the log is loaded again. */
 void replica_begin_repair(struct replica *replica);
 
 /* The store_on_head of a reset or a forget; data is the replica. Loads the log again. */
@@ -209,7 +208,8 @@ void replica_sync_refuse_all(struct replica *replica);
 
 /* ---- recovery.c: steps ---- */
 
-/* The store may have lost writes. Steps wait until the other trackers had the time to put their decisions back. */
+/* Holds steps back until the other trackers have had the time to put their decisions back. Call it when the store may
+ * have lost writes. */
 void replica_hold_steps(struct replica *replica);
 
 /* OK, or UNAVAILABLE if the command takes a step and replica_may_step is false. */
@@ -219,8 +219,8 @@ QVT_MUST_CHECK qvt_status replica_check_step(const struct replica *replica, cons
 /* ---- view.c ---- */
 
 /* Call it before the mirror is replaced. If the mirror becomes the view, replica->registry is NULL afterwards.
- * anew: as replica_first_change_after_loss. */
-void replica_keep_view(struct replica *replica, const struct change *anew);
+ * after_loss is the result of replica_first_change_after_loss. */
+void replica_keep_view(struct replica *replica, const struct change *after_loss);
 
 /* Copy the decisions of one change, or those of the whole mirror, into the view. */
 void replica_show_in_view(struct replica *replica, const struct change *change);
@@ -239,18 +239,20 @@ void replica_refill(struct replica *replica);
 const struct change *replica_first_change_after_loss(const struct replica *replica,
                                                      const struct store_snapshot *snapshot);
 
-/* `next` was made from the snapshot, and is about to replace the mirror. Keeps the records that it lacks. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status replica_note_lost(struct replica *replica, const struct store_snapshot *snapshot,
-                                            const struct registry *next, const struct change *anew);
+/* Keeps the records of the mirror that `next` lacks. `next` was made from the snapshot, and is about to replace the
+ * mirror. after_loss is the result of replica_first_change_after_loss. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status replica_keep_lost_records(struct replica *replica, const struct store_snapshot *snapshot,
+                                                    const struct registry *next, const struct change *after_loss);
 
-/* The registration has succeeded. Tells the observer if the silo comes from a history that no tracker knows. */
-void replica_note_origin(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request);
+/* Call it after a registration has succeeded. Notifies the observer if the silo comes from a history that no tracker
+ * knows. */
+void replica_check_silo_history(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request);
 
-/* Notes what the change says about the beginning of the history. */
+/* Updates replica->beginning with what the change says about the beginning of the history. */
 void replica_note_beginning(struct replica *replica, const struct change *change);
 
 /* Forgets the lost decisions that the change overrules. */
-void replica_follow_decisions(struct replica *replica, const struct change *change);
+void replica_update_lost_decisions(struct replica *replica, const struct change *change);
 
 /* The oldest revision that the store still has to keep. */
 uint64_t replica_keep_from(const struct replica *replica);
@@ -280,9 +282,9 @@ int64_t replica_next_forget_us(const struct replica *replica);
 
 /* ---- live_silo.c ---- */
 
-/* Called before and after the change is applied to the mirror. */
-void replica_note_before(struct replica *replica, const struct change *change);
-void replica_note_after(struct replica *replica, const struct change *change);
+/* These two keep expiry, purge and homes up to date. Call them before and after the change is applied to the mirror. */
+void replica_before_apply(struct replica *replica, const struct change *change);
+void replica_after_apply(struct replica *replica, const struct change *change);
 
 /* The mirror's registry_on_silo: adds and removes live silos. */
 void replica_note_silo(void *data, const struct change *change, const struct registry_silo *before,
@@ -294,10 +296,10 @@ QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
 /* Ends the lease of a silo whose cluster is deleted. A shared store has done that with the change already. */
 void replica_end_lease(struct replica *replica, const struct live_silo *live);
 
-/* The silo has registered again without a change. That renews its lease, as a heartbeat does. */
-void replica_hear_again(struct replica *replica, const struct registry_silo *silo);
+/* Renews the lease of a silo that has registered again without a change, as a heartbeat does. */
+void replica_renew_registered(struct replica *replica, const struct registry_silo *silo);
 
-/* Notes a heartbeat of the silo, and what it reported. */
+/* Records a heartbeat of the silo, and what it reported. */
 void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report);
 
 /* No heartbeat could succeed while the store was silent. Gives each silo the time of a lease to send one. */
@@ -323,7 +325,7 @@ void replica_judge_heard(struct replica *replica, struct live_silo *live, const 
 void replica_check_conditions(struct replica *replica);
 int64_t replica_next_conditions_us(const struct replica *replica);
 
-/* The command has ended. Conditions that failed, or did not fit into its change, are tried again. */
+/* Call it when the command has ended. Queues the conditions again that failed, or did not fit into its change. */
 void replica_retry_conditions(struct bulk_command *bulk);
 
 /* ---- expiry.c ---- */
@@ -332,13 +334,13 @@ void replica_retry_conditions(struct bulk_command *bulk);
 void replica_check_expiry(struct replica *replica);
 int64_t replica_next_expiry_us(const struct replica *replica);
 
-/* Makes that happen at this time at the latest. */
+/* Schedules an expiry check no later than when_us. */
 void replica_recheck_at(struct replica *replica, int64_t when_us);
 
 /* Sets replica->purge_us after a change, if the mirror has dead silos. */
 void replica_arm_purge(struct replica *replica);
 
-/* Deletes the records of old dead silos when that time has come. */
+/* Deletes the records of old dead silos when replica->purge_us has come. */
 void replica_check_purge(struct replica *replica);
 
 /* ---- expiry_delay.c ---- */
@@ -351,19 +353,19 @@ enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t 
                                         size_t strays);
 
 /* An expired silo counts as lapsed until its id registers again. */
-void replica_note_expired(struct replica *replica, const struct live_silo *live);
-void replica_note_registered(struct replica *replica, qvt_slice silo_id);
+void replica_record_lapse(struct replica *replica, const struct live_silo *live);
+void replica_forget_lapse(struct replica *replica, qvt_slice silo_id);
 
 /* Forgets the expired silos that lapsed before the current window. */
 void replica_forget_old_lapses(struct replica *replica);
 
-/* This replica or another one has paused expiry. Notes the time, and which silos are expected to come back. */
+/* Call it when any replica has paused expiry. Records the time, and which silos are expected to come back. */
 void replica_begin_pause(struct replica *replica);
 
 /* A tracker or an operator has ended the pause. The silos that are silent now may expire, and cause no new pause. */
 void replica_end_pause(struct replica *replica);
 
-/* The mirror was loaded. If it says that expiry is paused, this replica goes on timing that pause. */
+/* Call it after a load. If the mirror says that expiry is paused, this replica goes on timing that pause. */
 void replica_load_pause(struct replica *replica);
 
 #endif

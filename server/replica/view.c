@@ -6,22 +6,26 @@
  * What operators and trackers decide in the new history is copied into the view, so it acts at once. If there is no
  * memory for that, the view ends. */
 #include "base/check.h"
+#include "base/minmax.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/rollout.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/record/silo_view.h"
 #include "server/replica/replica_state.h"
 
-/* ---- its begin and end ---- */
+/* ---- the beginning and the end of the view ---- */
 
-void replica_keep_view(struct replica *replica, const struct change *anew)
+void replica_keep_view(struct replica *replica, const struct change *after_loss)
 {
     int64_t lease_us = (int64_t)replica->limits.lease_default_ms * 1000;
-    int64_t since_us = anew == NULL ? lease_us : store_wall_us(replica->store) - anew->time_us;
-    since_us = since_us < 0 ? 0 : since_us;
+    int64_t since_us = lease_us;
+    if (after_loss != NULL) {
+        since_us = longer_of(store_wall_us(replica->store) - after_loss->time_us, 0);
+    }
     if (replica->view != NULL || (since_us >= lease_us && !replica_is_putting_back(replica))) {
         return;
     }
+
     replica->view = replica->registry;
     replica->registry = NULL;
     replica->view_began_us = replica->answered_us;
@@ -34,7 +38,7 @@ static void end_view(struct replica *replica)
     replica->view = NULL;
 }
 
-static void tell_observer(const struct replica *replica)
+static void notify_observer(const struct replica *replica)
 {
     if (replica->observer.on_view != NULL) {
         replica->observer.on_view(replica->observer.data);
@@ -45,7 +49,7 @@ void replica_check_view(struct replica *replica)
 {
     if (replica_next_view_us(replica) <= replica_now_us(replica)) {
         end_view(replica);
-        tell_observer(replica);
+        notify_observer(replica);
     }
 }
 
@@ -54,7 +58,7 @@ int64_t replica_next_view_us(const struct replica *replica)
     return replica->view == NULL || replica_is_putting_back(replica) ? INT64_MAX : replica->view_until_us;
 }
 
-/* ---- what it takes from the mirror ---- */
+/* ---- what the view copies from the mirror ---- */
 
 /* Whether the view has the same records of this kind as the mirror. */
 static bool is_copied_kind(uint32_t kind)
@@ -90,14 +94,21 @@ static bool is_copied_silo(const struct replica *replica, const struct registry_
 static qvt_status copy_record(struct replica *replica, struct image *image)
 {
     const struct registry_silo *silo = image_silo(image);
-    bool is_copied = silo != NULL ? is_copied_silo(replica, silo) : is_copied_kind(image_kind(image));
-    return is_copied ? registry_put_record(replica->view, image) : QVT_OK;
+    if (silo != NULL && !is_copied_silo(replica, silo)) {
+        return QVT_OK;
+    }
+    if (silo == NULL && !is_copied_kind(image_kind(image))) {
+        return QVT_OK;
+    }
+    return registry_put_record(replica->view, image);
 }
 
 static struct image *next_record(const struct registry *registry, const struct image *last)
 {
-    return last == NULL ? registry_record_after(registry, 0, qvt_slice_make(NULL, 0))
-                        : registry_record_after(registry, image_kind(last), image_key(last));
+    if (last == NULL) {
+        return registry_record_after(registry, 0, qvt_slice_make(NULL, 0));
+    }
+    return registry_record_after(registry, image_kind(last), image_key(last));
 }
 
 /* A policy that still waits to be put back stays in the view. */
@@ -111,6 +122,7 @@ static qvt_status copy_mirror(struct replica *replica)
             registry_drop_record(replica->view, image_kind(image), image_key(image));
         }
     }
+
     const struct registry *mirror = replica->registry;
     for (struct image *image = next_record(mirror, NULL); image != NULL; image = next_record(mirror, image)) {
         QVT_TRY(copy_record(replica, image));
@@ -125,6 +137,7 @@ static qvt_status copy_change(struct replica *replica, const struct change *chan
     if (change->event == CHANGE_EVENT_ROLLOUT_STARTED || change->event == CHANGE_EVENT_DECISIONS_PUT_BACK) {
         return copy_mirror(replica);
     }
+
     for (size_t i = 0; i < change->put_count; i++) {
         QVT_TRY(copy_record(replica, change->puts[i]));
     }
@@ -133,6 +146,7 @@ static qvt_status copy_change(struct replica *replica, const struct change *chan
             registry_drop_record(replica->view, change->deletes[i].kind, change->deletes[i].key);
         }
     }
+
     if (change->event != CHANGE_EVENT_SILO_REGISTERED || change->put_count > 1) {
         registry_index_rollouts(replica->view);
     }
@@ -141,7 +155,11 @@ static qvt_status copy_change(struct replica *replica, const struct change *chan
 
 void replica_show_in_view(struct replica *replica, const struct change *change)
 {
-    if (replica->view != NULL && !replica_is_putting_back(replica) && copy_change(replica, change) != QVT_OK) {
+    if (replica->view == NULL || replica_is_putting_back(replica)) {
+        return;
+    }
+
+    if (copy_change(replica, change) != QVT_OK) {
         end_view(replica);
     }
 }
@@ -151,8 +169,9 @@ void replica_renew_view(struct replica *replica)
     if (replica->view == NULL || replica_is_putting_back(replica)) {
         return;
     }
+
     if (replica->view_until_us <= replica_now_us(replica) || copy_mirror(replica) != QVT_OK) {
         end_view(replica);
     }
-    tell_observer(replica);
+    notify_observer(replica);
 }

@@ -14,7 +14,7 @@ static void a_silo_that_another_replica_hears_is_not_suspect_before_its_lease_wa
     CU_ASSERT_PTR_NULL(live_silos_take_late(&live_silos, 8500000));
     CU_ASSERT_PTR_EQUAL(live_silos_take_late(&live_silos, 9000000), live);
     live->heard_here = true;
-    live_silo_hear(&live_silos, live, 10000000, 1);
+    live_silo_record_heartbeat(&live_silos, live, 10000000, 1);
     live_silo_learn(&live_silos, live, 10000000 + 500);
     CU_ASSERT_PTR_NULL(live_silos_take_late(&live_silos, 16250499));
     CU_ASSERT_PTR_EQUAL(live_silos_take_late(&live_silos, 16250500), live);
