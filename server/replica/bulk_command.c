@@ -2,6 +2,10 @@
 
 #include <stdlib.h>
 
+#include "server/replica/condition.h"
+#include "server/replica/expiry.h"
+#include "server/replica/replica_state.h"
+
 void bulk_command_free(struct bulk_command *bulk)
 {
     for (size_t i = 0; i < bulk->count; i++) {

@@ -19,13 +19,19 @@
  * - Unmet: a silo that was to expire has renewed its lease. The expiry is dropped, and the rest is proposed again.
  * - Failed: nothing was written. The commands that depend on the append get the store's error.
  * - Uncertain: the store may have written it. Those commands get UNCERTAIN, and the mirror is loaded again. */
+#include "server/replica/commit.h"
+
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "server/mirror/registry.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
+#include "server/replica/deletion.h"
+#include "server/replica/head_check.h"
+#include "server/replica/recovery.h"
 #include "server/replica/replica_state.h"
+#include "server/replica/view.h"
 
 #define BATCH_CHANGES_MAX 100u
 #define BATCH_BYTES_MAX (1u << 20)

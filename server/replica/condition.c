@@ -1,8 +1,11 @@
 /* Sets and clears the conditions of silos: suspect and unhealthy. The replica first records in the live silo which
  * conditions it should have. One command then changes the records of many silos. */
-#include "server/replica/bulk_command.h"
+#include "server/replica/condition.h"
 
 #include "base/minmax.h"
+#include "server/replica/bulk_command.h"
+#include "server/replica/commit.h"
+#include "server/replica/replica_state.h"
 
 static bool has_condition(const struct registry_silo *silo, enum condition kind)
 {

@@ -1,9 +1,12 @@
 /* What a replica does after its cluster was deleted. The mirror is empty at once. The memory of the silos is freed
  * in several turns, because there may be 100,000 of them. Then the log is removed from the store. */
+#include "server/replica/deletion.h"
+
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "server/mirror/many.h"
+#include "server/replica/head_check.h"
 #include "server/replica/replica_state.h"
 
 /* ---- freeing the memory ---- */

@@ -5,12 +5,15 @@
  * the leases are still over. Leases that belong to no living silo are dropped.
  *
  * If the store or a command fails, the replica tries again after RECHECK_US. */
+#include "server/replica/expiry.h"
+
 #include <stdlib.h>
 
 #include "base/minmax.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/replica/bulk_command.h"
+#include "server/replica/replica_state.h"
 
 #define STRAYS_PAUSE_US INT64_C(10000)
 

@@ -11,6 +11,9 @@
 #include <stdlib.h>
 
 #include "base/minmax.h"
+#include "server/replica/commit.h"
+#include "server/replica/expiry.h"
+#include "server/replica/head_check.h"
 #include "server/replica/replica_state.h"
 
 /* ---- the rule ---- */

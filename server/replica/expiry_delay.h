@@ -55,4 +55,32 @@ struct expiry_delay {
 void expiry_delay_init(struct expiry_delay *delay);
 void expiry_delay_deinit(struct expiry_delay *delay);
 
+/* ---- applying the rule in a replica ---- */
+
+struct live_silo;
+struct replica;
+
+/* How many more lapsed silos may expire under the last verdict. The store names these first. */
+size_t replica_count_judged(const struct replica *replica);
+
+/* Decides what happens to the silos whose leases the store reports as lapsed. strays: how many leases have no silo. */
+enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count,
+                                        size_t strays);
+
+/* An expired silo counts as lapsed until its id registers again. */
+void replica_record_lapse(struct replica *replica, const struct live_silo *live);
+void replica_forget_lapse(struct replica *replica, qvt_slice silo_id);
+
+/* Forgets the expired silos that lapsed before the current window. */
+void replica_forget_old_lapses(struct replica *replica);
+
+/* Call it when any replica has paused expiry. Records the time, and which silos are expected to come back. */
+void replica_begin_pause(struct replica *replica);
+
+/* A tracker or an operator has ended the pause. The silos that are silent now may expire, and cause no new pause. */
+void replica_end_pause(struct replica *replica);
+
+/* Call it after a load. If the mirror says that expiry is paused, this replica goes on timing that pause. */
+void replica_load_pause(struct replica *replica);
+
 #endif

@@ -7,11 +7,16 @@
  * The store may have lost changes, by a fail-over or because it was emptied. The replica then gives the history a
  * new store id, or refills the store (recovery.c). docs/how/redis.md says what is promised in these cases. If
  * the store does not answer, the replica is degraded: reads go on, and their answers carry their age. */
+#include "server/replica/head_check.h"
+
 #include <stdlib.h>
 
 #include "base/minmax.h"
 #include "server/mirror/rollouts/service.h"
+#include "server/replica/commit.h"
+#include "server/replica/recovery.h"
 #include "server/replica/replica_state.h"
+#include "server/replica/view.h"
 
 /* ---- waiting until the store has replicated its data ---- */
 

@@ -17,6 +17,8 @@
 #include "base/wire.h"
 #include "quark/version/v1/silo.fields.h"
 #include "rules/address.h"
+#include "server/replica/commit.h"
+#include "server/replica/head_check.h"
 #include "server/replica/replica_state.h"
 
 /* ---- a heartbeat ---- */

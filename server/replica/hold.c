@@ -8,6 +8,7 @@
 #include "server/replica/hold.h"
 
 #include "base/minmax.h"
+#include "server/replica/commit.h"
 #include "server/replica/replica_state.h"
 
 void hold_before_unload(struct replica *replica, bool is_load)

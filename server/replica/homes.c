@@ -15,6 +15,7 @@
 #include "rules/homes/home_joins.h"
 #include "rules/homes/home_pace.h"
 #include "server/record/silo_view.h"
+#include "server/replica/head_check.h"
 #include "server/replica/home_rule.h"
 #include "server/replica/replica_state.h"
 

@@ -11,6 +11,8 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "server/record/silo_view.h"
+#include "server/replica/condition.h"
+#include "server/replica/expiry.h"
 #include "server/replica/replica_state.h"
 
 /* ---- the table of live silos ---- */

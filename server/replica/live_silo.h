@@ -105,4 +105,42 @@ static inline qvt_slice live_silo_id(const struct live_silo *live)
     return qvt_slice_make(live->silo_id, live->id_len);
 }
 
+/* ---- the live silos of a replica ---- */
+
+struct change;
+struct registry_silo;
+struct replica;
+
+/* These two keep expiry, purge and homes up to date. Call them before and after the change is applied to the mirror. */
+void replica_before_apply(struct replica *replica, const struct change *change);
+void replica_after_apply(struct replica *replica, const struct change *change);
+
+/* The mirror's registry_on_silo: adds and removes live silos. */
+void replica_note_silo(void *data, const struct change *change, const struct registry_silo *before,
+                       const struct registry_silo *now);
+
+/* Makes the live silos of a mirror that was just loaded. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
+
+/* Ends the lease of a silo whose cluster is deleted. A shared store has done that with the change already. */
+void replica_end_lease(struct replica *replica, const struct live_silo *live);
+
+/* Renews the lease of a silo that has registered again without a change, as a heartbeat does. */
+void replica_renew_registered(struct replica *replica, const struct registry_silo *silo);
+
+/* Records a heartbeat of the silo, and what it reported. */
+void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report);
+
+/* No heartbeat could succeed while the store was silent. Gives each silo the time of a lease to send one. */
+void replica_assume_heard(struct replica *replica);
+
+/* The record of the silo's incarnation; NULL: superseded, gone, or DEAD. */
+const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live);
+
+/* The live silo of an incarnation that has such a record, or NULL. */
+struct live_silo *replica_find_living(const struct replica *replica, uint64_t incarnation);
+
+/* Learns from the store when the lease was last renewed, because another replica may have done that. */
+void replica_refresh(struct replica *replica, struct live_silo *live);
+
 #endif

@@ -23,13 +23,18 @@
  *
  * The store keeps that change until all replicas had the time to see it. A replica that comes back later than that
  * puts no policies and settings back. */
+#include "server/replica/recovery.h"
+
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "base/minmax.h"
 #include "server/mirror/audit.h"
 #include "server/mirror/drains/drain.h"
+#include "server/replica/commit.h"
+#include "server/replica/head_check.h"
 #include "server/replica/replica_state.h"
+#include "server/replica/view.h"
 
 /* ---- holding steps back ---- */
 

@@ -12,7 +12,14 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
+#include "server/replica/commit.h"
+#include "server/replica/condition.h"
+#include "server/replica/deletion.h"
+#include "server/replica/expiry.h"
+#include "server/replica/head_check.h"
+#include "server/replica/recovery.h"
 #include "server/replica/replica_state.h"
+#include "server/replica/view.h"
 
 /* ---- lifetime ---- */
 

@@ -5,6 +5,8 @@
  *
  * What operators and trackers decide in the new history is copied into the view, so it acts at once. If there is no
  * memory for that, the view ends. */
+#include "server/replica/view.h"
+
 #include "base/check.h"
 #include "base/minmax.h"
 #include "server/mirror/homes/homes.h"
