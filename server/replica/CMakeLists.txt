@@ -9,10 +9,10 @@ qvt_library(qvt_replica
         expiry_delay.c
         head_check.c
         heartbeat.c
-        hold.c
-        homes.c
         live_silo.c
         recovery.c
         replica.c
         view.c
+        homes/hold.c
+        homes/homes.c
     LINK qvt_store qvt_propose qvt_base)

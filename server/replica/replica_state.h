@@ -9,8 +9,8 @@
 #include "base/list.h"
 #include "server/replica/append_delay.h"
 #include "server/replica/expiry_delay.h"
-#include "server/replica/hold.h"
-#include "server/replica/homes.h"
+#include "server/replica/homes/hold.h"
+#include "server/replica/homes/homes.h"
 #include "server/replica/live_silo.h"
 #include "server/replica/replica.h"
 

@@ -78,7 +78,7 @@ qvt_mutant(asked_for_and_retirable server/control/drains/versions.c
     "")
 
 # The same for stories with homes.
-qvt_mutant(lease_not_awaited server/replica/homes.c
+qvt_mutant(lease_not_awaited server/replica/homes/homes.c
     "is_over ? now_us :"
     "is_over || ends ? now_us :" --homes)
 qvt_mutant(stay_under_old_term common/rules/homes/home_plan.c
@@ -90,7 +90,7 @@ qvt_mutant(no_rest_after_load common/rules/homes/home_load.c
 qvt_mutant(release_of_any_move server/propose/homes/homes_move.c
     " || slot->target_term != end->target_term"
     "" --homes)
-qvt_mutant(no_hold server/replica/homes.c
+qvt_mutant(no_hold server/replica/homes/homes.c
     "(int64_t)longest_ms * 1000"
     "(int64_t)longest_ms" --homes)
 qvt_mutant(claims_ignored server/propose/homes/homes_register.c

@@ -1,6 +1,6 @@
 /* What a replica keeps in order to plan homes. Private to this folder. */
-#ifndef QVT_SERVER_REPLICA_HOMES_H
-#define QVT_SERVER_REPLICA_HOMES_H
+#ifndef QVT_SERVER_REPLICA_HOMES_HOMES_H
+#define QVT_SERVER_REPLICA_HOMES_HOMES_H
 
 #include "server/mirror/homes/homes.h"
 #include "server/record/table.h"

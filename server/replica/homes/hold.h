@@ -1,6 +1,6 @@
 /* What a replica knows about the leases of silos that its history lacks. Private to this folder. */
-#ifndef QVT_SERVER_REPLICA_HOLD_H
-#define QVT_SERVER_REPLICA_HOLD_H
+#ifndef QVT_SERVER_REPLICA_HOMES_HOLD_H
+#define QVT_SERVER_REPLICA_HOMES_HOLD_H
 
 #include "qvt/error.h"
 #include "server/record/change.h"

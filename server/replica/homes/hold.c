@@ -5,7 +5,7 @@
  *
  * A deleted cluster may leave holders behind, although the store is old. So the replica remembers until when their
  * leases may hold. If the store cannot tell its age, the hold lasts its whole time. */
-#include "server/replica/hold.h"
+#include "server/replica/homes/hold.h"
 
 #include "base/minmax.h"
 #include "server/replica/commit.h"

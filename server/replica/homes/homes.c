@@ -6,7 +6,7 @@
  * A plan is made from the mirror, so it must not follow changes that the mirror lacks. Therefore the planner waits
  * until no append is in flight, and its commands go to the front of the queue. A change of another replica makes
  * them outdated. After a failure, the type is planned again after RECHECK_US. */
-#include "server/replica/homes.h"
+#include "server/replica/homes/homes.h"
 
 #include <stdlib.h>
 
