@@ -1,9 +1,12 @@
 /* What a replica does after its cluster was deleted. The mirror is empty at once. The memory of the silos is freed
  * in several turns, because there may be 100,000 of them. Then the log is removed from the store. */
+#include "server/replica/deletion.h"
+
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "server/mirror/many.h"
+#include "server/replica/head_check.h"
 #include "server/replica/replica_state.h"
 
 /* ---- freeing the memory ---- */
@@ -19,6 +22,7 @@ qvt_status replica_empty(struct replica *replica, struct change *change, int64_t
 {
     struct registry *next;
     QVT_TRY(registry_replace_with_empty(&next, replica->registry, change, now_us));
+
     replica->deleted = (struct deleted_cluster){.registry = replica->registry,
                                                 .live_silos = live_silos_take_all(&replica->live_silos)};
     replica->registry = next;
@@ -47,6 +51,7 @@ void replica_free_some_deleted(struct replica *replica)
     if (!replica_is_freeing_silos(replica) || deleted->next_us > replica_now_us(replica)) {
         return;
     }
+
     if (registry_has_read_view(deleted->registry)) {
         deleted->next_us = replica_now_us(replica) + RECHECK_US;
     } else if (free_live_silos(replica, SILOS_A_TURN) && store_free_some(replica->log, SILOS_A_TURN) &&
@@ -95,9 +100,12 @@ int64_t replica_next_forget_us(const struct replica *replica)
 void replica_check_deleted(struct replica *replica)
 {
     bool is_deleted = registry_is_deleted(replica->registry);
-    if (is_deleted != (replica->deleted_us != 0)) {
-        replica->deleted_us = is_deleted ? replica_now_us(replica) : 0;
+    if (!is_deleted) {
+        replica->deleted_us = 0;
+    } else if (replica->deleted_us == 0) {
+        replica->deleted_us = replica_now_us(replica);
     }
+
     if (replica_next_forget_us(replica) <= replica_now_us(replica) && !replica->repairing) {
         replica_begin_repair(replica);
         store_forget(replica->log, registry_head(replica->registry), replica_end_repair, replica);

@@ -62,7 +62,7 @@ struct live_silos {
     struct deadlines late;
     struct list conditions[CONDITION_COUNT]; /* wanted_condition.link */
     uint32_t longest_ttl_ms;                 /* at least the longest lease of all silos that were ever heard */
-    uint32_t suspect_missed;                 /* so many missed heartbeats make a silo suspect: 1 or 2 */
+    uint32_t suspect_missed;                 /* this many missed heartbeats make a silo suspect: 1 or 2 */
     bool shared;                             /* silos send heartbeats to other replicas too */
 };
 
@@ -79,8 +79,8 @@ struct live_silo *live_silos_find(const struct live_silos *live_silos, uint64_t 
 QVT_MUST_CHECK qvt_status live_silos_add(struct live_silos *live_silos, uint64_t incarnation, qvt_slice silo_id,
                                          uint32_t ttl_ms, int64_t now_us, struct live_silo **out);
 
-/* Notes a heartbeat, and sets the time at which the silo will be suspect. */
-void live_silo_hear(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us);
+/* Records a heartbeat, and sets the time at which the silo will be suspect. */
+void live_silo_record_heartbeat(struct live_silos *live_silos, struct live_silo *live, int64_t now_us, int64_t wall_us);
 
 /* The next silo that is silent at now_us, or NULL. It is not returned again until it has been heard. */
 struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t now_us);
@@ -88,10 +88,10 @@ struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t no
 /* Whether so many heartbeats are missing that the silo is suspect. */
 bool live_silo_is_silent(const struct live_silos *live_silos, const struct live_silo *live, int64_t now_us);
 
-/* Another replica heard the silo at heard_us. Does nothing if a later heartbeat is known. */
+/* Records that another replica heard the silo at heard_us. Does nothing if a later heartbeat is known. */
 void live_silo_learn(struct live_silos *live_silos, struct live_silo *live, int64_t heard_us);
 
-/* The store says that the lease is over. That overrules an assumed heartbeat. */
+/* Records that the store reports the lease as over. This overrules an assumed heartbeat. */
 void live_silo_end(struct live_silo *live, int64_t now_us);
 
 /* When the lease ends, as far as this replica knows. */
@@ -104,5 +104,43 @@ static inline qvt_slice live_silo_id(const struct live_silo *live)
 {
     return qvt_slice_make(live->silo_id, live->id_len);
 }
+
+/* ---- the live silos of a replica ---- */
+
+struct change;
+struct registry_silo;
+struct replica;
+
+/* These two keep expiry, purge and homes up to date. Call them before and after the change is applied to the mirror. */
+void replica_before_apply(struct replica *replica, const struct change *change);
+void replica_after_apply(struct replica *replica, const struct change *change);
+
+/* The mirror's registry_on_silo: adds and removes live silos. */
+void replica_note_silo(void *data, const struct change *change, const struct registry_silo *before,
+                       const struct registry_silo *now);
+
+/* Makes the live silos of a mirror that was just loaded. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
+
+/* Ends the lease of a silo whose cluster is deleted. A shared store has done that with the change already. */
+void replica_end_lease(struct replica *replica, const struct live_silo *live);
+
+/* Renews the lease of a silo that has registered again without a change, as a heartbeat does. */
+void replica_renew_registered(struct replica *replica, const struct registry_silo *silo);
+
+/* Records a heartbeat of the silo, and what it reported. */
+void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report);
+
+/* No heartbeat could succeed while the store was silent. Gives each silo the time of a lease to send one. */
+void replica_assume_heard(struct replica *replica);
+
+/* The record of the silo's incarnation; NULL: superseded, gone, or DEAD. */
+const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live);
+
+/* The live silo of an incarnation that has such a record, or NULL. */
+struct live_silo *replica_find_living(const struct replica *replica, uint64_t incarnation);
+
+/* Learns from the store when the lease was last renewed, because another replica may have done that. */
+void replica_refresh(struct replica *replica, struct live_silo *live);
 
 #endif
