@@ -2,7 +2,7 @@
 
 #include "base/wire.h"
 
-void encode_note(struct encoder *encoder, qvt_status status)
+void encode_record_status(struct encoder *encoder, qvt_status status)
 {
     if (encoder->status == QVT_OK) {
         encoder->status = status;
@@ -11,12 +11,12 @@ void encode_note(struct encoder *encoder, qvt_status status)
 
 void encode_uint(struct encoder *encoder, uint32_t field, uint64_t value)
 {
-    encode_note(encoder, wire_put_uint(encoder->out, field, value));
+    encode_record_status(encoder, wire_put_uint(encoder->out, field, value));
 }
 
 void encode_bytes(struct encoder *encoder, uint32_t field, qvt_slice value)
 {
-    encode_note(encoder, wire_put_text(encoder->out, field, value));
+    encode_record_status(encoder, wire_put_text(encoder->out, field, value));
 }
 
 void encode_text(struct encoder *encoder, uint32_t field, const char *text)
@@ -26,27 +26,27 @@ void encode_text(struct encoder *encoder, uint32_t field, const char *text)
 
 void encode_varint(struct encoder *encoder, uint32_t field, uint64_t value)
 {
-    encode_note(encoder, wire_put_varint(encoder->out, field, value));
+    encode_record_status(encoder, wire_put_varint(encoder->out, field, value));
 }
 
 void encode_fixed64(struct encoder *encoder, uint32_t field, uint64_t value)
 {
-    encode_note(encoder, wire_put_fixed64(encoder->out, field, value));
+    encode_record_status(encoder, wire_put_fixed64(encoder->out, field, value));
 }
 
 void encode_double(struct encoder *encoder, uint32_t field, double value)
 {
-    encode_note(encoder, wire_put_double(encoder->out, field, value));
+    encode_record_status(encoder, wire_put_double(encoder->out, field, value));
 }
 
 void encode_message(struct encoder *encoder, uint32_t field, qvt_slice message)
 {
-    encode_note(encoder, wire_put_bytes(encoder->out, field, message));
+    encode_record_status(encoder, wire_put_bytes(encoder->out, field, message));
 }
 
 void encode_time_us(struct encoder *encoder, uint32_t field, int64_t us)
 {
-    encode_note(encoder, wire_put_time_us(encoder->out, field, us));
+    encode_record_status(encoder, wire_put_time_us(encoder->out, field, us));
 }
 
 size_t encode_begin(const struct encoder *encoder)
@@ -58,7 +58,7 @@ size_t encode_insert_head(struct encoder *encoder, uint32_t field, size_t offset
 {
     uint8_t head[16];
     size_t content = encoder->out->len - offset;
-    encode_note(encoder, wire_put_head(encoder->out, field, field_len));
+    encode_record_status(encoder, wire_put_head(encoder->out, field, field_len));
     if (encoder->status != QVT_OK) {
         return 0;
     }
@@ -78,7 +78,7 @@ void encode_end(struct encoder *encoder, uint32_t field, size_t offset)
 
 void encode_raw(struct encoder *encoder, qvt_slice fields)
 {
-    encode_note(encoder, buf_append_slice(encoder->out, fields));
+    encode_record_status(encoder, buf_append_slice(encoder->out, fields));
 }
 
 void encode_except(struct encoder *encoder, qvt_slice message, const uint32_t *left_out)

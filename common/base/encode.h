@@ -13,7 +13,7 @@ struct encoder {
 };
 
 /* Remembers the status of something that was written into `out` directly. */
-void encode_note(struct encoder *encoder, qvt_status status);
+void encode_record_status(struct encoder *encoder, qvt_status status);
 
 /* Left out when 0 or empty. */
 void encode_uint(struct encoder *encoder, uint32_t field, uint64_t value);

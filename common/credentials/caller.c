@@ -69,17 +69,17 @@ static bool any_grant_matches(const struct caller *caller, enum role role,
     return found;
 }
 
-bool caller_fits_silo(const struct caller *caller, enum role role, qvt_slice silo_id)
+bool caller_matches_silo(const struct caller *caller, enum role role, qvt_slice silo_id)
 {
-    return any_grant_matches(caller, role, grant_fits, silo_id);
+    return any_grant_matches(caller, role, grant_matches_silo, silo_id);
 }
 
-bool caller_fits_type(const struct caller *caller, enum role role, qvt_slice actor_type)
+bool caller_matches_type(const struct caller *caller, enum role role, qvt_slice actor_type)
 {
-    return any_grant_matches(caller, role, grant_fits_type, actor_type);
+    return any_grant_matches(caller, role, grant_matches_type, actor_type);
 }
 
 bool caller_deploys_service(const struct caller *caller, qvt_slice service)
 {
-    return any_grant_matches(caller, ROLE_DEPLOYER, grant_fits_service, service);
+    return any_grant_matches(caller, ROLE_DEPLOYER, grant_matches_service, service);
 }

@@ -27,8 +27,8 @@ static inline bool caller_is_limited(const struct caller *caller)
 }
 
 /* Whether the caller may act for this silo, or for this actor type, in the role ROLE_SILO or ROLE_DEPLOYER. */
-bool caller_fits_silo(const struct caller *caller, enum role role, qvt_slice silo_id);
-bool caller_fits_type(const struct caller *caller, enum role role, qvt_slice actor_type);
+bool caller_matches_silo(const struct caller *caller, enum role role, qvt_slice silo_id);
+bool caller_matches_type(const struct caller *caller, enum role role, qvt_slice actor_type);
 
 /* Whether the caller may roll the service out, whatever its types are. */
 bool caller_deploys_service(const struct caller *caller, qvt_slice service);

@@ -103,26 +103,26 @@ static bool any_pattern_matches(const char *patterns, qvt_slice text)
 {
     qvt_slice word;
     while (credentials_next_word(&patterns, &word)) {
-        if (pattern_fits(word, text)) {
+        if (pattern_matches(word, text)) {
             return true;
         }
     }
     return false;
 }
 
-bool grant_fits(const struct grant *grant, qvt_slice silo_id)
+bool grant_matches_silo(const struct grant *grant, qvt_slice silo_id)
 {
     return any_pattern_matches(grant->silos, silo_id);
 }
 
 /* The actor type of a web service has the name of the service. */
-bool grant_fits_type(const struct grant *grant, qvt_slice actor_type)
+bool grant_matches_type(const struct grant *grant, qvt_slice actor_type)
 {
     return any_pattern_matches(grant->types, actor_type) ||
-           (grant->role == ROLE_PROXY && grant_fits_service(grant, actor_type));
+           (grant->role == ROLE_PROXY && grant_matches_service(grant, actor_type));
 }
 
-bool grant_fits_service(const struct grant *grant, qvt_slice service)
+bool grant_matches_service(const struct grant *grant, qvt_slice service)
 {
     return any_pattern_matches(grant->services, service);
 }

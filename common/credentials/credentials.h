@@ -74,9 +74,9 @@ struct proof *credentials_certificate(const struct credentials *credentials, con
 /* Whether a grant covers the cluster, which has a name; whether one of its patterns matches the silo id, the actor
  * type, or the service. */
 bool grant_covers(const struct grant *grant, const char *cluster);
-bool grant_fits(const struct grant *grant, qvt_slice silo_id);
-bool grant_fits_type(const struct grant *grant, qvt_slice actor_type);
-bool grant_fits_service(const struct grant *grant, qvt_slice service);
+bool grant_matches_silo(const struct grant *grant, qvt_slice silo_id);
+bool grant_matches_type(const struct grant *grant, qvt_slice actor_type);
+bool grant_matches_service(const struct grant *grant, qvt_slice service);
 
 /* Returns PERMISSION_DENIED, reason ACTOR_TYPE_NOT_ALLOWED: the credential with this name may not roll the type out. */
 qvt_status credential_refuse_rollout(const char *name, qvt_slice actor_type, qvt_error *error);

@@ -1,7 +1,7 @@
 #include "credentials/pattern.h"
 
 /* After a mismatch, the last `*` matches one more byte. Earlier ones never need to. */
-bool pattern_fits(qvt_slice pattern, qvt_slice text)
+bool pattern_matches(qvt_slice pattern, qvt_slice text)
 {
     size_t p = 0;
     size_t t = 0;

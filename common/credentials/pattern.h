@@ -7,6 +7,6 @@
 #include "qvt/slice.h"
 
 /* Whether the pattern matches the whole text. It takes O(pattern × text) time, and does not recurse. */
-bool pattern_fits(qvt_slice pattern, qvt_slice text);
+bool pattern_matches(qvt_slice pattern, qvt_slice text);
 
 #endif

@@ -390,7 +390,7 @@ static const ProtobufCFieldDescriptor *zero_keys_for(const ProtobufCMessage *mes
     return protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "zero_keys");
 }
 
-qvt_status json_message_note_zero(struct json_reader *reader, ProtobufCMessage *message, size_t index)
+qvt_status json_message_record_zero(struct json_reader *reader, ProtobufCMessage *message, size_t index)
 {
     const ProtobufCFieldDescriptor *field = zero_keys_for(message, index);
     if (field == NULL) {
@@ -437,7 +437,7 @@ qvt_status json_message_read(struct json_reader *reader, const struct json_messa
     for (const struct json_value *at = value->first; has_zero && at != NULL; at = at->next) {
         const size_t index = json_type_find_field(type, at->name, strlen(at->name), 0);
         if (at->kind != JSON_NULL && index < type->descriptor->n_fields) {
-            QVT_TRY(json_message_note_zero(reader, message, index));
+            QVT_TRY(json_message_record_zero(reader, message, index));
         }
     }
 

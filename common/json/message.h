@@ -29,7 +29,7 @@ QVT_MUST_CHECK qvt_status json_message_read(struct json_reader *reader, const st
 
 /* If the field with this index is false or 0, and the message has the FieldMask `zero_keys`, this adds the field to it.
  * Call it when all fields are read. RESOURCE_EXHAUSTED. */
-QVT_MUST_CHECK qvt_status json_message_note_zero(struct json_reader *reader, ProtobufCMessage *message, size_t index);
+QVT_MUST_CHECK qvt_status json_message_record_zero(struct json_reader *reader, ProtobufCMessage *message, size_t index);
 
 /* Reads the body of an HTTP request. field: as `body` in json/route.h; NULL is as "*". */
 QVT_MUST_CHECK qvt_status json_message_read_body(struct json_reader *reader, const struct json_message_type *type,

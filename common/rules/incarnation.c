@@ -21,13 +21,13 @@ enum verdict {
     VERDICT_SUPERSEDED /* none, because another process has taken the silo id */
 };
 
-static bool is_from_other_history(const struct incarnation_claim *claim, uint64_t held)
+static bool is_from_other_history(const struct incarnation_request *claim, uint64_t held)
 {
     return held > 0 && claim->held_store_id[0] != '\0' && strcmp(claim->held_store_id, claim->store_id) != 0;
 }
 
 /* The first rule that matches decides. */
-static enum verdict choose_incarnation(const struct incarnation_claim *claim, struct incarnation before)
+static enum verdict choose_incarnation(const struct incarnation_request *claim, struct incarnation before)
 {
     /* Two silos never share an incarnation, because it names a lease. So a claim to another silo's number is
      * ignored. */
@@ -62,7 +62,7 @@ static qvt_status refuse_superseded(qvt_slice silo_id, uint64_t number, qvt_erro
 }
 
 /* A new number is the wall clock in microseconds, but always above the numbers that were given before. */
-static uint64_t next_number(const struct incarnation_claim *claim)
+static uint64_t next_number(const struct incarnation_request *claim)
 {
     uint64_t last = claim->last_number;
     if (claim->ends_held) {
@@ -71,7 +71,7 @@ static uint64_t next_number(const struct incarnation_claim *claim)
     return max_u64(last + 1, (uint64_t)claim->now_us);
 }
 
-static enum proto_silo_status asked_status(const struct incarnation_claim *claim)
+static enum proto_silo_status asked_status(const struct incarnation_request *claim)
 {
     return claim->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : claim->status;
 }
@@ -79,7 +79,8 @@ static enum proto_silo_status asked_status(const struct incarnation_claim *claim
 /* What operators set stays with the silo id: a new incarnation gets it back, and only operators lift it. If the silo
  * is new, its registration may ask for STAGED or CORDONED. DRAINING belongs to one incarnation. A process that keeps
  * its incarnation may say that it drains, and a new incarnation does not drain. */
-static struct incarnation begin_another(const struct incarnation_claim *claim, struct incarnation before, bool is_held)
+static struct incarnation begin_another(const struct incarnation_request *claim, struct incarnation before,
+                                        bool is_held)
 {
     enum proto_scheduling by_operator = before.operator_scheduling;
     if (before.number == 0) {
@@ -102,7 +103,7 @@ static struct incarnation begin_another(const struct incarnation_claim *claim, s
 }
 
 /* A status only moves forward. DRAINING is the only scheduling that a registered silo may set itself. */
-static struct incarnation continue_same(const struct incarnation_claim *claim, struct incarnation before)
+static struct incarnation continue_same(const struct incarnation_request *claim, struct incarnation before)
 {
     enum proto_silo_status asked = asked_status(claim);
     if (asked > before.status) {
@@ -114,8 +115,8 @@ static struct incarnation continue_same(const struct incarnation_claim *claim, s
     return before;
 }
 
-qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_claim *claim, struct incarnation before,
-                              qvt_error *error)
+qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_request *claim,
+                              struct incarnation before, qvt_error *error)
 {
     /* If the clock was set back, numbers that the tracker gave before are ahead of it, and silos still hold them. */
     uint64_t given = max_u64(claim->last_number, before.number);

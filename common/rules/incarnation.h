@@ -24,7 +24,7 @@ struct incarnation {
 
 /* What a registration asks for, and what the tracker knows at that moment. Everything is borrowed. A store id names one
  * history of changes; it changes when the store loses data. */
-struct incarnation_claim {
+struct incarnation_request {
     qvt_slice silo_id;
     qvt_slice instance_id;
     enum proto_silo_status status;
@@ -41,7 +41,7 @@ struct incarnation_claim {
 /* Decides which incarnation the silo has after the registration. `before` comes from the silo's record. If the
  * incarnation stays the same, so does its number. INVALID_ARGUMENT: the held number is more than an hour ahead of the
  * clock, and the tracker never gave one as high. ABORTED SUPERSEDED: another process has taken the silo over. */
-QVT_MUST_CHECK qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_claim *claim,
+QVT_MUST_CHECK qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_request *claim,
                                              struct incarnation before, qvt_error *error);
 
 /* What operators have set for a record with this scheduling: STAGED, CORDONED or UNSPECIFIED. A DRAINING record

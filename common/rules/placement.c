@@ -48,7 +48,7 @@ static bool is_unasked_prerelease(const struct placement_question *question,
                                   const struct placement_candidate *candidate)
 {
     bool asked = question->version != NULL && semver_is_prerelease(question->version);
-    return semver_is_prerelease(candidate->version) && !asked && placement_follows_type(candidate) &&
+    return semver_is_prerelease(candidate->version) && !asked && placement_uses_type_state(candidate) &&
            !is_open_prerelease(question, candidate->version);
 }
 
@@ -386,14 +386,14 @@ static uint32_t keep_actor_version(const struct semver *home, const struct place
 {
     bool has_home = false;
     for (uint32_t i = 0; home != NULL && i < count && !has_home; i++) {
-        has_home = placement_follows_type(&candidates[order[i]]) && placement_is(home, candidates[order[i]].version);
+        has_home = placement_uses_type_state(&candidates[order[i]]) && placement_is(home, candidates[order[i]].version);
     }
     if (!has_home) {
         return count;
     }
 
     for (uint32_t i = 0; i < count; i++) {
-        if (placement_follows_type(&candidates[order[i]]) && !placement_is(home, candidates[order[i]].version)) {
+        if (placement_uses_type_state(&candidates[order[i]]) && !placement_is(home, candidates[order[i]].version)) {
             drops[order[i]] = DROP_REASON_ROLLOUT;
         }
     }
@@ -551,5 +551,5 @@ bool placement_is_other_version(const struct placement_question *question, const
     if (first->build != NULL && question->has_slot && !has_the_slot(question, first->build)) {
         return true;
     }
-    return question->home != NULL && placement_follows_type(first) && !placement_is(question->home, first->version);
+    return question->home != NULL && placement_uses_type_state(first) && !placement_is(question->home, first->version);
 }

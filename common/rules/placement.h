@@ -78,7 +78,7 @@ struct placement_candidate {
 };
 
 /* Whether the current version, the target and the rolled back versions of the type's state apply to the silo. */
-static inline bool placement_follows_type(const struct placement_candidate *candidate)
+static inline bool placement_uses_type_state(const struct placement_candidate *candidate)
 {
     return candidate->build == NULL || candidate->build->is_unnamed;
 }

@@ -79,7 +79,7 @@ static enum turn turn_of_build(const struct placement_order *order, const struct
 static enum turn find_turn(const struct placement_order *order, const struct placement_candidate *silo)
 {
     enum turn of_build = turn_of_build(order, silo->build);
-    if (!placement_follows_type(silo)) {
+    if (!placement_uses_type_state(silo)) {
         return of_build;
     }
 

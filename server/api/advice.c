@@ -4,7 +4,7 @@
 
 static void append_word(struct encoder *encoder, qvt_slice word)
 {
-    encode_note(encoder, shell_word_append(encoder->out, word));
+    encode_record_status(encoder, shell_word_append(encoder->out, word));
 }
 
 static void append_flags(struct encoder *encoder, const struct advice *advice, const char *cluster)
@@ -28,7 +28,7 @@ void advice_append(struct encoder *encoder, const struct advice *advice, const c
         has_dash = has_dash || advice->arguments[count].data[0] == '-';
     }
 
-    encode_note(encoder, buf_printf(encoder->out, "qvtctl %s", advice->words));
+    encode_record_status(encoder, buf_printf(encoder->out, "qvtctl %s", advice->words));
     if (has_dash) {
         append_flags(encoder, advice, cluster);
         append_word(encoder, qvt_slice_text("--"));
@@ -44,7 +44,7 @@ void advice_append(struct encoder *encoder, const struct advice *advice, const c
 void advice_append_within(struct encoder *encoder, const char *before, const struct advice *advice, const char *cluster,
                           const char *after)
 {
-    encode_note(encoder, buf_printf(encoder->out, "%s`", before));
+    encode_record_status(encoder, buf_printf(encoder->out, "%s`", before));
     advice_append(encoder, advice, cluster);
-    encode_note(encoder, buf_printf(encoder->out, "`%s", after));
+    encode_record_status(encoder, buf_printf(encoder->out, "`%s", after));
 }

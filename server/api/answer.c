@@ -8,7 +8,7 @@ static void put_position(struct encoder *encoder, uint32_t field, const struct p
 {
     struct buf *out = encoder->out;
     qvt_status status = buf_reserve(out, 5 * WIRE_HEAD_MAX + STORE_ID_LEN + text.len);
-    encode_note(encoder, status);
+    encode_record_status(encoder, status);
     if (status != QVT_OK) {
         return;
     }

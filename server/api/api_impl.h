@@ -186,7 +186,7 @@ int64_t clusters_deadline_us(const struct api *api);
 void conflicts_on_change(struct cluster *cluster, const struct change *change);
 
 /* A heartbeat of this incarnation was refused. That may show that two processes at one address use the id. */
-void conflicts_note_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation);
+void conflicts_on_refused_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation);
 
 /* The next living silo whose id two processes have used in the last 10 minutes, or NULL. *cursor is 0 at first. */
 const struct registry_silo *conflicts_next_contested(const struct cluster *cluster, size_t *cursor);

@@ -5,7 +5,7 @@ enum { SHARED_MIN = 1024 };
 
 static void insert_copy(struct encoder *encoder, size_t at, qvt_slice bytes)
 {
-    encode_note(encoder, buf_reserve(encoder->out, bytes.len));
+    encode_record_status(encoder, buf_reserve(encoder->out, bytes.len));
     if (encoder->status == QVT_OK && bytes.len > 0) {
         memmove(encoder->out->data + at + bytes.len, encoder->out->data + at, encoder->out->len - at);
         memcpy(encoder->out->data + at, bytes.data, bytes.len);
@@ -23,7 +23,7 @@ void encode_end_with(struct encoder *encoder, uint32_t field, size_t offset, con
     }
 
     struct encode_share share = {at, image};
-    encode_note(encoder, buf_append(&encoder->shares->list, &share, sizeof(share)));
+    encode_record_status(encoder, buf_append(&encoder->shares->list, &share, sizeof(share)));
     encoder->shares->bytes += value.len;
 }
 

@@ -20,7 +20,7 @@ struct encode_shares {
 #define WARN(encoder, field, ...)                                                                                      \
     do {                                                                                                               \
         size_t offset_ = encode_begin(encoder);                                                                        \
-        encode_note(encoder, buf_printf((encoder)->out, __VA_ARGS__));                                                 \
+        encode_record_status(encoder, buf_printf((encoder)->out, __VA_ARGS__));                                        \
         encode_end(encoder, field, offset_);                                                                           \
     } while (0)
 

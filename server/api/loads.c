@@ -1,6 +1,6 @@
 /* Computes the real shares of builds, and encodes them as numbers and in words.
  *
- * A preview changes a copy of the lineup with the same functions as the write would: lineup_follow_rollout, and then
+ * A preview changes a copy of the lineup with the same functions as the write would: lineup_apply_rollout, and then
  * shares_give or type_shares_make. Nothing here changes a record. */
 #include "server/api/loads.h"
 
@@ -147,7 +147,7 @@ static void apply_preview(struct scene *scene, const struct cluster *cluster, co
     if ((enum proto_rollout_state)after->state == ROLLOUT_STATE_COMPLETED && target->is_barred) {
         lineup->builds[0].lacks_states = true;
     }
-    lineup_follow_rollout(lineup, after, &scene->transition, AFTER_ALL_US);
+    lineup_apply_rollout(lineup, after, &scene->transition, AFTER_ALL_US);
     give_real_shares(lineup, cluster, scene->record);
 }
 

@@ -58,7 +58,7 @@ qvt_status page_begin(struct page *page, struct read *read, uint32_t page_size, 
 static void put_hex(struct encoder *encoder, const void *bytes, size_t count)
 {
     struct buf *out = encoder->out;
-    encode_note(encoder, buf_reserve(out, 2 * count));
+    encode_record_status(encoder, buf_reserve(out, 2 * count));
     if (encoder->status == QVT_OK) {
         (void)hex_write((char *)out->data + out->len, bytes, count);
         out->len += 2 * count;

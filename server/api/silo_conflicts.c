@@ -84,7 +84,7 @@ const struct registry_silo *conflicts_next_contested(const struct cluster *clust
     return NULL;
 }
 
-void conflicts_note_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation)
+void conflicts_on_refused_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation)
 {
     const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), silo_id);
     if (!silo_lives(silo) || !registry_was_taken_for_crashed(silo, incarnation)) {

@@ -78,7 +78,7 @@ static bool is_decision(const struct command *command)
     switch (command->kind) {
     case COMMAND_REGISTER_SILO:
     case COMMAND_REGISTER_VERSIONS:
-    case COMMAND_NOTE_READY:
+    case COMMAND_CHECK_READY:
     case COMMAND_END_MOVES: return false;
     case COMMAND_UPDATE_SILO:
         return command->update_silo->incarnation == 0 || is_staged_or_cordoned(command->update_silo->silo);
@@ -146,7 +146,7 @@ static void refuse_write(const struct api *api, qvt_rpc_unary *unary, const stru
                          const qvt_error *error)
 {
     if (api->options.authorizer != NULL) {
-        authorizer_note_refusal(api->options.authorizer, unary->caller, plan->cluster, error);
+        authorizer_record_refusal(api->options.authorizer, unary->caller, plan->cluster, error);
     }
     if (plan->on_refused != NULL) {
         plan->on_refused(api, &plan->command, error);

@@ -135,10 +135,10 @@ void controller_on_change(struct controller *controller, const struct change *ch
     if (controller != NULL) {
         forget_old_history(controller, change);
         rollouts_on_change(&controller->rollouts, change);
-        recordings_note(&controller->recordings, change);
+        recordings_on_change(&controller->recordings, change);
         builds_on_change(&controller->builds, change);
         actor_types_on_change(&controller->types, change);
-        drains_note(&controller->drains, change);
+        drains_on_change(&controller->drains, change);
         past_moves_on_change(&controller->past_moves, replica_registry(controller->options.replica), change);
     }
 }

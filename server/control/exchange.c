@@ -29,13 +29,13 @@ static void publish_own(const struct exchange *exchange)
 {
     struct buf value = BUF_INIT;
     struct encoder encoder = {.out = &value};
-    exchange->subject->tell(exchange->data, &encoder);
+    exchange->subject->encode(exchange->data, &encoder);
     publish_value(exchange, exchange->tracker, &encoder);
 
-    if (exchange->subject->tell_page != NULL) {
+    if (exchange->subject->encode_page != NULL) {
         char name[64];
         buf_clear(&value);
-        const size_t page = exchange->subject->tell_page(exchange->data, &encoder);
+        const size_t page = exchange->subject->encode_page(exchange->data, &encoder);
         (void)snprintf(name, sizeof name, "%s/%zu", exchange->tracker, page);
         publish_value(exchange, name, &encoder);
     }
@@ -63,7 +63,7 @@ static qvt_status deliver_others(const struct exchange *exchange, const struct s
         }
     }
 
-    exchange->subject->hear(exchange->data, of_others, others);
+    exchange->subject->decode(exchange->data, of_others, others);
     free(of_others);
     return QVT_OK;
 }

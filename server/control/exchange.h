@@ -15,12 +15,12 @@ struct exchange_subject {
     const char *key;
     uint32_t ttl_ms; /* how long the others may use a value that is not renewed */
     /* Encodes this tracker's value. If it appends nothing, nothing is sent. */
-    void (*tell)(void *data, struct encoder *encoder);
+    void (*encode)(void *data, struct encoder *encoder);
     /* For what is too large for one value; may be NULL. Appends the next page, and returns its number. The store keeps
      * each page as a value of its own. If it appends nothing, nothing is sent. */
-    size_t (*tell_page)(void *data, struct encoder *encoder);
+    size_t (*encode_page)(void *data, struct encoder *encoder);
     /* Gets the values of the other trackers, which replace all earlier ones. They are borrowed during the call. */
-    void (*hear)(void *data, const struct store_value *values, size_t count);
+    void (*decode)(void *data, const struct store_value *values, size_t count);
 };
 
 struct exchange {

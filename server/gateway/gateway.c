@@ -250,7 +250,7 @@ void gateway_drain(struct gateway *gateway)
         gateway->draining = true;
         if (gateway->daemon != NULL) {
             /* The kernel would reset the connections that wait to be accepted. */
-            net_listener_take_waiting(&gateway->listener);
+            net_listener_accept_waiting(&gateway->listener);
         }
         net_listener_close(&gateway->listener);
     }

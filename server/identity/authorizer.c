@@ -402,7 +402,8 @@ static bool covers(const struct grant *grant, const struct action *action)
 /* An admin may act for every silo. Other roles may act for the silos that match their patterns. */
 static bool may_act_for(const struct grant *grant, const struct action *action)
 {
-    return action->silo_id == NULL || grant->role == ROLE_ADMIN || grant_fits(grant, qvt_slice_text(action->silo_id));
+    return action->silo_id == NULL || grant->role == ROLE_ADMIN ||
+           grant_matches_silo(grant, qvt_slice_text(action->silo_id));
 }
 
 /* The highest grant that allows the action. NULL: none does, and *reason says what is missing. */
@@ -452,7 +453,7 @@ static const char *find_foreign_type(const struct credential *credential, const 
 {
     const char *type = NULL;
     for (size_t i = 0; permission->actor_type != NULL && (type = permission->actor_type(request, i)) != NULL; i++) {
-        if (!may_offer(credential, action, grant_fits_type, qvt_slice_text(type))) {
+        if (!may_offer(credential, action, grant_matches_type, qvt_slice_text(type))) {
             return type;
         }
     }
@@ -573,7 +574,7 @@ qvt_status authorizer_admit(struct authorizer *authorizer, uint64_t caller, cons
     }
 
     const char *service = permission_service(request);
-    if (service[0] != '\0' && !may_offer(credential, &action, grant_fits_service, qvt_slice_text(service))) {
+    if (service[0] != '\0' && !may_offer(credential, &action, grant_matches_service, qvt_slice_text(service))) {
         return deny(authorizer, credential, &action, DENIAL_SERVICE_NOT_ALLOWED, service, error);
     }
 
@@ -603,14 +604,14 @@ qvt_status authorizer_admit_routes(struct authorizer *authorizer, uint64_t calle
     const struct grant *grant = NULL;
     QVT_TRY(admit_action(authorizer, caller, &action, &grant, &credential, error));
 
-    if (!may_offer(credential, &action, grant_fits_type, actor_type)) {
+    if (!may_offer(credential, &action, grant_matches_type, actor_type)) {
         return deny(authorizer, credential, &action, DENIAL_ACTOR_TYPE_NOT_ALLOWED, UTF8_SHORT(actor_type), error);
     }
     return QVT_OK;
 }
 
-void authorizer_note_refusal(struct authorizer *authorizer, uint64_t caller, const char *cluster,
-                             const qvt_error *error)
+void authorizer_record_refusal(struct authorizer *authorizer, uint64_t caller, const char *cluster,
+                               const qvt_error *error)
 {
     struct authorizer_fault fault = {.credential = authorizer_name(authorizer, caller),
                                      .cluster = cluster_named(cluster)};

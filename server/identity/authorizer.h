@@ -67,8 +67,8 @@ QVT_MUST_CHECK qvt_status authorizer_admit_routes(struct authorizer *authorizer,
                                                   const char *cluster, qvt_slice actor_type, qvt_error *error);
 
 /* Counts and logs the error of a command, if its reason is one of the above. */
-void authorizer_note_refusal(struct authorizer *authorizer, uint64_t caller, const char *cluster,
-                             const qvt_error *error);
+void authorizer_record_refusal(struct authorizer *authorizer, uint64_t caller, const char *cluster,
+                               const qvt_error *error);
 
 /* Whether the caller may read every cluster. This is neither logged nor counted. */
 bool authorizer_reads_all(const struct authorizer *authorizer, uint64_t caller);

@@ -309,7 +309,7 @@ void service_view_commit(struct registry *registry, struct record *record, struc
 /* What the service of the set's silos says of their build. NULL: they belong to no service. */
 const struct placement_build *set_build(const struct registry *registry, const struct version_set *set);
 
-/* As placement_follows_type. */
+/* As placement_uses_type_state. */
 bool set_uses_type_state(const struct registry *registry, const struct version_set *set);
 
 /* ---- rollout.c ---- */

@@ -49,7 +49,7 @@ static void encode_silo(struct encoder *encoder, struct image *image, enum audit
 {
     const struct registry_silo *silo = image_silo(image);
     if (silo == NULL) {
-        encode_note(encoder, QVT_DATA_LOSS);
+        encode_record_status(encoder, QVT_DATA_LOSS);
         return;
     }
 
@@ -219,7 +219,7 @@ static bool is_by_silo(const struct caller *caller, const struct write_meta *met
         /* Without credentials, only the request can tell. libqvt names the incarnation and nothing else. */
         return incarnation != 0 && meta->if_match[0] == '\0' && meta->why[0] == '\0';
     }
-    return caller_is_limited(caller) && caller_fits_silo(caller, ROLE_SILO, silo_id);
+    return caller_is_limited(caller) && caller_matches_silo(caller, ROLE_SILO, silo_id);
 }
 
 enum audit_scope audit_scope_for_silo(const struct draft *draft, const struct write_meta *meta, qvt_slice silo_id,

@@ -60,7 +60,7 @@ void batch_limit_format(struct batch *batch, enum record_format format)
     batch->format = format;
 }
 
-void batch_note_holders(struct batch *batch)
+void batch_set_had_holders(struct batch *batch)
 {
     batch->had_holders = true;
 }
@@ -150,7 +150,7 @@ static bool may_have_address(const struct batch *batch, uint64_t address_hash)
 static bool is_other_of_caller(const struct registry_silo *silo, const struct registry_silo *at,
                                const struct caller *caller)
 {
-    return !qvt_slice_equal(silo->id, at->id) && caller_fits_silo(caller, ROLE_SILO, silo->id);
+    return !qvt_slice_equal(silo->id, at->id) && caller_matches_silo(caller, ROLE_SILO, silo->id);
 }
 
 size_t batch_neighbours(const struct batch *batch, const struct caller *caller, const struct registry_silo *at,

@@ -38,7 +38,7 @@ static const struct command_row {
     [COMMAND_FOLLOW_BUILDS] = {propose_follow_builds, BATCHING_FIRST},
     [COMMAND_CHANGE_CURRENT] = {propose_change_current, BATCHING_ANYWHERE},
     [COMMAND_CHANGE_SHARES] = {propose_shares, BATCHING_ANYWHERE},
-    [COMMAND_NOTE_READY] = {propose_check_ready, BATCHING_FIRST},
+    [COMMAND_CHECK_READY] = {propose_check_ready, BATCHING_FIRST},
     [COMMAND_DRAIN_SILO] = {propose_drain, BATCHING_ANYWHERE},
     [COMMAND_CANCEL_DRAIN] = {propose_cancel_drain, BATCHING_ANYWHERE},
     [COMMAND_DRAIN_STEPS] = {propose_drain_steps, BATCHING_ANYWHERE},

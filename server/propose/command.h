@@ -41,7 +41,7 @@ enum command_kind {
     COMMAND_FOLLOW_BUILDS,  /* updates services and rollouts for the silos that are registered already */
     COMMAND_CHANGE_CURRENT, /* no silo offers the current version of a type any more */
     COMMAND_CHANGE_SHARES,  /* adjusts the sizes and overflows of all types to their silos */
-    COMMAND_NOTE_READY,     /* checks whether a silo is ready, and records the first success */
+    COMMAND_CHECK_READY,    /* checks whether a silo is ready, and records the first success */
     COMMAND_DRAIN_SILO,
     COMMAND_CANCEL_DRAIN,
     COMMAND_DRAIN_STEPS, /* moves drains to their next phases */
@@ -167,7 +167,7 @@ struct command {
         struct rollout_move move_rollout;
         struct current_change change_current;
         bool may_overflow; /* CHANGE_SHARES: all trackers of the store know overflows */
-        const Quark__Version__V1__CheckSiloReadyRequest *note_ready;
+        const Quark__Version__V1__CheckSiloReadyRequest *readiness_check;
         struct drain_command drain_silo;
         const Quark__Version__V1__CancelDrainRequest *cancel_drain;
         struct drain_steps drain_steps;

@@ -26,7 +26,7 @@ void batch_set_recovering(struct batch *batch);
 void batch_await_silos(struct batch *batch);
 
 /* Call it while holders that the registry has lost may still have leases. CreateCluster then ends no hold. */
-void batch_note_holders(struct batch *batch);
+void batch_set_had_holders(struct batch *batch);
 
 /* The result of a command. The caller owns the references, and releases them with proposal_deinit. */
 struct proposal {

@@ -143,7 +143,7 @@ static qvt_status choose_incarnation(struct registration *registration, const st
     bool ends_held =
         held != NULL && (held->lapsed || homes_need_new_incarnation(&registration->homes, batch, is_unrecorded));
 
-    const struct incarnation_claim asked = {
+    const struct incarnation_request asked = {
         .silo_id = registration->silo_id,
         .instance_id = registration->instance_id,
         .status = (enum proto_silo_status)registration->next.asked->status,

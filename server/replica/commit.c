@@ -310,7 +310,7 @@ static qvt_status apply_to_mirror(struct replica *replica, struct change *change
 bool replica_apply_change(struct replica *replica, struct change *change)
 {
     int64_t now_us = replica_now_us(replica);
-    replica_note_beginning(replica, change);
+    replica_update_beginning(replica, change);
     replica_before_apply(replica, change);
 
     if (apply_to_mirror(replica, change, now_us) != QVT_OK) {
@@ -644,7 +644,7 @@ static qvt_status begin_batch(struct replica *replica)
         batch_await_silos(replica->batch);
     }
     if (hold_has_earlier_holders(replica)) {
-        batch_note_holders(replica->batch);
+        batch_set_had_holders(replica->batch);
     }
     return QVT_OK;
 }

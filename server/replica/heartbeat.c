@@ -147,7 +147,7 @@ static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
     }
 
     if (check_renewed(beat, silo, status, remaining_ms, &error) == QVT_OK) {
-        replica_hear(replica, silo, &beat->report);
+        replica_record_heartbeat(replica, silo, &beat->report);
         end_renewed(beat, silo, remaining_ms);
     } else {
         refuse_or_retry(beat, &error);

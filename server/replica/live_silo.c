@@ -315,8 +315,8 @@ static void end_live_silo(struct replica *replica, const struct change *change, 
     live_silos_remove(&replica->live_silos, live);
 }
 
-void replica_note_silo(void *data, const struct change *change, const struct registry_silo *before,
-                       const struct registry_silo *now)
+void replica_on_silo(void *data, const struct change *change, const struct registry_silo *before,
+                     const struct registry_silo *now)
 {
     struct replica *replica = data;
     int64_t now_us = replica_now_us(replica);
@@ -404,7 +404,7 @@ qvt_status replica_load_live_silos(struct replica *replica)
 
 /* ---- heartbeats ---- */
 
-void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report)
+void replica_record_heartbeat(struct replica *replica, const struct registry_silo *silo, const struct report *report)
 {
     int64_t now_us = replica_now_us(replica);
     struct live_silo *live = ensure_live_silo(replica, silo, now_us);
@@ -445,5 +445,5 @@ void replica_renew_registered(struct replica *replica, const struct registry_sil
     static const struct report nothing = {.health = {.known = false}};
     struct store_lease lease = {silo->incarnation, silo->lease_ttl_ms};
     store_renew(replica->log, &lease, on_renewed_again, NULL);
-    replica_hear(replica, silo, &nothing);
+    replica_record_heartbeat(replica, silo, &nothing);
 }

@@ -116,8 +116,8 @@ void replica_before_apply(struct replica *replica, const struct change *change);
 void replica_after_apply(struct replica *replica, const struct change *change);
 
 /* The mirror's registry_on_silo: adds and removes live silos. */
-void replica_note_silo(void *data, const struct change *change, const struct registry_silo *before,
-                       const struct registry_silo *now);
+void replica_on_silo(void *data, const struct change *change, const struct registry_silo *before,
+                     const struct registry_silo *now);
 
 /* Makes the live silos of a mirror that was just loaded. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
@@ -129,7 +129,7 @@ void replica_end_lease(struct replica *replica, const struct live_silo *live);
 void replica_renew_registered(struct replica *replica, const struct registry_silo *silo);
 
 /* Records a heartbeat of the silo, and what it reported. */
-void replica_hear(struct replica *replica, const struct registry_silo *silo, const struct report *report);
+void replica_record_heartbeat(struct replica *replica, const struct registry_silo *silo, const struct report *report);
 
 /* No heartbeat could succeed while the store was silent. Gives each silo the time of a lease to send one. */
 void replica_assume_heard(struct replica *replica);

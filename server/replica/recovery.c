@@ -194,7 +194,7 @@ static bool shows_earlier_history(const struct replica *replica, const struct ch
     return false;
 }
 
-void replica_note_beginning(struct replica *replica, const struct change *change)
+void replica_update_beginning(struct replica *replica, const struct change *change)
 {
     struct history_beginning *beginning = &replica->beginning;
     if (change->previous_token == 0) {
@@ -397,7 +397,7 @@ qvt_status replica_keep_lost_records(struct replica *replica, const struct store
 
     update_found_empty(replica, snapshot);
     for (size_t i = 0; i < count_changes(snapshot); i++) {
-        replica_note_beginning(replica, change_at(snapshot, i));
+        replica_update_beginning(replica, change_at(snapshot, i));
     }
     return QVT_OK;
 }

@@ -33,7 +33,7 @@ QVT_MUST_CHECK qvt_status replica_keep_lost_records(struct replica *replica, con
 void replica_check_silo_history(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request);
 
 /* Updates replica->beginning with what the change says about the beginning of the history. */
-void replica_note_beginning(struct replica *replica, const struct change *change);
+void replica_update_beginning(struct replica *replica, const struct change *change);
 
 /* Forgets the lost decisions that the change overrules. */
 void replica_update_lost_decisions(struct replica *replica, const struct change *change);

@@ -195,7 +195,7 @@ static qvt_status install_snapshot(struct replica *replica, const struct store_s
 
     registry_free(replica->registry);
     replica->registry = registry;
-    registry_listen(registry, replica_note_silo, replica);
+    registry_listen(registry, replica_on_silo, replica);
 
     replica_renew_view(replica);
     planner_begin(replica);

@@ -208,7 +208,7 @@ int64_t store_turn_us(const struct store_log *log)
     return log->turn_us;
 }
 
-void store_log_note_turn(struct store_log *log, int64_t left_us)
+void store_log_set_turn(struct store_log *log, int64_t left_us)
 {
     log->turn_us = left_us > 0 ? store_monotonic_us(log->store) + left_us : 0;
 }

@@ -67,6 +67,6 @@ struct store_log {
 };
 
 /* Records how long another replica's turn still lasts. Pass 0 if no other has the turn, or if a change has arrived. */
-void store_log_note_turn(struct store_log *log, int64_t left_us);
+void store_log_set_turn(struct store_log *log, int64_t left_us);
 
 #endif

@@ -32,7 +32,7 @@ static struct call *call_of(struct http2_stream *stream)
 static qvt_status on_header(struct http2_stream *stream, qvt_slice name, qvt_slice value)
 {
     QVT_ASSERT(stream->session != NULL && !call_of(stream)->ended);
-    return client_response_take(&call_of(stream)->response, name, value);
+    return client_response_parse_field(&call_of(stream)->response, name, value);
 }
 
 static void on_headers(struct http2_stream *stream, bool end)
@@ -45,7 +45,7 @@ static void take(struct call *call, qvt_slice bytes)
 {
     while (bytes.len > 0) {
         bool whole = false;
-        if (frame_decoder_take(&call->decoder, &bytes, &whole) != QVT_OK) {
+        if (frame_decoder_feed(&call->decoder, &bytes, &whole) != QVT_OK) {
             break;
         }
         QVT_ASSERT(!whole || call->decoder.message.len <= MESSAGE_MAX);

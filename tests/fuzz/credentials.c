@@ -27,7 +27,7 @@ static void check_credential(const struct credentials *all, const struct credent
         QVT_ASSERT(grant->role != ROLE_NONE && role_parse(qvt_slice_text(role_name(grant->role))) == grant->role);
         QVT_ASSERT((grant->role == ROLE_SILO) == (grant->silos != NULL));
         QVT_ASSERT(grant_covers(grant, "a") || !grant->all_clusters);
-        (void)grant_fits(grant, qvt_slice_text(credential->name));
+        (void)grant_matches_silo(grant, qvt_slice_text(credential->name));
     }
 }
 

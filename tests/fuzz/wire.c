@@ -24,7 +24,7 @@ static void fuzz_frame(qvt_slice input, size_t step)
         while (piece.len > 0 && status == QVT_OK) {
             bool whole = false;
             size_t before = piece.len;
-            status = frame_decoder_take(&decoder, &piece, &whole);
+            status = frame_decoder_feed(&decoder, &piece, &whole);
             QVT_ASSERT(status != QVT_OK || piece.len < before);
             QVT_ASSERT(decoder.message.len <= MESSAGE_MAX);
             QVT_ASSERT(!whole || !frame_decoder_is_inside(&decoder));

@@ -150,7 +150,7 @@ inline drop_actor() {
     ME.state = ABSENT; ME.mailbox = EMPTY
 }
 
-/* slot_follow in slot.c */
+/* slot_apply_record in slot.c */
 inline follow(new) {
     if
     :: IS_ME(new.holder) && ME.phase == COMING ->
@@ -229,7 +229,7 @@ end: do
                 (ME.claims_at == store_id || !RULE(RENEWALS_NEED_CLAIMS)) ->
         printf("silo %d renews its lease\n", s); ME.lease_from = store_id }
 
-    /* host_see in host.c. The silo takes records only from that store. The watch may be late, or skip records. */
+    /* host_apply_block in host.c. The silo takes records only from that store. The watch may be late, or skip records. */
     :: atomic { ME.claims_at != 0 && IS_NEWER(NEWEST_OF(ME.claims_at), ME.record) ->
         look = WATCHED.newest;
         do :: look > 0 && IS_NEWER(WATCHED.records[look - 1], ME.record) -> look-- :: break od;

@@ -97,8 +97,8 @@ qvt_mutant(claims_ignored server/propose/homes/homes_register.c
     "registration->n_homes > 0"
     "registration->n_homes > 1" --homes)
 qvt_mutant(lapsed_silo_keeps_actors client/lib/host/homes/host.c
-    "each_slot(host, follow_again)"
-    "(void)follow_again" --homes)
+    "each_slot(host, reapply_record)"
+    "(void)reapply_record" --homes)
 qvt_mutant(packet_of_any_move client/lib/host/homes/slot.c
     " && slot->record.target_term == move->term"
     "" --homes)

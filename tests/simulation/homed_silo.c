@@ -75,7 +75,7 @@ static void end_move(void *data, const struct move_name *move, enum proto_move_f
     QVT_ASSERT(is_written);
 }
 
-static void tell_reached(void *data, const char *actor_type, uint64_t target)
+static void report_reached(void *data, const char *actor_type, uint64_t target)
 {
     const qvt_status status = wire_put_varint(&((struct homed_silo *)data)->ends, REQUEST_REACHED, target);
     (void)actor_type;
@@ -142,9 +142,9 @@ static void on_record(void *data, const char *store_id, const Quark__Version__V1
     bool is_read = home_key_read(qvt_slice_text(record->key), &actor_type, &block) &&
                    home_block_read(qvt_slice_make(bytes, len), slots);
     QVT_ASSERT(is_read);
-    host_see(silo->host, store_id, HOMED_TYPE, block, slots);
+    host_apply_block(silo->host, store_id, HOMED_TYPE, block, slots);
     if (block == 0) {
-        host_see_links(silo->host, store_id, HOMED_TYPE, qvt_slice_make(bytes, len));
+        host_apply_links(silo->host, store_id, HOMED_TYPE, qvt_slice_make(bytes, len));
     }
     homed_silo_wake(silo);
 }
@@ -208,7 +208,7 @@ static void start_process(struct homed_silo *silo)
 {
     struct world *world = silo->world;
     const struct host_driver driver = {&silo->clock,         homed_silo_wake, homed_silo_send,
-                                       homed_silo_ping,      end_move,        tell_reached,
+                                       homed_silo_ping,      end_move,        report_reached,
                                        homes_judge_returned, note_call,       silo};
     qvt_homes_options options = QVT_HOMES_OPTIONS_INIT;
     options.types = &world->homes.type;

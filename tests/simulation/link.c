@@ -222,7 +222,7 @@ static void tell_load(struct request *request, bool answered)
     log->loaded = true;
     lease_views_deinit(&log->views);
     for (size_t i = 0; i < request->record_count; i++) {
-        lease_views_take_silo(&log->views, request->records[i], wall_us(log->link));
+        lease_views_apply_silo(&log->views, request->records[i], wall_us(log->link));
     }
     link_news(request->link);
     request->on_load(request->data, QVT_OK, &snapshot, NULL);
@@ -236,14 +236,15 @@ static void note_append(struct request *request)
     if (request->answer.outcome == STORE_APPENDED) {
         log->heard = append->changes[append->change_count - 1]->position;
         log->link->losses = 0;
-        store_log_note_turn(&log->base, 0);
+        store_log_set_turn(&log->base, 0);
         lease_views_append(&log->views, append, wall_us(log->link));
     } else if (request->answer.outcome == STORE_CONFLICT) {
         log->link->losses++;
         if (request->answer.missed_count > 0) {
             log->heard = request->answer.missed[request->answer.missed_count - 1]->position;
-            lease_views_follow(&log->views, request->answer.missed, request->answer.missed_count, wall_us(log->link));
-            store_log_note_turn(&log->base, request->answer.turn_left_us);
+            lease_views_apply_changes(&log->views, request->answer.missed, request->answer.missed_count,
+                                      wall_us(log->link));
+            store_log_set_turn(&log->base, request->answer.turn_left_us);
         }
     }
 }
@@ -274,8 +275,8 @@ static void tell_renew(struct request *request, bool answered)
 {
     uint32_t remaining_ms = answered ? request->remaining_ms : 0;
     if (remaining_ms > 0) {
-        lease_views_move(&request->log->views, request->leases[0].incarnation,
-                         wall_us(request->link) + (int64_t)remaining_ms * 1000);
+        lease_views_set_end(&request->log->views, request->leases[0].incarnation,
+                            wall_us(request->link) + (int64_t)remaining_ms * 1000);
     }
     request->log->base.renewed_at = request->head;
     request->on_renew(request->data, answered ? QVT_OK : QVT_UNAVAILABLE, remaining_ms);
@@ -298,7 +299,7 @@ static void tell_look(const struct request *request, bool answered)
 {
     for (size_t i = 0; answered && i < request->count; i++) {
         if (request->ends_us[i] > 0) {
-            lease_views_move(&request->log->views, request->leases[i].incarnation, request->ends_us[i]);
+            lease_views_set_end(&request->log->views, request->leases[i].incarnation, request->ends_us[i]);
         }
     }
 }
@@ -467,8 +468,8 @@ static void tell_news(struct link_log *log)
     size_t count = read_news(log, &changes);
     if (count > 0) {
         log->heard = changes[count - 1]->position;
-        store_log_note_turn(&log->base, 0);
-        lease_views_follow(&log->views, changes, count, wall_us(log->link));
+        store_log_set_turn(&log->base, 0);
+        lease_views_apply_changes(&log->views, changes, count, wall_us(log->link));
         log->base.on_changes(log->base.on_changes_data, changes, count);
     }
     for (size_t i = 0; i < count; i++) {
@@ -497,7 +498,7 @@ static void run_news(struct event *event)
 static void look(struct link_log *log)
 {
     uint64_t due[SERVER_LEASES];
-    size_t count = lease_views_take_due(&log->views, wall_us(log->link), LOOK_AGAIN_US, due, SERVER_LEASES);
+    size_t count = lease_views_pick_due(&log->views, wall_us(log->link), LOOK_AGAIN_US, due, SERVER_LEASES);
     if (count == 0) {
         return;
     }

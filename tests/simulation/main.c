@@ -10,7 +10,7 @@
 
 enum { BROKEN_MAX = 20 }; /* a run ends after so many broken stories */
 
-struct plan {
+struct run_plan {
     uint64_t from;
     uint64_t count;
     bool tracing;
@@ -32,9 +32,9 @@ static bool read_number(const char *text, uint64_t *out)
     return errno == 0 && end != text && *end == '\0';
 }
 
-static bool read_plan(struct plan *plan, int argc, char **argv)
+static bool read_plan(struct run_plan *plan, int argc, char **argv)
 {
-    *plan = (struct plan){.from = 1, .count = 100};
+    *plan = (struct run_plan){.from = 1, .count = 100};
     for (int i = 1; i < argc; i++) {
         bool has_value = i + 1 < argc;
         if (strcmp(argv[i], "--trace") == 0) {
@@ -103,7 +103,7 @@ static void add_services(const struct world *world)
     }
 }
 
-static void print_broken(const struct plan *plan, uint64_t seed, const char *rule, const char *program)
+static void print_broken(const struct run_plan *plan, uint64_t seed, const char *rule, const char *program)
 {
     static const char *const FLAGS[] = {"", " --homes", " --releases", " --services"};
     printf("seed %" PRIu64 ": %s\nreplay: %s --seed %" PRIu64 "%s --trace\n", seed, rule, program, seed,
@@ -111,7 +111,7 @@ static void print_broken(const struct plan *plan, uint64_t seed, const char *rul
     (void)fflush(stdout);
 }
 
-static void print_totals(const struct plan *plan)
+static void print_totals(const struct run_plan *plan)
 {
     printf("%" PRIu64 " changes, %" PRIu64 " writes acknowledged, %" PRIu64 " refused, %" PRIu64 " in doubt, %" PRIu64
            " reads, %" PRIu64 " silos expired, %" PRIu64 " changes watched, %" PRIu64 " resets, %" PRIu64
@@ -142,7 +142,7 @@ static void print_totals(const struct plan *plan)
 int main(int argc, char **argv)
 {
     static struct world world;
-    struct plan plan;
+    struct run_plan plan;
     if (!read_plan(&plan, argc, argv)) {
         fprintf(stderr, "usage: %s [--seed N | --from N --count N] [--homes | --releases | --services] [--trace]\n",
                 argv[0]);

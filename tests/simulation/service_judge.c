@@ -279,7 +279,7 @@ void service_judge_append(struct service_judge *judge, const struct change *chan
 enum trust { PROVEN, STANDBY, UNTRIED, TARGET, REJECTED, ABSOLUTE, TRUSTS };
 
 /* The builds that are trusted alike. */
-struct tally {
+struct service_tally {
     uint32_t silos;
     uint32_t slots;
     uint32_t carried; /* the slots that one of them has carried with as many silos */
@@ -357,7 +357,7 @@ static uint32_t capacity_of(uint32_t size, uint32_t silos)
 }
 
 /* Returns the rule that the order of trust breaks, or NULL. */
-static const char *check_order(struct service_judge *judge, uint32_t size, const struct tally *tallies)
+static const char *check_order(struct service_judge *judge, uint32_t size, const struct service_tally *tallies)
 {
     bool has_room = false;
     uint32_t silos = 0;
@@ -380,7 +380,7 @@ static const char *check_shares(struct service_judge *judge, const struct team *
 {
     const service_message *service = team_service(team);
     const rollout_message *rollout = team_rollout(team);
-    struct tally tallies[TRUSTS] = {{0, 0, 0, 0}};
+    struct service_tally tallies[TRUSTS] = {{0, 0, 0, 0}};
     const struct roster *roster = roster_of(judge, team);
     const uint32_t *silos = roster->silos, all = roster->count;
     uint32_t slots = 0;
@@ -404,7 +404,7 @@ static const char *check_shares(struct service_judge *judge, const struct team *
         if (build == NULL) {
             continue;
         }
-        struct tally *tally = &tallies[trust_of(service, build, rollout, roster->running[number])];
+        struct service_tally *tally = &tallies[trust_of(service, build, rollout, roster->running[number])];
         if (rollout != NULL && rollout->target_build->key == build->key) {
             const uint32_t before = case_of(judge, team)->allowed[number], now = allowed_share(rollout);
             tally->allowed = rollout_share(before > now ? before : now);

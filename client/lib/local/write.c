@@ -139,7 +139,7 @@ static bool another_has(const struct local_cluster *cluster, uint64_t incarnatio
 }
 
 /* Adds what the cluster knows to the claim, lets rules/incarnation.h decide, and writes the result to the info. */
-static qvt_status decide(const struct local_request *request, struct incarnation_claim *claim, qvt_silo_info *info)
+static qvt_status decide(const struct local_request *request, struct incarnation_request *claim, qvt_silo_info *info)
 {
     struct incarnation incarnation;
     const struct local_cluster *cluster = request->cluster;
@@ -264,7 +264,7 @@ qvt_status local_register(struct local_request *request)
         info.lease_ttl_ms = limits_clamp_lease(&local_limits, info.lease_ttl_ms);
     }
 
-    struct incarnation_claim claim = {
+    struct incarnation_request claim = {
         .instance_id = qvt_slice_make(instance_id, INSTANCE_ID_BYTES),
         .held = message.held.incarnation,
         .held_store_id = held_store_id,

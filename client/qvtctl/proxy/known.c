@@ -57,7 +57,7 @@ static bool may_serve(const struct placement_question *question, struct placemen
 
 static enum grade grade_of(const struct placement_state *state, const struct placement_candidate *silo)
 {
-    if (state != NULL && state->current != NULL && placement_follows_type(silo) &&
+    if (state != NULL && state->current != NULL && placement_uses_type_state(silo) &&
         !placement_is(state->current, silo->version)) {
         return placement_was_rolled_back(state, silo->version) ? GRADE_REJECTED : GRADE_UNTRIED;
     }
@@ -79,7 +79,7 @@ static void add_silo(struct known *known, const struct type_table *table, uint32
     silo->port = record->port;
     silo->incarnation = record->incarnation;
 
-    silo->build = placement_follows_type(candidate) ? text_hash(version, strlen(version)) : record->build_key;
+    silo->build = placement_uses_type_state(candidate) ? text_hash(version, strlen(version)) : record->build_key;
     silo->pinned_build = record->build_key ^ text_hash(version, strlen(version));
     silo->grade = grade_of(rollout_state_placement(table->state), candidate);
     silo->schema = candidate->has_schema ? candidate->schema : state_schema_make(0, UINT32_MAX, 0);

@@ -303,7 +303,7 @@ qvt_status client_on_header(struct http2_stream *stream, qvt_slice name, qvt_sli
     if (call->over) {
         return QVT_OK;
     }
-    return client_response_take(&call->response, name, value);
+    return client_response_parse_field(&call->response, name, value);
 }
 
 void client_on_headers(struct http2_stream *stream, bool end)
@@ -384,7 +384,7 @@ static void deliver_messages(qvt_rpc_client_call *call, qvt_slice *bytes)
     call->feeding = true;
     while (bytes->len > 0 && !call->held && !call->over) {
         bool whole = false;
-        qvt_status status = frame_decoder_take(&call->decoder, bytes, &whole);
+        qvt_status status = frame_decoder_feed(&call->decoder, bytes, &whole);
         if (status != QVT_OK) {
             fail_decoding(call, status, "the server's message has a bad prefix");
         } else if (whole) {

@@ -79,7 +79,7 @@ static bool is_named(qvt_slice name, const char *text)
     return qvt_slice_equal(name, qvt_slice_text(text));
 }
 
-qvt_status client_response_take(struct client_response *response, qvt_slice name, qvt_slice value)
+qvt_status client_response_parse_field(struct client_response *response, qvt_slice name, qvt_slice value)
 {
     if (is_named(name, ":status")) {
         response->http_status = parse_http_status(value);

@@ -39,7 +39,8 @@ void client_response_deinit(struct client_response *response);
 void client_response_reset(struct client_response *response);
 
 /* Parses one header or trailer field. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status client_response_take(struct client_response *response, qvt_slice name, qvt_slice value);
+QVT_MUST_CHECK qvt_status client_response_parse_field(struct client_response *response, qvt_slice name,
+                                                      qvt_slice value);
 
 enum client_block {
     CLIENT_BLOCK_INITIAL, /* messages may follow */

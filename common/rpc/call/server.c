@@ -299,7 +299,7 @@ static void on_accept(struct net_listener *net, int fd, const struct sockaddr_st
         return;
     }
 
-    qvt_status status = net_address_counts_take(&server->addresses, peer, max, &address);
+    qvt_status status = net_address_counts_acquire(&server->addresses, peer, max, &address);
     if (status == QVT_OK) {
         server_conn_accept(server, fd, peer, address);
         return;

@@ -433,7 +433,7 @@ void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_st
 {
     struct server_conn *conn = calloc(1, sizeof(*conn));
     if (conn == NULL) {
-        net_address_counts_give_back(&server->addresses, address);
+        net_address_counts_release(&server->addresses, address);
         close(fd);
         return;
     }
@@ -444,7 +444,7 @@ void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_st
     list_init(&conn->waiting);
     list_init(&conn->unused);
     if (net_conn_accept(&conn->net, &server->setup, fd, peer) != QVT_OK) {
-        net_address_counts_give_back(&server->addresses, address);
+        net_address_counts_release(&server->addresses, address);
         free(conn);
         return;
     }
@@ -507,7 +507,7 @@ static void on_closed(struct net_conn *net)
     server_timer_stop(conn);
     server_unused_remove(conn);
     list_remove(&conn->node);
-    net_address_counts_give_back(&server->addresses, conn->address);
+    net_address_counts_release(&server->addresses, conn->address);
 
     server->counters.connections_open--;
     server->counters.bytes_received += net->bytes_received;

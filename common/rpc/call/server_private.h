@@ -202,7 +202,7 @@ static inline struct server_conn *server_conn_of(void *net_conn)
     return LIST_ENTRY(net_conn, struct server_conn, net);
 }
 
-/* Takes the accepted socket, or closes it. address: what net_address_counts_take gave for it. */
+/* Takes the accepted socket, or closes it. address: what net_address_counts_acquire gave for it. */
 void server_conn_accept(qvt_rpc_server *server, int fd, const struct sockaddr_storage *peer,
                         struct net_address_count *address);
 

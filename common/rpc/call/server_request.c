@@ -270,7 +270,7 @@ static void deliver_messages(qvt_rpc_server_call *call, qvt_slice *bytes)
     call->flags.delivering = true;
     while (bytes->len > 0 && !call->flags.held && !is_over(call)) {
         bool whole = false;
-        qvt_status status = frame_decoder_take(&call->decoder, bytes, &whole);
+        qvt_status status = frame_decoder_feed(&call->decoder, bytes, &whole);
         if (status != QVT_OK) {
             refuse_message(call, status, "a message has an unknown flag");
         } else if (whole) {

@@ -50,8 +50,8 @@ static struct net_address_count **find(struct net_address_counts *addresses, con
     return link;
 }
 
-qvt_status net_address_counts_take(struct net_address_counts *addresses, const struct sockaddr_storage *peer,
-                                   uint32_t max, struct net_address_count **out)
+qvt_status net_address_counts_acquire(struct net_address_counts *addresses, const struct sockaddr_storage *peer,
+                                      uint32_t max, struct net_address_count **out)
 {
     uint8_t key[KEY_LEN];
     *out = NULL;
@@ -77,7 +77,7 @@ qvt_status net_address_counts_take(struct net_address_counts *addresses, const s
     return QVT_OK;
 }
 
-void net_address_counts_give_back(struct net_address_counts *addresses, struct net_address_count *count)
+void net_address_counts_release(struct net_address_counts *addresses, struct net_address_count *count)
 {
     if (count == NULL) {
         return;

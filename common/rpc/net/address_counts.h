@@ -20,11 +20,11 @@ struct net_address_counts {
 
 /* Counts a new connection of the peer. Give *out back when it is closed; NULL: it is not counted. RESOURCE_EXHAUSTED if
  * the address has max connections already, NO_MEMORY. */
-QVT_MUST_CHECK qvt_status net_address_counts_take(struct net_address_counts *addresses,
-                                                  const struct sockaddr_storage *peer, uint32_t max,
-                                                  struct net_address_count **out);
+QVT_MUST_CHECK qvt_status net_address_counts_acquire(struct net_address_counts *addresses,
+                                                     const struct sockaddr_storage *peer, uint32_t max,
+                                                     struct net_address_count **out);
 
 /* Subtracts a closed connection from the count. NULL is fine. */
-void net_address_counts_give_back(struct net_address_counts *addresses, struct net_address_count *count);
+void net_address_counts_release(struct net_address_counts *addresses, struct net_address_count *count);
 
 #endif

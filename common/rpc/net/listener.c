@@ -98,7 +98,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     }
 }
 
-void net_listener_take_waiting(struct net_listener *listener)
+void net_listener_accept_waiting(struct net_listener *listener)
 {
     for (int i = 0; i < BACKLOG; i++) {
         if (!accept_next(listener)) {

@@ -30,7 +30,7 @@ QVT_MUST_CHECK qvt_status net_listener_open(struct net_listener *listener, uv_lo
 
 /* Accepts the clients that have connected already. Call this before net_listener_close to serve them, because the
  * kernel resets those that nobody accepted. */
-void net_listener_take_waiting(struct net_listener *listener);
+void net_listener_accept_waiting(struct net_listener *listener);
 
 /* Refuses further connections; on_closed runs within a later turn. */
 void net_listener_close(struct net_listener *listener);

@@ -69,7 +69,7 @@ static qvt_status parse_prefix(struct frame_decoder *decoder)
     return decoder->length > decoder->max_len ? QVT_RESOURCE_EXHAUSTED : QVT_OK;
 }
 
-qvt_status frame_decoder_take(struct frame_decoder *decoder, qvt_slice *input, bool *whole)
+qvt_status frame_decoder_feed(struct frame_decoder *decoder, qvt_slice *input, bool *whole)
 {
     *whole = false;
     if (decoder->ready) {

@@ -35,7 +35,7 @@ void frame_decoder_reset(struct frame_decoder *decoder, size_t keep_cap);
  * frame_decoder_is_compressed gives its flag.
  * After an error the stream cannot be read any further: RESOURCE_EXHAUSTED as soon as a prefix promises more than
  * max_len, INTERNAL for a flag byte other than 0 and 1, NO_MEMORY. */
-QVT_MUST_CHECK qvt_status frame_decoder_take(struct frame_decoder *decoder, qvt_slice *input, bool *whole);
+QVT_MUST_CHECK qvt_status frame_decoder_feed(struct frame_decoder *decoder, qvt_slice *input, bool *whole);
 
 bool frame_decoder_is_compressed(const struct frame_decoder *decoder);
 

@@ -504,7 +504,7 @@ static int compare_rows(const void *left, const void *right)
     return strcmp(a->endpoint.text, b->endpoint.text);
 }
 
-void tally_make(struct tally *out, const struct votes *votes, const struct tally_question *question)
+void tally_make(struct vote_tally *out, const struct votes *votes, const struct tally_question *question)
 {
     struct count count = {.question = question};
     double current_calls[2] = {0}; /* by is_method, because one request may cause many calls */

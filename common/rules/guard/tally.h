@@ -56,7 +56,7 @@ static inline bool tally_stops(const struct tally_finding *finding, bool is_time
     return finding->verdict != COMPARISON_TOO_FEW && (is_time_over || !finding->is_early);
 }
 
-struct tally {
+struct vote_tally {
     struct tally_finding finding;
     /* If the sums of calls show failures or slowness, these name the endpoint that explains them best. */
     struct tally_finding most_failed;
@@ -67,6 +67,6 @@ struct tally {
 };
 
 /* This reads all votes several times, which may take a millisecond. */
-void tally_make(struct tally *out, const struct votes *votes, const struct tally_question *question);
+void tally_make(struct vote_tally *out, const struct votes *votes, const struct tally_question *question);
 
 #endif

@@ -39,7 +39,7 @@ void voter_clear_batches(struct voter *voter)
     memset(voter->batches, 0, sizeof voter->batches);
 }
 
-void voter_follow(struct voter *voter, uint64_t rollout, uint32_t basis_points, uint32_t now_s)
+void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, uint32_t now_s)
 {
     if (rollout != voter->rollout && voter->rollout != 0) {
         memset(voter->served, 0, sizeof voter->served);
@@ -149,7 +149,7 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
     return VOTER_TIMED;
 }
 
-enum voter_use voter_note(struct voter *voter, const struct voter_request *request)
+enum voter_use voter_count_request(struct voter *voter, const struct voter_request *request)
 {
     struct endpoint_name name;
     endpoint_fold(&name, request->method, request->path);

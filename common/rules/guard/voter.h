@@ -42,7 +42,7 @@ struct voter {
 
 /* Call it about once a second, and when the rollout or its share changes. now_s may be of any steady clock.
  * rollout: the number of the service's open rollout; 0: it has none. */
-void voter_follow(struct voter *voter, uint64_t rollout, uint32_t basis_points, uint32_t now_s);
+void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, uint32_t now_s);
 
 /* A request that the guard compares. Without a rollout, all count as answered by the current build. */
 struct voter_request {
@@ -56,7 +56,7 @@ struct voter_request {
 /* How the request counts in the sums of calls. */
 enum voter_use { VOTER_TIMED, VOTER_UNTIMED, VOTER_EXCUSED };
 
-enum voter_use voter_note(struct voter *voter, const struct voter_request *request);
+enum voter_use voter_count_request(struct voter *voter, const struct voter_request *request);
 
 /* Empties the batches, after they have gone into a report. */
 void voter_clear_batches(struct voter *voter);

@@ -44,7 +44,7 @@ static bool awaits_lease(const struct home_scene *scene)
     return false;
 }
 
-qvt_status home_joins_follow(struct home_joins *joins, struct home_scene *scene, int64_t wait_us, int64_t now_us,
+qvt_status home_joins_update(struct home_joins *joins, struct home_scene *scene, int64_t wait_us, int64_t now_us,
                              int64_t *due_us)
 {
     struct home_member *members = malloc((scene->silo_count + 1) * sizeof *members);

@@ -38,7 +38,7 @@ static enum home_rank rank_of(const struct placement_candidate *silo, const stru
         return build->standing == STANDING_REJECTED ? HOME_ROLLED_BACK : HOME_THIRD;
     }
 
-    if (state == NULL || !placement_follows_type(silo)) {
+    if (state == NULL || !placement_uses_type_state(silo)) {
         return HOME_CURRENT;
     }
     if (placement_is(state->target, version)) {

@@ -374,7 +374,7 @@ static bool may_be_current(const struct lineup *lineup, const struct build *buil
            !lineup_is_target(lineup, build);
 }
 
-bool lineup_follow_current(struct lineup *lineup, int64_t now_us)
+bool lineup_replace_gone_current(struct lineup *lineup, int64_t now_us)
 {
     const struct build *current = lineup_current(lineup);
     uint32_t next = 1;

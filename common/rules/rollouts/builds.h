@@ -181,7 +181,7 @@ void lineup_give_up(struct lineup *lineup, int64_t now_us);
 void lineup_open(struct lineup *lineup, struct lineup_rollout rollout);
 
 /* If the current build is gone, makes the last proven one that has silos current again. Returns whether it did so. */
-bool lineup_follow_current(struct lineup *lineup, int64_t now_us);
+bool lineup_replace_gone_current(struct lineup *lineup, int64_t now_us);
 
 /* ---- starts ---- */
 

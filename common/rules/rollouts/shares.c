@@ -59,7 +59,7 @@ static bool raises_size(const struct lineup *lineup, const struct build *build, 
     return has_actors || lineup_is_target(lineup, build);
 }
 
-void shares_follow_size(struct lineup *lineup)
+void shares_update_size(struct lineup *lineup)
 {
     const uint32_t size_before = lineup->size;
     uint32_t largest = 0, all = 0;

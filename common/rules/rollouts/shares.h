@@ -17,7 +17,7 @@ bool shares_is_short(uint32_t size, uint32_t basis_points, uint32_t silos);
  * silos of the largest build, and the offered silos of all builds. With keeps_current, it is the lower bound. A standby
  * does not count for the lower bound, and neither does an unproven build without actors. Also updates `size` and
  * `standby_silos` of the builds. */
-void shares_follow_size(struct lineup *lineup);
+void shares_update_size(struct lineup *lineup);
 
 /* The size that a record keeps. If the target has more silos for a moment, the size does not stay so, because its later
  * steps would wait for silos that never come. The lineup has its shares. */

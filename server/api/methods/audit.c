@@ -225,7 +225,7 @@ static qvt_status list_entries(struct read *read, const void *message, qvt_error
         page.after = qvt_slice_text(after);
     }
 
-    encode_note(&read->encoder, fill_page(&page, read, &filter));
+    encode_record_status(&read->encoder, fill_page(&page, read, &filter));
     table_deinit(&filter.rollouts);
     table_deinit(&filter.matches);
     table_deinit(&filter.misses);

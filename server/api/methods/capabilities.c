@@ -11,8 +11,8 @@ static void encode_capabilities(struct encoder *encoder, const struct registry_s
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, SILO_CAPABILITIES_FIELD_SILO_ID, silo->id);
     encode_uint(encoder, SILO_CAPABILITIES_FIELD_INCARNATION, silo->incarnation);
-    encode_note(encoder,
-                registry_silo_append_versions(silo, SILO_CAPABILITIES_FIELD_ACTOR_TYPE_VERSIONS, encoder->out));
+    encode_record_status(
+        encoder, registry_silo_append_versions(silo, SILO_CAPABILITIES_FIELD_ACTOR_TYPE_VERSIONS, encoder->out));
     encode_end(encoder, ANSWER_BODY, offset);
 }
 

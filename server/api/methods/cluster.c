@@ -43,7 +43,7 @@ static void encode_cluster(struct encoder *encoder, const struct cluster *cluste
     };
 
     size_t offset = encode_begin(encoder);
-    encode_note(encoder, cluster_info_encode(registry, &info, encoder->out));
+    encode_record_status(encoder, cluster_info_encode(registry, &info, encoder->out));
     encode_end(encoder, LIST_CLUSTERS_RESPONSE_FIELD_CLUSTERS, offset);
 }
 

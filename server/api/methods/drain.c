@@ -150,7 +150,7 @@ static void encode_queue(struct encoder *encoder, const struct drains_place *que
 static void encode_drain(struct encoder *encoder, const struct cluster *cluster, const struct image *image)
 {
     size_t offset = encode_begin(encoder);
-    encode_note(encoder, buf_append_slice(encoder->out, image_value(image)));
+    encode_record_status(encoder, buf_append_slice(encoder->out, image_value(image)));
 
     const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), image_key(image));
     struct drains_place queue = drains_place(controller_drains(cluster->controller), image_key(image));
@@ -336,7 +336,7 @@ static void answer_drain(struct encoder *encoder, const struct cluster *cluster,
     if (drain != NULL) {
         encode_drain(encoder, cluster, drain);
     }
-    encode_note(encoder, buf_append_slice(encoder->out, command->drain_silo.checked));
+    encode_record_status(encoder, buf_append_slice(encoder->out, command->drain_silo.checked));
 }
 
 static void serve_drain(struct api *api, qvt_rpc_unary *unary, const void *message, bool knows_all_callers)

@@ -89,8 +89,8 @@ static bool record_heartbeat(const struct beat *beat, const struct registry_silo
 
     struct controller *controller = beat->cluster->controller;
     const bool wants_votes =
-        calls_note(controller_calls(controller), controller_proxies(controller), silo, beat->request);
-    loads_note(controller_loads(controller), silo, beat->request);
+        calls_count_heartbeat(controller_calls(controller), controller_proxies(controller), silo, beat->request);
+    loads_on_heartbeat(controller_loads(controller), silo, beat->request);
     cluster_touch(beat->cluster);
     return wants_votes;
 }
@@ -102,7 +102,8 @@ static void answer_drain(struct encoder *encoder, const struct beat *beat, const
         return;
     }
 
-    struct drains_answer drain = drains_hear(controller_drains(beat->cluster->controller), silo, beat->request->empty);
+    struct drains_answer drain =
+        drains_on_heartbeat(controller_drains(beat->cluster->controller), silo, beat->request->empty);
     encode_uint(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_PHASE, drain.phase);
     if (drain_runs(drain.phase)) {
         cluster_wake(beat->cluster);
@@ -133,7 +134,8 @@ static struct encoder encode_answer(const struct beat *beat, const struct replic
 static void check_for_conflict(const struct beat *beat, const struct replica_heartbeat *heartbeat)
 {
     if (heartbeat->status == QVT_ABORTED) {
-        conflicts_note_heartbeat(beat->cluster, qvt_slice_text(beat->request->silo_id), beat->request->incarnation);
+        conflicts_on_refused_heartbeat(beat->cluster, qvt_slice_text(beat->request->silo_id),
+                                       beat->request->incarnation);
     }
 }
 

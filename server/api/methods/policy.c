@@ -86,7 +86,7 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
         if (policy == general && actor_type.len > 0) {
             own.rollout = NULL;
         }
-        encode_note(encoder, encode_policy(encoder->out, own, general));
+        encode_record_status(encoder, encode_policy(encoder->out, own, general));
     }
 
     encode_inherited(encoder, policy == NULL ? &nothing : &policy->rules, &rules);

@@ -207,9 +207,9 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
     QVT_TRY(check_report(report, error));
 
     if (proxies_of(read) != NULL) {
-        QVT_TRY(proxies_note(proxies_of(read), report, error));
+        QVT_TRY(proxies_add_report(proxies_of(read), report, error));
         struct calls *calls = controller_calls(read->cluster->controller);
-        const rollout_message *rollout = ballots_note_proxy(&calls->ballots, report);
+        const rollout_message *rollout = ballots_add_proxy_votes(&calls->ballots, report);
         calls->has_changed |= report->n_endpoints > 0;
         for (size_t i = 0; rollout != NULL && i < rollout_tolerated_endpoints(rollout).count; i++) {
             encode_text(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_TOLERATED_ENDPOINTS,

@@ -30,7 +30,7 @@
 static void encode_packed(struct encoder *encoder, uint32_t field, const ProtobufCMessage *message)
 {
     size_t offset = encode_begin(encoder);
-    encode_note(encoder, buf_reserve(encoder->out, protobuf_c_message_get_packed_size(message)));
+    encode_record_status(encoder, buf_reserve(encoder->out, protobuf_c_message_get_packed_size(message)));
     if (encoder->status == QVT_OK) {
         encoder->out->len += protobuf_c_message_pack(message, encoder->out->data + encoder->out->len);
     }
@@ -144,7 +144,7 @@ static void warn_of_lacked(struct read *read, const rollout_message *rollout, qv
     struct encoder *encoder = &read->encoder;
 
     size_t offset = encode_begin(encoder);
-    encode_note(
+    encode_record_status(
         encoder,
         buf_printf(encoder->out,
                    "build %s lacks the actor type \"%s\", which %s still uses, so the rollout does not complete",
@@ -241,7 +241,7 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
     struct problems problems = problems_as_warnings(read->cluster, &read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS);
     problems_of_held(&problems, image_message(image), true);
     if (rollout_is_open(rollout_state_of(image))) {
-        encode_note(&read->encoder, add_progress(read, image_message(image)));
+        encode_record_status(&read->encoder, add_progress(read, image_message(image)));
         rollout_warn_of_interfaces(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry,
                                    image_message(image));
     }
@@ -342,8 +342,8 @@ static void warn_of_second_rollback(struct encoder *encoder, const rollout_messa
     }
 
     size_t offset = encode_begin(encoder);
-    encode_note(encoder, buf_printf(encoder->out, "nothing changed, because %s %s was rolled back already%s",
-                                    words.noun, words.target, advice));
+    encode_record_status(encoder, buf_printf(encoder->out, "nothing changed, because %s %s was rolled back already%s",
+                                             words.noun, words.target, advice));
     encode_end(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, offset);
 }
 

@@ -278,7 +278,7 @@ void rollout_wait_encode(struct encoder *encoder, const char *cluster, const rol
     char text[ROLLOUT_WAIT_TEXT_MAX];
     size_t offset = encode_begin(encoder);
     rollout_wait_describe(text, rollout, view);
-    encode_note(encoder, buf_append_text(encoder->out, text));
+    encode_record_status(encoder, buf_append_text(encoder->out, text));
     append_commands(encoder, cluster, rollout, view);
     encode_end(encoder, ROLLOUT_PROGRESS_FIELD_WAITS_FOR, offset);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_WAIT, find_kind(view->plan.waits_for));

@@ -146,11 +146,11 @@ static void name_callers(struct encoder *encoder, const struct barrier *barrier,
     struct question_caller callers[CALLERS_READ];
     size_t count = read_callers(barrier, demanded, callers);
     for (size_t i = 0; i < count && i < CALLERS_NAMED; i++) {
-        encode_note(encoder, buf_append_text(text, i == 0 ? "; it concerns " : ", "));
-        encode_note(encoder, buf_append_slice(text, callers[i].name));
+        encode_record_status(encoder, buf_append_text(text, i == 0 ? "; it concerns " : ", "));
+        encode_record_status(encoder, buf_append_slice(text, callers[i].name));
     }
     if (count > CALLERS_NAMED) {
-        encode_note(encoder, buf_append_text(text, " and others"));
+        encode_record_status(encoder, buf_append_text(text, " and others"));
     }
 }
 
@@ -174,14 +174,15 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
         return;
     }
 
-    encode_note(
+    encode_record_status(
         encoder,
         buf_printf(&text,
                    "callers that ask for version %s of \"%s\" and name no mode do not get version %s: the mode of its "
                    "policy is %s",
                    type->from_version, type->actor_type, rollout_target(rollout, type), mode_name(barrier.rules.mode)));
     name_callers(encoder, &barrier, demanded, &text);
-    encode_note(encoder, buf_append_text(&text, ". To let them get it, choose another mode with `qvtctl policy set`"));
+    encode_record_status(encoder,
+                         buf_append_text(&text, ". To let them get it, choose another mode with `qvtctl policy set`"));
     encode_bytes(encoder, field, buf_slice(&text));
     buf_deinit(&text);
 }
@@ -306,12 +307,13 @@ static size_t list_others(struct encoder *encoder, const struct registry *regist
         }
         count++;
         if (count <= LEFT_OUT_NAMED) {
-            encode_note(encoder, buf_printf(names, "%s\"%s\"", count == 1 ? "" : ", ", UTF8_SHORT(offer.actor_type)));
+            encode_record_status(encoder,
+                                 buf_printf(names, "%s\"%s\"", count == 1 ? "" : ", ", UTF8_SHORT(offer.actor_type)));
         }
     }
 
     if (count > LEFT_OUT_NAMED) {
-        encode_note(encoder, buf_printf(names, " and %zu more", count - LEFT_OUT_NAMED));
+        encode_record_status(encoder, buf_printf(names, " and %zu more", count - LEFT_OUT_NAMED));
     }
     return count;
 }
@@ -464,7 +466,7 @@ void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const stru
     if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE &&
         rollout_is_open((enum proto_rollout_state)rollout->state)) {
         struct rollout_view view;
-        encode_note(encoder, rollout_view_init(&view, registry, rollout, NULL));
+        encode_record_status(encoder, rollout_view_init(&view, registry, rollout, NULL));
         if (encoder->status == QVT_OK) {
             warn_of_each(encoder, field, registry, rollout, warn_of_target, &view);
         }

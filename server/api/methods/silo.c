@@ -84,7 +84,7 @@ static void encode_silo(struct read *read, const struct registry_silo *silo)
 {
     struct encoder *encoder = &read->encoder;
     size_t offset = encode_begin(encoder);
-    encode_note(encoder, replica_append_heartbeat_fields(read->cluster->replica, silo, encoder->out));
+    encode_record_status(encoder, replica_append_heartbeat_fields(read->cluster->replica, silo, encoder->out));
     encode_bytes(encoder, SILO_INFO_FIELD_SHARES_ADDRESS_WITH, registry_shares_address(silo));
     encode_end_with(encoder, ANSWER_BODY, offset, silo->image);
 }

@@ -33,7 +33,7 @@ API_HANDLER(handle_check_silo_ready, CheckSiloReady)
         read_serve(self, unary,
                    &(struct read_plan){.cluster = request->cluster, .request = request, .answer = check_ready_before});
     } else {
-        const struct command command = {.kind = COMMAND_NOTE_READY, .note_ready = request};
+        const struct command command = {.kind = COMMAND_CHECK_READY, .readiness_check = request};
         write_serve(self, unary,
                     &(struct write_plan){.cluster = request->cluster, .request_id = "", .command = command});
     }

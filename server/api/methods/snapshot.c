@@ -220,7 +220,7 @@ static void encode_item(struct encoder *encoder, const struct registry *registry
     } else if (image_kind(image) == RECORD_KIND_SERVICE) {
         encode_service(encoder, registry, image);
     } else {
-        encode_note(encoder, change_encode_record(image, encoder->out));
+        encode_record_status(encoder, change_encode_record(image, encoder->out));
     }
     encode_end(encoder, SNAPSHOT_RECORD_FIELD_RECORD, offset);
 
@@ -364,7 +364,7 @@ static qvt_status get_snapshot(struct read *read, const void *message, qvt_error
 
     struct encoder others = {.out = &snapshot->others};
     encode_others(&others, read->registry);
-    encode_note(&read->encoder, others.status);
+    encode_record_status(&read->encoder, others.status);
 
     return read_in_turns(read, &snapshot->rest, error);
 }

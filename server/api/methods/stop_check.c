@@ -136,7 +136,7 @@ static void encode_row(struct encoder *encoder, const struct stop_check *check, 
     encode_uint(encoder, STOP_CHECK_ROW_FIELD_ASSUMED, row->assumed);
     if (row->cause != STOP_CAUSE_QUESTION) {
         size_t offset = encode_begin(encoder);
-        encode_note(encoder, stop_describe_cause(row, encoder->out));
+        encode_record_status(encoder, stop_describe_cause(row, encoder->out));
         encode_end(encoder, STOP_CHECK_ROW_FIELD_WHY, offset);
     }
 }
@@ -170,13 +170,14 @@ void stop_encode_warnings(struct encoder *encoder, uint32_t field, const struct 
     size_t left_out = check->row_count - count_rows_shown(check);
     if (left_out > 0) {
         size_t offset = encode_begin(encoder);
-        encode_note(encoder, buf_printf(encoder->out, "%zu more rows are left out; none of them is worse", left_out));
+        encode_record_status(encoder,
+                             buf_printf(encoder->out, "%zu more rows are left out; none of them is worse", left_out));
         encode_end(encoder, field, offset);
     }
 
     for (size_t i = 0; i < check->rolled_back_count; i++) {
         size_t offset = encode_begin(encoder);
-        encode_note(
+        encode_record_status(
             encoder,
             buf_printf(encoder->out,
                        "the silos of \"%s\" that remain have a version that was rolled back, and its actors go to them",

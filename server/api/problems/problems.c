@@ -103,7 +103,7 @@ static void encode_warning(const struct problems *problems, const struct problem
     struct encoder *encoder = problems->encoder;
 
     size_t offset = encode_begin(encoder);
-    encode_note(encoder, buf_append_text(encoder->out, text));
+    encode_record_status(encoder, buf_append_text(encoder->out, text));
     if (advice->words != NULL) {
         advice_append_within(encoder, has_details ? "; see " : ": ", advice, problems->cluster->name, "");
     }
@@ -134,7 +134,7 @@ void problems_add(struct problems *problems, const struct problem *problem, cons
     }
     if (list.out != NULL) {
         encode_problem(&list, problem, text, problems->cluster->name);
-        encode_note(problems->encoder, list.status);
+        encode_record_status(problems->encoder, list.status);
     }
 }
 
@@ -235,7 +235,7 @@ static void encode_lists(struct problems *problems, unsigned severity, bool of_c
     struct encoder *encoder = problems->encoder;
     for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
         if (problems->counts[severity][kind] > 0 && IS_CAUSE[kind] == of_causes) {
-            encode_note(encoder, buf_append_slice(encoder->out, buf_slice(&problems->lists[severity][kind])));
+            encode_record_status(encoder, buf_append_slice(encoder->out, buf_slice(&problems->lists[severity][kind])));
             encode_count(encoder, severity, kind, problems->counts[severity][kind]);
             buf_deinit(&problems->lists[severity][kind]);
         }

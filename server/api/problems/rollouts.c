@@ -113,7 +113,7 @@ static void add_question(const struct subject *subject, const struct problem *pr
     struct buf command = BUF_INIT;
     struct encoder encoder = {.out = &command};
     advice_append(&encoder, &resume, subject->problems->cluster->name);
-    encode_note(subject->problems->encoder, encoder.status);
+    encode_record_status(subject->problems->encoder, encoder.status);
 
     if (encoder.status == QVT_OK) {
         problems_add(subject->problems, problem,
@@ -228,7 +228,7 @@ static void find_wait(const struct subject *subject)
     }
     rollout_view_deinit(&status.view);
     if (result == QVT_NO_MEMORY) {
-        encode_note(subject->problems->encoder, result);
+        encode_record_status(subject->problems->encoder, result);
     }
 }
 

@@ -218,7 +218,7 @@ void problems_of_silos(struct problems *problems)
         if (silo_lives(silo)) {
             search_living(problems, silo, &silent);
         } else if (silo->zone_id.len > 0) {
-            encode_note(problems->encoder, record_death(&zones, silo));
+            encode_record_status(problems->encoder, record_death(&zones, silo));
         }
     }
 

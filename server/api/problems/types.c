@@ -133,8 +133,8 @@ static void add_unserved(struct problems *problems, const struct caller_troubles
 static void search_callers(struct problems *problems, struct demand *demand)
 {
     struct caller_troubles troubles;
-    encode_note(problems->encoder,
-                versions_count_troubles(&troubles, problems->registry, demand, demand_now_us(demand)));
+    encode_record_status(problems->encoder,
+                         versions_count_troubles(&troubles, problems->registry, demand, demand_now_us(demand)));
     if (troubles.last != NULL) {
         add_unserved(problems, &troubles);
     }
@@ -253,7 +253,7 @@ static void search_homes(struct problems *problems)
             find_blocked_links(problems, actor_type, &homes->scene.links);
             registry_homes_free(homes);
         } else if (status == QVT_NO_MEMORY) {
-            encode_note(problems->encoder, status);
+            encode_record_status(problems->encoder, status);
         }
     }
 }
@@ -271,8 +271,8 @@ void problems_of_types(struct problems *problems)
         } else if (silos.offered == 0) {
             add_closed(problems, actor_type);
         }
-        encode_note(problems->encoder,
-                    registry_visit_contract_conflicts(problems->registry, actor_type, add_conflict, problems));
+        encode_record_status(problems->encoder,
+                             registry_visit_contract_conflicts(problems->registry, actor_type, add_conflict, problems));
     }
 
     search_callers(problems, demand);

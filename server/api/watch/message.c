@@ -33,7 +33,7 @@ void watch_message_progress(struct encoder *encoder, const struct position *posi
 static void put_record(struct encoder *encoder, const struct image *image)
 {
     size_t offset = encode_begin(encoder);
-    encode_note(encoder, change_encode_record(image, encoder->out));
+    encode_record_status(encoder, change_encode_record(image, encoder->out));
     encode_end(encoder, WATCH_RESPONSE_FIELD_RECORD, offset);
 }
 
@@ -99,7 +99,7 @@ static void put_part(struct encoder *encoder, const struct watch_filter *filter,
     part.puts = malloc((count + 1) * sizeof(*part.puts));
     part.deletes = malloc((count + 1) * sizeof(*part.deletes));
     if (part.puts == NULL || part.deletes == NULL) {
-        encode_note(encoder, QVT_NO_MEMORY);
+        encode_record_status(encoder, QVT_NO_MEMORY);
     } else {
         select_records(filter, change, &part);
     }
@@ -107,7 +107,7 @@ static void put_part(struct encoder *encoder, const struct watch_filter *filter,
     if (encoder->status == QVT_OK && (part.put_count + part.delete_count > 0 || watch_names_nothing(filter->names))) {
         answer_position(encoder, WATCH_RESPONSE_FIELD_POSITION, &change->position);
         size_t offset = encode_begin(encoder);
-        encode_note(encoder, change_encode(&part, CHANGE_FOR_CALLERS, encoder->out));
+        encode_record_status(encoder, change_encode(&part, CHANGE_FOR_CALLERS, encoder->out));
         encode_end(encoder, WATCH_RESPONSE_FIELD_CHANGE, offset);
     }
 
@@ -120,7 +120,7 @@ static void put_whole(struct encoder *encoder, struct change *change)
 {
     qvt_blob *encoded = NULL;
     qvt_status status = change_encoded(change, &encoded);
-    encode_note(encoder, status);
+    encode_record_status(encoder, status);
     if (status == QVT_OK) {
         answer_position(encoder, WATCH_RESPONSE_FIELD_POSITION, &change->position);
         encode_message(encoder, WATCH_RESPONSE_FIELD_CHANGE, qvt_blob_slice(encoded));

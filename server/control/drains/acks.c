@@ -68,7 +68,7 @@ static void decode_acks(void *data, const struct store_value *values, size_t cou
 
 /* A tracker's value stays for a minute after the tracker has ended, so that drains wait for its callers. */
 static const struct exchange_subject SUBJECT = {
-    .key = "acks", .ttl_ms = 60000, .tell = encode_acks, .hear = decode_acks};
+    .key = "acks", .ttl_ms = 60000, .encode = encode_acks, .decode = decode_acks};
 
 void acks_init(struct acks *acks, const struct acks_source *source, struct replica *replica, struct store *store,
                const char *tracker)

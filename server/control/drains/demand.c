@@ -755,4 +755,4 @@ static void decode_demand(void *data, const struct store_value *values, size_t c
 }
 
 static const struct exchange_subject SUBJECT = {
-    .key = "demand", .ttl_ms = DEMAND_TIME_US / 1000, .tell = encode_demand, .hear = decode_demand};
+    .key = "demand", .ttl_ms = DEMAND_TIME_US / 1000, .encode = encode_demand, .decode = decode_demand};

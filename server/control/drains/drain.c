@@ -416,7 +416,7 @@ static void begin_next_drain(struct drains *drains, uint32_t running, bool knows
 
 /* ---- turns ---- */
 
-void drains_note(struct drains *drains, const struct change *change)
+void drains_on_change(struct drains *drains, const struct change *change)
 {
     if (change == NULL) {
         acks_publish_soon(&drains->acks);
@@ -540,7 +540,7 @@ int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id)
     return left_us(drains, open);
 }
 
-struct drains_answer drains_hear(struct drains *drains, const struct registry_silo *silo, bool is_empty)
+struct drains_answer drains_on_heartbeat(struct drains *drains, const struct registry_silo *silo, bool is_empty)
 {
     struct open_drain *open = open_drains_find(&drains->open, silo->id);
     if (open == NULL || open->drain.phase == DRAIN_PHASE_QUEUED) {

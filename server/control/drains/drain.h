@@ -63,7 +63,7 @@ void drains_init(struct drains *drains, const struct acks_source *source, const 
 void drains_deinit(struct drains *drains);
 
 /* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. */
-void drains_note(struct drains *drains, const struct change *change);
+void drains_on_change(struct drains *drains, const struct change *change);
 
 void drains_turn(struct drains *drains, int64_t now_us);
 int64_t drains_deadline_us(const struct drains *drains);
@@ -78,7 +78,7 @@ struct drains_answer {
 };
 
 /* A silo that is DRAINING sent a heartbeat, and gets this answer. is_empty: it says that it has no actors left. */
-struct drains_answer drains_hear(struct drains *drains, const struct registry_silo *silo, bool is_empty);
+struct drains_answer drains_on_heartbeat(struct drains *drains, const struct registry_silo *silo, bool is_empty);
 
 /* A silo in the queue. */
 struct drains_place {

@@ -96,7 +96,7 @@ static void add_group(struct type_served *sum, const struct type_silos *silos, u
 
 static unsigned role_in(const struct judged *type, const struct placement_candidate *silo)
 {
-    if (type->service == NULL && placement_follows_type(silo)) {
+    if (type->service == NULL && placement_uses_type_state(silo)) {
         return role_of(type->silos->state, silo->version);
     }
     if (type->service != NULL && silo->build != NULL && silo->build->service == type->service) {

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-void attendance_note(struct attendance *attendance, uint64_t proxy_id, const char *actor_type, bool leaves,
-                     int64_t at_us)
+void attendance_record_report(struct attendance *attendance, uint64_t proxy_id, const char *actor_type, bool leaves,
+                              int64_t at_us)
 {
     struct attendee *oldest = attendance->list;
     for (struct attendee *each = attendance->list; each < attendance->list + attendance->count; each++) {
@@ -31,7 +31,7 @@ void attendance_note(struct attendance *attendance, uint64_t proxy_id, const cha
     *place = (struct attendee){proxy_id, copy, at_us, at_us, leaves};
 }
 
-void attendance_note_gap(struct attendance *attendance, int64_t since_us)
+void attendance_record_gap(struct attendance *attendance, int64_t since_us)
 {
     for (size_t i = 0; i < attendance->count; i++) {
         attendance->list[i].may_have_left |= since_us - attendance->list[i].last_us < PROXY_SILENT_US;

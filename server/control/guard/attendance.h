@@ -29,11 +29,11 @@ struct attendance {
 
 /* Records a report. In a full list, a new proxy replaces the one that has been silent longest. If memory is out, a new
  * proxy is not recorded. */
-void attendance_note(struct attendance *attendance, uint64_t proxy_id, const char *actor_type, bool leaves,
-                     int64_t at_us);
+void attendance_record_report(struct attendance *attendance, uint64_t proxy_id, const char *actor_type, bool leaves,
+                              int64_t at_us);
 
 /* The tracker could not receive reports after this time. So the proxies that still reported then may have left. */
-void attendance_note_gap(struct attendance *attendance, int64_t since_us);
+void attendance_record_gap(struct attendance *attendance, int64_t since_us);
 
 /* Lists the proxies that are silent, have not left and are not replaced. Returns their number. */
 size_t attendance_missing(const struct attendance *attendance, int64_t now_us, const struct attendee *out[PROXIES_MAX]);

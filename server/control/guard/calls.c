@@ -367,7 +367,7 @@ static void merge_calls(void *data, const struct store_value *values, size_t cou
 }
 
 static const struct exchange_subject SUBJECT = {
-    .key = "calls", .ttl_ms = CALLS_TTL_MS, .tell = encode_calls, .hear = merge_calls};
+    .key = "calls", .ttl_ms = CALLS_TTL_MS, .encode = encode_calls, .decode = merge_calls};
 
 /* ---- life ---- */
 
@@ -435,7 +435,7 @@ static void count_methods(struct calls *calls, const struct registry_silo *silo,
         if (is_target) {
             ballot->cold.since_us = later_of(ballot->cold.since_us, facts->first_calls_us);
         }
-        ballot_note_methods(ballot, from, facts->began_us, count, compared);
+        ballot_add_method_votes(ballot, from, facts->began_us, count, compared);
     }
 }
 
@@ -480,7 +480,7 @@ static void count_calls(struct calls *calls, const struct registry_silo *silo, c
                                     .has_pins = joined->has_pins};
 
     if (comparison_count(&report.calls) > 0) {
-        traffic_note(&calls->traffic, names, team_of(silo), &report, count_actors(joined->actors, activity));
+        traffic_add_report(&calls->traffic, names, team_of(silo), &report, count_actors(joined->actors, activity));
         if (facts->reporter != NULL) {
             facts->reporter->first_calls_us = facts->first_calls_us;
         }
@@ -493,8 +493,8 @@ static void count_calls(struct calls *calls, const struct registry_silo *silo, c
     count_for_rollout(calls, silo, names->actor_type, &report);
 }
 
-bool calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
-                const Quark__Version__V1__HeartbeatRequest *heartbeat)
+bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
+                           const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
     const struct report_facts facts = record_heartbeat(&calls->reports, registry_of(calls), silo, heartbeat);
     const struct placement_build *build = registry_silo_build(registry_of(calls), silo);

@@ -65,8 +65,8 @@ void calls_remove(struct calls *calls, const struct calls_of_type *type);
 /* Counts the calls in a heartbeat that the tracker has answered. Calls of a type count only if the silo offers the type
  * at this version. The calls that proxies have seen are added; `proxies` may be NULL. Returns whether the silo's
  * service has an open rollout. */
-bool calls_note(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
-                const Quark__Version__V1__HeartbeatRequest *heartbeat);
+bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
+                           const Quark__Version__V1__HeartbeatRequest *heartbeat);
 
 /* The counts of all trackers. */
 struct verdict_counts calls_sum(const struct calls_of_type *type);

@@ -225,7 +225,7 @@ static void detect_gap(struct proxies *proxies)
     const int64_t late_us = now_us(proxies) - LISTEN_US;
     const bool was_paused = proxies->count > 0 && proxies->checked_us < late_us;
     if (was_paused || (store_is_shared(proxies->exchange.store) && proxies->others_heard_us < late_us)) {
-        attendance_note_gap(&proxies->attendance, proxies->checked_us);
+        attendance_record_gap(&proxies->attendance, proxies->checked_us);
     }
 
     proxies->checked_us = now_us(proxies);
@@ -278,7 +278,7 @@ static qvt_status keep_report(struct proxies *proxies, const proxy_report *repor
     }
     (void)message_copy(copy, &report->base);
 
-    attendance_note(&proxies->attendance, report->proxy_id, report->actor_type, report->leaving, heard_us);
+    attendance_record_report(&proxies->attendance, report->proxy_id, report->actor_type, report->leaving, heard_us);
     fill_ledgers(proxies, report, known != NULL ? known->report : NULL);
 
     if (known != NULL) {
@@ -296,7 +296,7 @@ static void ignore_outcome(void *data, qvt_status status)
     (void)status;
 }
 
-qvt_status proxies_note(struct proxies *proxies, const proxy_report *report, qvt_error *error)
+qvt_status proxies_add_report(struct proxies *proxies, const proxy_report *report, qvt_error *error)
 {
     proxy_report without_votes = *report;
     without_votes.n_endpoints = 0;
@@ -340,15 +340,15 @@ int64_t proxies_deadline_us(const struct proxies *proxies)
 
 /* ---- other trackers ---- */
 
-static void tell_proxy(const struct proxies *proxies, const struct proxy *proxy, struct encoder *encoder)
+static void encode_proxy_report(const struct proxies *proxies, const struct proxy *proxy, struct encoder *encoder)
 {
     const int64_t heard_at_us = store_wall_us(proxies->exchange.store) - (now_us(proxies) - proxy->heard_us);
     const size_t len = protobuf_c_message_get_packed_size(&proxy->report->base);
 
     size_t offset = encode_begin(encoder);
     encode_uint(encoder, TOLD_PROXY_FIELD_HEARD_AT_US, (uint64_t)heard_at_us);
-    encode_note(encoder, wire_put_head(encoder->out, TOLD_PROXY_FIELD_REPORT, len));
-    encode_note(encoder, buf_reserve(encoder->out, len));
+    encode_record_status(encoder, wire_put_head(encoder->out, TOLD_PROXY_FIELD_REPORT, len));
+    encode_record_status(encoder, buf_reserve(encoder->out, len));
     if (encoder->status == QVT_OK) {
         encoder->out->len += protobuf_c_message_pack(&proxy->report->base, encoder->out->data + encoder->out->len);
     }
@@ -360,12 +360,12 @@ static void encode_proxies(void *data, struct encoder *encoder)
     const struct proxies *proxies = data;
     for (size_t i = 0; i < proxies->count; i++) {
         if (proxies->list[i].is_own) {
-            tell_proxy(proxies, &proxies->list[i], encoder);
+            encode_proxy_report(proxies, &proxies->list[i], encoder);
         }
     }
 }
 
-static void hear_proxy(struct proxies *proxies, qvt_slice message)
+static void merge_proxy_report(struct proxies *proxies, qvt_slice message)
 {
     struct wire_field fields[TOLD_PROXY_FIELD_HEARD_AT_US + 1];
     if (!wire_read_fields(message, fields, TOLD_PROXY_FIELD_HEARD_AT_US + 1)) {
@@ -390,14 +390,14 @@ static void merge_proxies(void *data, const struct store_value *values, size_t c
         struct wire_field field;
         for (qvt_slice rest = values[i].value; wire_next(&rest, &field);) {
             if (field.number == PROXIES_FIELD_PROXIES) {
-                hear_proxy(proxies, field.bytes);
+                merge_proxy_report(proxies, field.bytes);
             }
         }
     }
 }
 
 static const struct exchange_subject SUBJECT = {
-    .key = "proxies", .ttl_ms = PROXY_SILENT_US / 1000, .tell = encode_proxies, .hear = merge_proxies};
+    .key = "proxies", .ttl_ms = PROXY_SILENT_US / 1000, .encode = encode_proxies, .decode = merge_proxies};
 
 void proxies_init(struct proxies *proxies, struct replica *replica, struct store *store, const char *tracker)
 {

@@ -37,7 +37,7 @@ void proxies_init(struct proxies *proxies, struct replica *replica, struct store
 void proxies_deinit(struct proxies *proxies);
 
 /* Keeps a copy of the report, which is valid, without its votes. RESOURCE_EXHAUSTED, NO_MEMORY. */
-QVT_MUST_CHECK qvt_status proxies_note(struct proxies *proxies, const proxy_report *report, qvt_error *error);
+QVT_MUST_CHECK qvt_status proxies_add_report(struct proxies *proxies, const proxy_report *report, qvt_error *error);
 
 /* Forgets silent proxies, and asks the other trackers for theirs. False: there may be proxies that the list lacks. */
 bool proxies_refresh(struct proxies *proxies);

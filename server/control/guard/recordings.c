@@ -155,7 +155,7 @@ static void update_recordings(struct recordings *recordings, const struct image 
     }
 }
 
-void recordings_note(struct recordings *recordings, const struct change *change)
+void recordings_on_change(struct recordings *recordings, const struct change *change)
 {
     if (change == NULL) {
         const struct registry *registry = registry_of(recordings);

@@ -28,7 +28,7 @@ void recordings_init(struct recordings *recordings, struct traffic *traffic);
 void recordings_clear(struct recordings *recordings);
 
 /* Call this after the mirror has applied the change. If change is NULL, the mirror was reloaded. */
-void recordings_note(struct recordings *recordings, const struct change *change);
+void recordings_on_change(struct recordings *recordings, const struct change *change);
 
 void recordings_turn(struct recordings *recordings, int64_t now_us);
 int64_t recordings_deadline_us(const struct recordings *recordings);

@@ -329,8 +329,8 @@ static void add_to_minute(struct traffic_entry *entry, const struct verdict_repo
     minute->actors = max_u32(entry->round_actors, minute->actors);
 }
 
-void traffic_note(struct traffic *traffic, const struct traffic_names *names, uint8_t team,
-                  const struct verdict_report *report, uint32_t actors)
+void traffic_add_report(struct traffic *traffic, const struct traffic_names *names, uint8_t team,
+                        const struct verdict_report *report, uint32_t actors)
 {
     struct traffic_entry *entry = find_or_add_named(traffic, names, team);
     if (entry == NULL) {
@@ -454,7 +454,7 @@ static qvt_slice store_id_of(const struct traffic *traffic)
     return qvt_slice_text(registry_head(registry_of(traffic))->store_id);
 }
 
-static void tell_baselines(void *data, struct encoder *encoder)
+static void encode_baselines(void *data, struct encoder *encoder)
 {
     struct traffic *traffic = data;
     const struct traffic_entry *entry;
@@ -519,7 +519,7 @@ static void merge_baselines(void *data, const struct store_value *values, size_t
 }
 
 static const struct exchange_subject BASELINES = {
-    .key = "baseline", .ttl_ms = RECENT_US / 1000, .tell = tell_baselines, .hear = merge_baselines};
+    .key = "baseline", .ttl_ms = RECENT_US / 1000, .encode = encode_baselines, .decode = merge_baselines};
 
 /* ---- the exchange of totals between trackers ---- */
 
@@ -632,7 +632,7 @@ static void merge_totals(void *data, const struct store_value *values, size_t co
 }
 
 static const struct exchange_subject TOTALS = {
-    .key = "traffic", .ttl_ms = TRAFFIC_SPAN_MAX_US / 1000, .tell = encode_totals, .hear = merge_totals};
+    .key = "traffic", .ttl_ms = TRAFFIC_SPAN_MAX_US / 1000, .encode = encode_totals, .decode = merge_totals};
 
 /* ---- life ---- */
 

@@ -103,10 +103,10 @@ int64_t traffic_deadline_us(const struct traffic *traffic);
 void traffic_forget(struct traffic *traffic);
 
 /* Counts what one silo reported. team: below SILO_TEAMS. actors: how many of the silo's actors were called. */
-void traffic_note(struct traffic *traffic, const struct traffic_names *names, uint8_t team,
-                  const struct verdict_report *report, uint32_t actors);
+void traffic_add_report(struct traffic *traffic, const struct traffic_names *names, uint8_t team,
+                        const struct verdict_report *report, uint32_t actors);
 
-/* The entry is borrowed until the next traffic_turn or traffic_note. NULL: the key has no calls. */
+/* The entry is borrowed until the next traffic_turn or traffic_add_report. NULL: the key has no calls. */
 const struct traffic_entry *traffic_find(const struct traffic *traffic, struct traffic_key key);
 
 /* Goes through the entries that have names. Start with *cursor 0. NULL: there are no more. */

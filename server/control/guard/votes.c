@@ -37,7 +37,7 @@ struct shown_row {
 /* Times: as in ballot_question. */
 struct ballot_box {
     struct votes votes;
-    struct tally tally;
+    struct vote_tally tally;
     struct shown_row rows[ENDPOINT_COUNT];
     endpoint_message *table[ENDPOINT_COUNT]; /* each is in `rows` or in the record */
     size_t count;
@@ -59,7 +59,7 @@ static bool open_box(struct ballot *ballot)
     return true;
 }
 
-void ballot_follow(struct ballot *ballot, const rollout_message *rollout)
+void ballot_set_rollout(struct ballot *ballot, const rollout_message *rollout)
 {
     const uint32_t step_before = ballot->rollout != NULL ? ballot->rollout->step : rollout->step;
     if (rollout->step != step_before) {
@@ -108,7 +108,7 @@ static void add_votes(struct ballot *ballot, struct votes_report report, int64_t
 }
 
 /* Two services may have a type in common. The report's number then chooses between their rollouts. */
-const rollout_message *ballots_note_proxy(struct ballots *ballots, const proxy_report *report)
+const rollout_message *ballots_add_proxy_votes(struct ballots *ballots, const proxy_report *report)
 {
     const int64_t began_us = store_monotonic_us(ballots->exchange.store) - PROXY_REPORT_US;
     const rollout_message *found = NULL;
@@ -138,8 +138,8 @@ const rollout_message *ballots_note_proxy(struct ballots *ballots, const proxy_r
     return found;
 }
 
-void ballot_note_methods(struct ballot *ballot, struct votes_report from, int64_t began_us,
-                         const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
+void ballot_add_method_votes(struct ballot *ballot, struct votes_report from, int64_t began_us,
+                             const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
 {
     struct endpoint_name name;
     from.endpoint = name.text;
@@ -357,9 +357,9 @@ void ballots_init(struct ballots *ballots, struct replica *replica, struct store
 {
     static const struct exchange_subject subject = {.key = "votes",
                                                     .ttl_ms = VOTES_TTL_MS,
-                                                    .tell = encode_calls,
-                                                    .tell_page = encode_votes_page,
-                                                    .hear = merge_votes};
+                                                    .encode = encode_calls,
+                                                    .encode_page = encode_votes_page,
+                                                    .decode = merge_votes};
     ballots->page = 0;
     ballots->published = 0;
     list_init(&ballots->all);
@@ -470,7 +470,7 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
                                         .accepted_count = count});
 }
 
-static bool is_current_failing(const struct tally *tally)
+static bool is_current_failing(const struct vote_tally *tally)
 {
     for (size_t i = 0; i < tally->count; i++) {
         const struct tally_side *side = &tally->rows[i].sides[false];

@@ -8,7 +8,7 @@
 #include "server/mirror/rollouts/rollout.h"
 #include "server/control/guard/proxies.h"
 
-/* Start from all zero, and call ballot_follow. Its owner sets `is_open` and `cold`. Times: store_monotonic_us. */
+/* Start from all zero, and call ballot_set_rollout. Its owner sets `is_open` and `cold`. Times: store_monotonic_us. */
 struct ballot {
     struct list in_ballots;
     const rollout_message *rollout;
@@ -29,18 +29,18 @@ struct ballots {
 void ballots_init(struct ballots *ballots, struct replica *replica, struct store *store, const char *tracker);
 
 /* Adds the votes of a valid report. Returns the open rollout of the type's service, or NULL. */
-const rollout_message *ballots_note_proxy(struct ballots *ballots, const proxy_report *report);
+const rollout_message *ballots_add_proxy_votes(struct ballots *ballots, const proxy_report *report);
 
 /* Gives the ballot the newest record of its rollout, which it borrows. The previous record must still exist. */
-void ballot_follow(struct ballot *ballot, const rollout_message *rollout);
+void ballot_set_rollout(struct ballot *ballot, const rollout_message *rollout);
 
 /* Removes the ballot from its list, and frees its votes. */
 void ballot_deinit(struct ballot *ballot);
 
 /* Adds the votes for a silo's methods. `from` has the type and the side, and the calls began at began_us. Subtracts
  * from *compared what the guard must not judge. Invalid methods are ignored. */
-void ballot_note_methods(struct ballot *ballot, struct votes_report from, int64_t began_us,
-                         const Quark__Version__V1__CallCount *count, struct comparison_calls *compared);
+void ballot_add_method_votes(struct ballot *ballot, struct votes_report from, int64_t began_us,
+                             const Quark__Version__V1__CallCount *count, struct comparison_calls *compared);
 
 struct ballot_question {
     int64_t now_us;    /* by a clock that runs while the tracker counts */

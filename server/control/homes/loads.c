@@ -161,8 +161,8 @@ static void parse_report(struct reported_load *load, uint64_t number, int64_t he
     };
 }
 
-void loads_note(struct loads *loads, const struct registry_silo *silo,
-                const Quark__Version__V1__HeartbeatRequest *heartbeat)
+void loads_on_heartbeat(struct loads *loads, const struct registry_silo *silo,
+                        const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
     if (heartbeat->load == NULL || silo->homed == HOMED_NOT) {
         return;
@@ -288,7 +288,7 @@ static void decode_loads(void *data, const struct store_value *values, size_t co
 }
 
 static const struct exchange_subject SUBJECT = {
-    .key = "loads", .ttl_ms = 5000, .tell = encode_loads, .hear = decode_loads};
+    .key = "loads", .ttl_ms = 5000, .encode = encode_loads, .decode = decode_loads};
 
 void loads_init(struct loads *loads, struct replica *replica, struct store *store, const char *tracker)
 {

@@ -152,7 +152,7 @@ static void begin_step(struct measure *measure, bool restores_calls)
         }
 
         verdict_begin_step(&type->memory, &past.carried, measure->counted_us);
-        if (!restores_calls && rollout_noted_us(rollout) > 0) {
+        if (!restores_calls && rollout_recorded_us(rollout) > 0) {
             verdict_recall_silence(&type->memory, &past.step);
         }
     }
@@ -224,15 +224,15 @@ static void measure_update(struct measure *measure, struct image *image)
 
     if (is_new_step) {
         begin_step(measure, false);
-    } else if (rollout_noted_us(rollout) - measure->evidence.time_us > EXCHANGE_EVERY_US) {
+    } else if (rollout_recorded_us(rollout) - measure->evidence.time_us > EXCHANGE_EVERY_US) {
         /* This tracker has missed a part of the step, in which the target had silos and should have answered. */
         for (size_t i = 0; i < rollout->n_actor_types; i++) {
             measure->types[i].memory.served = measure->types[i].memory.seen;
         }
     }
 
-    if (is_new_step || has_crashed || is_new_history || rollout_noted_us(rollout) > measure->evidence.time_us) {
-        measure->evidence.time_us = rollout_noted_us(rollout);
+    if (is_new_step || has_crashed || is_new_history || rollout_recorded_us(rollout) > measure->evidence.time_us) {
+        measure->evidence.time_us = rollout_recorded_us(rollout);
     }
     if (is_new_step || rollout_basis_points(rollout) != rollout_basis_points(before)) {
         measure->waits_since_us = INT64_MAX;
@@ -243,7 +243,7 @@ static void measure_update(struct measure *measure, struct image *image)
     update_baselines(measure);
     update_run_times(measure);
     update_suspicions(measure, rollout_state_of(image) == ROLLOUT_STATE_FROZEN && rollout->state != before->state);
-    ballot_follow(&measure->ballot, rollout);
+    ballot_set_rollout(&measure->ballot, rollout);
     if (has_crashed) {
         measure->offers = 0;
     }
@@ -259,7 +259,7 @@ static void measure_update(struct measure *measure, struct image *image)
 static void join_late(struct measure *measure)
 {
     int64_t age_us = store_wall_us(store_of(measure)) - image_origin(measure->image).time_us;
-    int64_t waited_us = age_us - rollout_note_every_us(rollout_of(measure));
+    int64_t waited_us = age_us - rollout_record_every_us(rollout_of(measure));
     measure->reports_since_us = measure->ticked_us;
     measure->waits_since_us = waited_us > 0 ? -waited_us : 0;
     measure->step.cold.since_us -= measure->evidence.time_us;
@@ -287,7 +287,7 @@ static qvt_status measure_new(struct measure **out, const struct rollouts *rollo
     measure->first_image = image_ref(image);
     measure->head = *registry_head(registry_of(measure));
     measure->step = (struct calls_step){.rollout = rollout->number, .started_at_us = timestamp_us(rollout->started_at)};
-    measure->evidence = (struct rollout_evidence){.time_us = rollout_noted_us(rollout), .types = types};
+    measure->evidence = (struct rollout_evidence){.time_us = rollout_recorded_us(rollout), .types = types};
     measure->ticked_us = store_monotonic_us(store_of(measure));
     measure->reports_since_us = measure->waits_since_us = INT64_MAX;
 
@@ -295,7 +295,7 @@ static qvt_status measure_new(struct measure **out, const struct rollouts *rollo
     begin_step(measure, !store_is_shared(store_of(measure)));
     update_run_times(measure);
     update_suspicions(measure, false);
-    ballot_follow(&measure->ballot, rollout);
+    ballot_set_rollout(&measure->ballot, rollout);
     if (rollout_has_service(rollout)) {
         measure->step.ballot = &measure->ballot;
         list_push_back(&calls->ballots.all, &measure->ballot.in_ballots);
@@ -471,7 +471,7 @@ static bool is_note_due(const struct measure *measure)
 {
     int64_t unchanged_us = measure->counted_us - measure->changed_us;
     int64_t tenth_us = (measure->counted_us - measure->step_began_us) / 10;
-    return rollout_lacks_approval(rollout_of(measure)) && unchanged_us >= ROLLOUT_NOTE_EVERY_MIN_US &&
+    return rollout_lacks_approval(rollout_of(measure)) && unchanged_us >= ROLLOUT_RECORD_EVERY_MIN_US &&
            (unchanged_us >= tenth_us || unchanged_us >= NOTE_EVERY_MAX_US);
 }
 

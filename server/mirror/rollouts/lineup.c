@@ -73,8 +73,8 @@ static void return_to(struct lineup *lineup, uint64_t from, int64_t now_us)
     }
 }
 
-void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, const struct transition *transition,
-                           int64_t now_us)
+void lineup_apply_rollout(struct lineup *lineup, const rollout_message *rollout, const struct transition *transition,
+                          int64_t now_us)
 {
     const uint64_t target = transition->target;
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
@@ -247,7 +247,7 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
         open_rollout(out, open, service->target);
     }
     lineup_sort(out);
-    shares_follow_size(out);
+    shares_update_size(out);
 }
 
 /* Uses the majority vote of Boyer and Moore. */
@@ -579,7 +579,7 @@ void type_update_size(struct lineup *lineup, bool is_guarded)
     if (lineup_current(lineup) == NULL) {
         lineup->size = 0;
     } else if (is_guarded) {
-        shares_follow_size(lineup);
+        shares_update_size(lineup);
     } else {
         lineup->size = shares_size(lineup->size, lineup->builds[0].silos.eligible, all);
     }

@@ -106,8 +106,8 @@ bool registry_owner_lineup(struct lineup *out, const struct registry *registry, 
 
 /* Applies what has happened to a rollout: it has begun or gone on, or it has ended. The lineup has the transition's
  * target. */
-void lineup_follow_rollout(struct lineup *lineup, const rollout_message *rollout, const struct transition *transition,
-                           int64_t now_us);
+void lineup_apply_rollout(struct lineup *lineup, const rollout_message *rollout, const struct transition *transition,
+                          int64_t now_us);
 
 /* Whether the target has actors, and whether proven silos could take them, for some owner of the rollout. */
 struct rollback_outlook {

@@ -240,7 +240,7 @@ static bool is_bystander(const struct check *check, const struct candidate *cand
 
     if (candidate->open != NULL) {
         if (is_target) {
-            return !rollout_fits_silo(check->registry, candidate->open, check->silo);
+            return !rollout_matches_silo(check->registry, candidate->open, check->silo);
         }
         return rollout_is_foreign_to(check->registry, candidate->open, check->silo);
     }

@@ -115,7 +115,7 @@ int64_t rollout_step_us(const rollout_message *rollout)
     return rollout->skipped ? 0 : duration_us(rollout->steps[rollout->step]->time);
 }
 
-int64_t rollout_noted_us(const rollout_message *rollout)
+int64_t rollout_recorded_us(const rollout_message *rollout)
 {
     const step_state_message *step = rollout_step_state(rollout);
     return duration_us(step != NULL ? step->time : rollout->step_spent);
@@ -358,9 +358,9 @@ comparison_message *rollout_comparison_make(struct rollout_comparison *room, con
 
 /* ---- how an open rollout stands ---- */
 
-int64_t rollout_note_every_us(const rollout_message *rollout)
+int64_t rollout_record_every_us(const rollout_message *rollout)
 {
-    return longer_of(rollout_step_us(rollout) / 10, ROLLOUT_NOTE_EVERY_MIN_US);
+    return longer_of(rollout_step_us(rollout) / 10, ROLLOUT_RECORD_EVERY_MIN_US);
 }
 
 static bool lacks_comparison(const rollout_message *rollout, const struct rollout_evidence *evidence)
@@ -427,7 +427,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
         .next_basis_points = rollout_next_basis_points(rollout),
         .basis_points = rollout_basis_points(rollout),
         .has_passed = step != NULL && step->passed,
-        .left_us = rollout_step_us(rollout) - (evidence != NULL ? evidence->time_us : rollout_noted_us(rollout)),
+        .left_us = rollout_step_us(rollout) - (evidence != NULL ? evidence->time_us : rollout_recorded_us(rollout)),
         .lacks_reports = evidence == NULL || evidence->lacks_reports,
         .lacks_approval = rollout_lacks_approval(rollout),
         .lacks_type = evidence != NULL && evidence->lacked_type.len > 0,
@@ -454,10 +454,10 @@ static bool has_unrecorded_calls(const rollout_message *rollout, const struct ro
 /* Whether the step's time and calls should be written into the record now. */
 static bool is_time_to_record(const rollout_message *rollout, const struct rollout_evidence *evidence)
 {
-    int64_t noted_us = rollout_noted_us(rollout), step_us = rollout_step_us(rollout);
+    int64_t noted_us = rollout_recorded_us(rollout), step_us = rollout_step_us(rollout);
     return (evidence->is_note_due && has_unrecorded_calls(rollout, evidence)) ||
            (noted_us < step_us &&
-            (evidence->time_us >= step_us || evidence->time_us - noted_us >= rollout_note_every_us(rollout)));
+            (evidence->time_us >= step_us || evidence->time_us - noted_us >= rollout_record_every_us(rollout)));
 }
 
 /* Whether some type will have a suspicion after these verdicts are written into the record. */

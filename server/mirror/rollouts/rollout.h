@@ -69,7 +69,7 @@ const step_state_message *rollout_step_state(const rollout_message *rollout);
 
 /* The time that the step takes, and how much of it had run when the record was written. */
 int64_t rollout_step_us(const rollout_message *rollout);
-int64_t rollout_noted_us(const rollout_message *rollout);
+int64_t rollout_recorded_us(const rollout_message *rollout);
 
 /* The share that the target gets now: that of the step, or more if it has grown since the step passed, or less while
  * the current version is a control. */
@@ -157,8 +157,8 @@ struct rollout_type_evidence {
 };
 
 struct rollout_votes {
-    struct tally *tally; /* NULL: the tracker knows no votes */
-    unsigned flag;       /* what the tally's finding means now: ROLLOUT_OUTVOTED, QUESTIONED, SUSPECTED, or 0 */
+    struct vote_tally *tally; /* NULL: the tracker knows no votes */
+    unsigned flag;            /* what the tally's finding means now: ROLLOUT_OUTVOTED, QUESTIONED, SUSPECTED, or 0 */
     endpoint_message **endpoints; /* the worst first */
     size_t count;
 };
@@ -216,10 +216,10 @@ QVT_MUST_CHECK qvt_status rollout_view_init(struct rollout_view *view, const str
                                             const rollout_message *rollout, const struct rollout_evidence *evidence);
 void rollout_view_deinit(struct rollout_view *view);
 
-#define ROLLOUT_NOTE_EVERY_MIN_US INT64_C(5000000)
+#define ROLLOUT_RECORD_EVERY_MIN_US INT64_C(5000000)
 
 /* Returns the interval at which a tracker records the step's time and calls. A restart repeats at most that much of the
  * step. */
-int64_t rollout_note_every_us(const rollout_message *rollout);
+int64_t rollout_record_every_us(const rollout_message *rollout);
 
 #endif

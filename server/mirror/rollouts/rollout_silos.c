@@ -39,8 +39,8 @@ static bool set_matches_rollout(const rollout_message *rollout, struct version_s
     return set->has_required_types;
 }
 
-bool rollout_fits_silo(const struct registry *registry, const rollout_message *rollout,
-                       const struct registry_silo *silo)
+bool rollout_matches_silo(const struct registry *registry, const rollout_message *rollout,
+                          const struct registry_silo *silo)
 {
     struct version_set *set = silo_find_set(registry, silo);
     if (set == NULL) {
@@ -52,7 +52,7 @@ bool rollout_fits_silo(const struct registry *registry, const rollout_message *r
 bool rollout_is_foreign_to(const struct registry *registry, const rollout_message *rollout,
                            const struct registry_silo *silo)
 {
-    if (rollout_fits_silo(registry, rollout, silo)) {
+    if (rollout_matches_silo(registry, rollout, silo)) {
         return false;
     }
 

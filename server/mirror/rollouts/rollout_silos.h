@@ -28,8 +28,8 @@ struct version_facts rollout_side_facts(const struct registry *registry, const r
                                         const rollout_type_message *type, enum rollout_side side);
 
 /* Whether the silo offers each type that the rollout requires. It need not be one of the registry. */
-bool rollout_fits_silo(const struct registry *registry, const rollout_message *rollout,
-                       const struct registry_silo *silo);
+bool rollout_matches_silo(const struct registry *registry, const rollout_message *rollout,
+                          const struct registry_silo *silo);
 
 /* Whether the silo is part of another deployment than the rollout: it lacks a required type, and so did the build
  * before it. */

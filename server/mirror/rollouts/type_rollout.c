@@ -61,7 +61,7 @@ bool rollout_brings_silo(const struct registry *registry, const rollout_message 
         }
         has_own_version |= version != NULL && is_version(version, qvt_slice_text(rollout->target_version));
     }
-    return has_own_version && rollout_fits_silo(registry, rollout, silo);
+    return has_own_version && rollout_matches_silo(registry, rollout, silo);
 }
 
 bool rollout_brings_sibling(const struct registry *registry, const rollout_message *rollout,

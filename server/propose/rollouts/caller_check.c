@@ -60,17 +60,18 @@ static bool may_deploy_all_types(const struct draft *draft, qvt_slice service)
     const struct version_set *first = version_family_first(&registry->index, service, 0);
     const struct image *last = registry_last_rollout(registry, owner_service(service));
     const rollout_message *rollout = last == NULL ? NULL : image_message(last);
-    bool matches = first != NULL || rollout != NULL || caller_fits_type(draft->caller, ROLE_DEPLOYER, service);
+    bool matches = first != NULL || rollout != NULL || caller_matches_type(draft->caller, ROLE_DEPLOYER, service);
 
     for (const struct version_set *set = first; matches && set != NULL; set = version_family_next(first, set)) {
         for (uint32_t i = 0; matches && i < set->type_count; i++) {
             const struct actor_type *type = set->types[i].type;
-            matches = caller_fits_type(draft->caller, ROLE_DEPLOYER, qvt_slice_make(type->name, type->name_len));
+            matches = caller_matches_type(draft->caller, ROLE_DEPLOYER, qvt_slice_make(type->name, type->name_len));
         }
     }
 
     for (size_t i = 0; matches && rollout != NULL && i < rollout->n_actor_types; i++) {
-        matches = caller_fits_type(draft->caller, ROLE_DEPLOYER, qvt_slice_text(rollout->actor_types[i]->actor_type));
+        matches =
+            caller_matches_type(draft->caller, ROLE_DEPLOYER, qvt_slice_text(rollout->actor_types[i]->actor_type));
     }
     return matches;
 }
@@ -78,7 +79,7 @@ static bool may_deploy_all_types(const struct draft *draft, qvt_slice service)
 qvt_status draft_check_deployer(const struct draft *draft, struct owner owner)
 {
     if (owner.kind == &OWNER_TYPE) {
-        if (caller_fits_type(draft->caller, ROLE_DEPLOYER, owner.name)) {
+        if (caller_matches_type(draft->caller, ROLE_DEPLOYER, owner.name)) {
             return QVT_OK;
         }
         return credential_refuse_rollout(draft->caller->name, owner.name, draft->error);

@@ -64,7 +64,7 @@ static void recall_silos(struct lineup_edit *edit)
         const uint32_t missing = had > build->silos.eligible ? had - build->silos.eligible : 0;
         build_silos_add(&build->silos, &(const struct build_silos){missing, missing, missing, missing, 0, missing});
     }
-    shares_follow_size(lineup);
+    shares_update_size(lineup);
 }
 
 void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const service_message *service)
@@ -116,7 +116,7 @@ void lineup_edit_apply_rollout(struct lineup_edit *edit, const rollout_message *
     edit->given_up = is_another || rollout->undone || rollout->replaced_by != 0 ? edit->open : NULL;
     edit->given_up_target = edit->lineup.rollout.target;
 
-    lineup_follow_rollout(&edit->lineup, rollout, transition, edit->draft->now_us);
+    lineup_apply_rollout(&edit->lineup, rollout, transition, edit->draft->now_us);
     if (is_open) {
         edit->open = rollout;
     } else if (!lineup_is_open(&edit->lineup)) {

@@ -44,7 +44,7 @@ qvt_status owner_handle_gone_builds(struct lineup_edit *edit, uint32_t *event)
         !edit->owner.kind->is_guarded(draft->batch->registry, edit->owner.name, &edit->lineup)) {
         return QVT_OK;
     }
-    if (lineup_follow_current(&edit->lineup, draft->now_us)) {
+    if (lineup_replace_gone_current(&edit->lineup, draft->now_us)) {
         *event = CHANGE_EVENT_CURRENT_VERSION_CHANGED;
         return lineup_edit_put(edit, LINEUP_PUT_ALWAYS);
     }

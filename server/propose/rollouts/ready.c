@@ -34,7 +34,7 @@ static const char *inactive_status_name(enum proto_silo_status status)
 
 qvt_status propose_check_ready(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    const char *silo_id = command->note_ready->silo_id;
+    const char *silo_id = command->readiness_check->silo_id;
     const struct registry *registry = draft->batch->registry;
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", draft->error));
     const struct registry_silo *silo = registry_silo(registry, qvt_slice_text(silo_id));

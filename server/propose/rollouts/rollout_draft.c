@@ -120,7 +120,7 @@ qvt_status rollout_draft_open(struct rollout_draft *edit, struct image *image)
     if (rollout_step_state(edit->rollout) != NULL) {
         edit->step_state = *edit->rollout->step_state;
     }
-    edit->step_time = duration_of(rollout_noted_us(edit->rollout));
+    edit->step_time = duration_of(rollout_recorded_us(edit->rollout));
     return QVT_OK;
 }
 

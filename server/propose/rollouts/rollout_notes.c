@@ -326,7 +326,8 @@ static qvt_status set_votes(struct rollout_draft *edit, comparison_message *comp
 }
 
 /* Names the endpoint that explains a comparison of the type's sums, if one does. tally: NULL is fine. */
-static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *sums, size_t type, struct tally *tally)
+static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *sums, size_t type,
+                               struct vote_tally *tally)
 {
     if (tally == NULL) {
         return QVT_OK;
@@ -397,7 +398,7 @@ qvt_status rollout_record_objection(struct rollout_draft *edit, const struct rol
 {
     const struct rollout_plan *plan = &view->plan;
     const struct verdict *verdict = &view->evidence->types[plan->type].verdict;
-    struct tally *tally = view->evidence->votes.tally;
+    struct vote_tally *tally = view->evidence->votes.tally;
     if (plan->objection == ROLLOUT_OUTVOTED || plan->objection == ROLLOUT_QUESTIONED) {
         const struct comparison votes = votes_as_calls(&tally->finding);
         QVT_TRY(rollout_record_finding(edit, plan->type, &votes));

@@ -249,7 +249,7 @@ static qvt_status set_steps(struct rollout_draft *edit, const struct rollout_set
     return QVT_OK;
 }
 
-static qvt_status take_settings(struct rollout_draft *edit, rollout_message asked, struct owner owner)
+static qvt_status copy_settings(struct rollout_draft *edit, rollout_message asked, struct owner owner)
 {
     const struct batch *batch = edit->draft->batch;
     const bool is_service = owner.kind == &OWNER_SERVICE;
@@ -289,7 +289,7 @@ qvt_status rollout_start_empty(struct rollout_draft *edit, const rollout_message
     rollout->automatic = edit->freezes_if_refused;
     rollout->started_at = &edit->changed_at;
 
-    QVT_TRY(take_settings(edit, *asked, owner));
+    QVT_TRY(copy_settings(edit, *asked, owner));
     rollout_draft_begin_step(edit, 0);
     return QVT_OK;
 }

@@ -115,7 +115,7 @@ static struct image *find_rollout_of(const struct draft *draft, const struct reg
         }
     }
 
-    return found != NULL && rollout_fits_silo(draft->batch->registry, image_message(found), silo) ? found : NULL;
+    return found != NULL && rollout_matches_silo(draft->batch->registry, image_message(found), silo) ? found : NULL;
 }
 
 /* Whether the rollout takes all new versions of a build. `image` may be NULL. */
@@ -228,7 +228,7 @@ static bool may_replace(const struct release *release, uint64_t number)
         if (release->is_late) {
             may_offer = registry_silo_semver(release->draft->batch->registry, release->silo, actor_type) != NULL;
         } else {
-            may_offer = caller_fits_type(release->draft->caller, ROLE_SILO, actor_type);
+            may_offer = caller_matches_type(release->draft->caller, ROLE_SILO, actor_type);
         }
         if (!may_offer) {
             return false;

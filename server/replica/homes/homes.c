@@ -480,7 +480,7 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
     find_gone(type, &(*homes)->scene);
     QVT_TRY(move_times_update(&type->times, *homes, replica->limits.move_overdue_us, replica_now_us(replica),
                               &type->due_us));
-    QVT_TRY(home_joins_follow(&type->joins, &(*homes)->scene, replica->limits.replace_wait_us, replica_now_us(replica),
+    QVT_TRY(home_joins_update(&type->joins, &(*homes)->scene, replica->limits.replace_wait_us, replica_now_us(replica),
                               &type->due_us));
     QVT_TRY(home_pace_plan(&type->pace, &(*homes)->scene, slots, replica_now_us(replica)));
     if (rule != NULL) {

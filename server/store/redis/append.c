@@ -206,11 +206,11 @@ static void finish_append(struct redis_log *log, enum store_append_outcome outco
         log->losses = 0;
         log->refusal_logged = false;
         log->head = *last_position(append->asked);
-        store_log_note_turn(&log->base, 0);
+        store_log_set_turn(&log->base, 0);
         lease_views_append(&log->views, append->asked, redis_now_us(log->store));
     } else if (outcome == STORE_CONFLICT && append->missed.count > 0) {
         log->head = append->missed.items[append->missed.count - 1]->position;
-        lease_views_follow(&log->views, append->missed.items, append->missed.count, redis_now_us(log->store));
+        lease_views_apply_changes(&log->views, append->missed.items, append->missed.count, redis_now_us(log->store));
     } else if (outcome == STORE_CONFLICT || outcome == STORE_UNCERTAIN) {
         log->follows = false;
     }
@@ -430,7 +430,7 @@ static void record_turn(struct redis_log *log, const redisReply *reply)
     if (reply->elements > ANSWER_MORE) {
         left_us = redis_reply_int(reply->element[ANSWER_MORE]);
     }
-    store_log_note_turn(&log->base, left_us);
+    store_log_set_turn(&log->base, left_us);
 }
 
 /* Tries again when the other replica's turn is over, unless its changes arrive first. */

@@ -30,7 +30,7 @@ void redis_follow_deliver(struct redis_log *log)
     log->follows = log->follows && first + count == received.count;
 
     if (count > 0) {
-        lease_views_follow(&log->views, received.items + first, count, redis_now_us(log->store));
+        lease_views_apply_changes(&log->views, received.items + first, count, redis_now_us(log->store));
         if (log->base.on_changes != NULL) {
             log->base.on_changes(log->base.on_changes_data, received.items + first, count);
         }
@@ -50,7 +50,7 @@ static qvt_status queue_entries(struct redis_log *log, const redisReply *entries
         uint64_t own = redis_append_own(log, revision, encoded);
         if (own == 0 && revision > log->head.revision) {
             log->echoed = false;
-            store_log_note_turn(&log->base, 0);
+            store_log_set_turn(&log->base, 0);
             QVT_TRY(changes_decode(&log->received, encoded));
         }
 

@@ -80,7 +80,7 @@ static void move_end(struct lease_views *views, struct lease_view *view, int64_t
     }
 }
 
-void lease_views_move(struct lease_views *views, uint64_t incarnation, int64_t end_us)
+void lease_views_set_end(struct lease_views *views, uint64_t incarnation, int64_t end_us)
 {
     struct lease_view *view = incarnation_find(&views->table, incarnation);
     if (view != NULL) {
@@ -118,12 +118,12 @@ static void apply_silo(struct lease_views *views, struct image *image, bool regi
     }
 }
 
-void lease_views_take_silo(struct lease_views *views, struct image *silo, int64_t now_us)
+void lease_views_apply_silo(struct lease_views *views, struct image *silo, int64_t now_us)
 {
     apply_silo(views, silo, true, now_us);
 }
 
-void lease_views_follow(struct lease_views *views, struct change *const *changes, size_t count, int64_t now_us)
+void lease_views_apply_changes(struct lease_views *views, struct change *const *changes, size_t count, int64_t now_us)
 {
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < changes[i]->put_count; k++) {
@@ -139,11 +139,11 @@ void lease_views_follow(struct lease_views *views, struct change *const *changes
 
 void lease_views_append(struct lease_views *views, const struct store_append *append, int64_t now_us)
 {
-    lease_views_follow(views, append->changes, append->change_count, now_us);
+    lease_views_apply_changes(views, append->changes, append->change_count, now_us);
 
     for (size_t i = 0; i < append->grant_count; i++) {
         const struct store_lease *grant = &append->grants[i];
-        lease_views_move(views, grant->incarnation, now_us + (int64_t)grant->ttl_ms * 1000);
+        lease_views_set_end(views, grant->incarnation, now_us + (int64_t)grant->ttl_ms * 1000);
     }
     for (size_t i = 0; i < append->end_count; i++) {
         drop_view(views, incarnation_find(&views->table, append->ends[i]));
@@ -168,7 +168,7 @@ uint32_t lease_views_ttl_ms(const struct lease_views *views, uint64_t incarnatio
     return view == NULL ? 0 : view->ttl_ms;
 }
 
-size_t lease_views_take_due(struct lease_views *views, int64_t now_us, int64_t again_us, uint64_t *out, size_t most)
+size_t lease_views_pick_due(struct lease_views *views, int64_t now_us, int64_t again_us, uint64_t *out, size_t most)
 {
     size_t count = 0;
     struct deadline *first;

@@ -60,7 +60,7 @@ static void on_renewed(struct redis_call *call, enum redis_result result, const 
         bool renewed = answered && found->str[i] == '1';
         if (renewed) {
             int64_t now_us = redis_reply_int(reply->element[ANSWER_NOW]);
-            lease_views_move(&log->views, lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000);
+            lease_views_set_end(&log->views, lease->incarnation, now_us + (int64_t)lease->ttl_ms * 1000);
         }
         renewals->items[i].on_renew(renewals->items[i].data, answered ? QVT_OK : QVT_UNAVAILABLE,
                                     renewed ? lease->ttl_ms : 0);
@@ -142,7 +142,7 @@ static void on_looked_up(struct redis_call *call, enum redis_result result, cons
     const redisReply *ends = reply->element[ANSWER_MORE + 1];
     for (size_t i = 0; i < lookup->count && i < ends->elements; i++) {
         if (ends->element[i]->type == REDIS_REPLY_STRING && ends->element[i]->len > 0) {
-            lease_views_move(&log->views, lookup->incarnations[i], (int64_t)strtod(ends->element[i]->str, NULL));
+            lease_views_set_end(&log->views, lookup->incarnations[i], (int64_t)strtod(ends->element[i]->str, NULL));
         }
     }
 
@@ -158,7 +158,7 @@ void redis_leases_refresh(struct redis_log *log)
         return;
     }
 
-    size_t count = lease_views_take_due(&log->views, redis_now_us(log->store), LOOKUP_AGAIN_US, due, LOOKUP_MOST);
+    size_t count = lease_views_pick_due(&log->views, redis_now_us(log->store), LOOKUP_AGAIN_US, due, LOOKUP_MOST);
     if (count == 0) {
         return;
     }

@@ -229,7 +229,7 @@ static void rebuild_lease_views(const struct redis_load *load)
     struct redis_log *log = load->log;
     lease_views_deinit(&log->views);
     for (size_t i = 0; i < load->records.table.count; i++) {
-        lease_views_take_silo(&log->views, load->list[i], redis_now_us(log->store));
+        lease_views_apply_silo(&log->views, load->list[i], redis_now_us(log->store));
     }
 }
 

@@ -65,7 +65,7 @@ struct release {
 
     struct voter voter;
     struct votes votes;
-    struct tally tally;
+    struct vote_tally tally;
     struct verdict_counts counts;
     struct verdict_memory memory;
     struct verdict_question question;
@@ -137,7 +137,7 @@ static void serve_request(struct release *release, uint32_t basis_points, struct
                               vote_kind_of(request.status, is_empty)};
     const struct voter_request noted = {qvt_slice_text(request.method), qvt_slice_text(request.path), vote,
                                         .has_id = true, .is_target = is_target};
-    const enum voter_use use = !release->has_votes ? VOTER_TIMED : voter_note(&release->voter, &noted);
+    const enum voter_use use = !release->has_votes ? VOTER_TIMED : voter_count_request(&release->voter, &noted);
     if (use != VOTER_EXCUSED) {
         sums[is_target].ok += vote.kind != VOTE_KIND_FAILED;
         sums[is_target].failed += vote.kind == VOTE_KIND_FAILED;
@@ -150,7 +150,7 @@ static void serve_requests(struct release *release, uint32_t basis_points, struc
 {
     const struct requests *traffic = release->traffic;
     voter_clear_batches(&release->voter);
-    voter_follow(&release->voter, basis_points > 0, basis_points, (uint32_t)(release->now_s - PLAYER_FROM_S));
+    voter_update(&release->voter, basis_points > 0, basis_points, (uint32_t)(release->now_s - PLAYER_FROM_S));
     release->now_s += REPORT_S;
     for (; release->next < traffic->count && traffic->items[release->next].time_s < release->now_s; release->next++) {
         serve_request(release, basis_points, sums);
@@ -233,7 +233,7 @@ static struct verdict judge_sums(struct release *release, const struct compariso
 static enum outcome finish_step(struct release *release, bool awaits_votes)
 {
     const struct verdict_question *question = &release->question;
-    const struct tally *tally = &release->tally;
+    const struct vote_tally *tally = &release->tally;
     while (release->is_held ||
            question->step_us < STEP_S * SECOND_US + (awaits_votes && tally->unseen > 0 ? VOTES_WAIT_MAX_US : 0)) {
         if (release->now_s >= PLAYER_UNTIL_S) {

@@ -25,9 +25,9 @@ static struct incarnation known(enum proto_silo_status status)
     };
 }
 
-static struct incarnation_claim claim_of(qvt_slice instance_id, uint64_t held)
+static struct incarnation_request claim_of(qvt_slice instance_id, uint64_t held)
 {
-    return (struct incarnation_claim){
+    return (struct incarnation_request){
         .silo_id = qvt_slice_text("a"),
         .instance_id = instance_id,
         .held = held,
@@ -62,7 +62,7 @@ static void a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits(void)
         qvt_error error;
         struct incarnation got;
         const struct incarnation before = known(rows[i].status);
-        struct incarnation_claim claim = claim_of(rows[i].instance_id, rows[i].held);
+        struct incarnation_request claim = claim_of(rows[i].instance_id, rows[i].held);
         claim.held_by_another = rows[i].held_by_another;
         if (rows[i].expected == 0) {
             CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_ABORTED);
@@ -76,7 +76,7 @@ static void a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits(void)
     }
 }
 
-static uint64_t number_of_unknown(const struct incarnation_claim *claim)
+static uint64_t number_of_unknown(const struct incarnation_request *claim)
 {
     struct incarnation got = {.number = 0};
     CU_ASSERT_EQUAL(incarnation_decide(&got, claim, (struct incarnation){.number = 0}, NULL), QVT_OK);
@@ -85,7 +85,7 @@ static uint64_t number_of_unknown(const struct incarnation_claim *claim)
 
 static void an_unknown_silo_keeps_only_what_another_history_gave(void)
 {
-    struct incarnation_claim claim = claim_of(ours, 40);
+    struct incarnation_request claim = claim_of(ours, 40);
     CU_ASSERT_EQUAL(number_of_unknown(&claim), NEW);
     claim.held_store_id = "here";
     CU_ASSERT_EQUAL(number_of_unknown(&claim), NEW);
@@ -97,7 +97,7 @@ static void an_unknown_silo_keeps_only_what_another_history_gave(void)
 
 static void a_new_number_is_above_all_given_ones_and_not_behind_the_clock(void)
 {
-    struct incarnation_claim claim = claim_of(ours, 0);
+    struct incarnation_request claim = claim_of(ours, 0);
     claim.last_number = NEW - 1;
     CU_ASSERT_EQUAL(number_of_unknown(&claim), NEW);
     claim.last_number = NEW;
@@ -108,7 +108,7 @@ static void a_held_number_may_be_an_hour_ahead_of_the_clock(void)
 {
     qvt_error error;
     struct incarnation got;
-    struct incarnation_claim claim = claim_of(ours, (uint64_t)(NOW_US + HOUR_US));
+    struct incarnation_request claim = claim_of(ours, (uint64_t)(NOW_US + HOUR_US));
     const struct incarnation before = known(SILO_STATUS_ACTIVE);
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_OK);
     claim.held++;
@@ -122,7 +122,7 @@ static void a_silo_registers_again_after_the_clock_was_set_back(void)
     struct incarnation got = {.number = 0};
     struct incarnation before = known(SILO_STATUS_DEAD);
     before.number = (uint64_t)(NOW_US + 2 * HOUR_US);
-    struct incarnation_claim claim = claim_of(ours, before.number);
+    struct incarnation_request claim = claim_of(ours, before.number);
     claim.last_number = before.number;
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
     CU_ASSERT_EQUAL(got.number, before.number + 1);
@@ -132,7 +132,7 @@ static void a_status_only_moves_forward(void)
 {
     struct incarnation got;
     struct incarnation before = known(SILO_STATUS_SHUTTING_DOWN);
-    struct incarnation_claim claim = claim_of(ours, 0);
+    struct incarnation_request claim = claim_of(ours, 0);
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
     CU_ASSERT_EQUAL(got.status, SILO_STATUS_SHUTTING_DOWN);
     before.status = SILO_STATUS_JOINING;
@@ -148,7 +148,7 @@ static void what_operators_set_outlives_a_drain(void)
     struct incarnation drained;
     struct incarnation next;
     struct incarnation before = known(SILO_STATUS_ACTIVE);
-    struct incarnation_claim claim = claim_of(ours, 0);
+    struct incarnation_request claim = claim_of(ours, 0);
     before.scheduling = before.operator_scheduling = SCHEDULING_CORDONED;
     claim.scheduling = SCHEDULING_DRAINING;
     CU_ASSERT_EQUAL(incarnation_decide(&drained, &claim, before, NULL), QVT_OK);
@@ -164,7 +164,7 @@ static void what_operators_set_outlives_a_drain(void)
 static void a_deployer_may_mark_only_a_silo_that_was_never_seen(void)
 {
     struct incarnation got;
-    struct incarnation_claim claim = claim_of(theirs, 0);
+    struct incarnation_request claim = claim_of(theirs, 0);
     const struct incarnation before = known(SILO_STATUS_ACTIVE);
     claim.scheduling = SCHEDULING_STAGED;
     CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, (struct incarnation){.number = 0}, NULL), QVT_OK);

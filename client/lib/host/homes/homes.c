@@ -140,11 +140,11 @@ static void on_state(void *data, const struct watched_state *state)
 {
     const struct homes *homes = data;
     if (state->slots != NULL) {
-        host_see(homes->host, homes->watch->store_id, state->actor_type, state->block, state->slots);
+        host_apply_block(homes->host, homes->watch->store_id, state->actor_type, state->block, state->slots);
         host_notify_held(homes->host, state->actor_type);
     }
     if (state->slots != NULL && state->block == 0) {
-        host_see_links(homes->host, homes->watch->store_id, state->actor_type, state->encoded);
+        host_apply_links(homes->host, homes->watch->store_id, state->actor_type, state->encoded);
     }
 }
 
@@ -363,8 +363,8 @@ static struct buf *ends_of(const struct homes *homes, const char *actor_type)
     return &homes->ends[homed_type_find(&homes->options, actor_type) - homes->options.types];
 }
 
-/* host_driver.tell_reached: collects what send_ends sends. */
-static void tell_reached(void *data, const char *actor_type, uint64_t target)
+/* host_driver.report_reached: collects what send_ends sends. */
+static void report_reached(void *data, const char *actor_type, uint64_t target)
 {
     struct homes *homes = data;
     struct buf *ends = ends_of(homes, actor_type);
@@ -572,7 +572,7 @@ static void on_open(struct job *job)
 
 static qvt_status open_homes(struct homes *homes, const char *silo_address, qvt_error *error)
 {
-    const struct host_driver driver = {clock_system(),  wake,      chunks_send, chunks_ping, end_move, tell_reached,
+    const struct host_driver driver = {clock_system(),  wake,      chunks_send, chunks_ping, end_move, report_reached,
                                        peers_give_back, note_call, homes};
     struct opening opening = {.job.run = on_open, .homes = homes, .silo_address = silo_address};
     qvt_call_options options = QVT_CALL_OPTIONS_INIT;

@@ -120,9 +120,9 @@ struct host_type *host_type_find(const struct host *host, const char *actor_type
 
 /* --- the tracker --- */
 
-static void follow_again(struct slot *slot)
+static void reapply_record(struct slot *slot)
 {
-    slot_follow(slot, &slot->record);
+    slot_apply_record(slot, &slot->record);
 }
 
 static void forget_record(struct slot *slot)
@@ -142,7 +142,7 @@ static void give_up_incarnation(struct host *host)
         host->given_up = host->incarnation;
         host->incarnation = 0;
         host->lease_until_us = 0;
-        each_slot(host, follow_again);
+        each_slot(host, reapply_record);
     }
 }
 
@@ -238,8 +238,8 @@ bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_u
 
 /* A replica that lags behind may show a state that the silo has left already. So does an older copy of the store
  * that has kept its id. Only the tracker can tell them apart, so the silo sends its claims again. */
-void host_see(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
-              const struct home_slot slots[HOME_BLOCK_SLOTS])
+void host_apply_block(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
+                      const struct home_slot slots[HOME_BLOCK_SLOTS])
 {
     struct host_type *type = host_type_find(host, actor_type);
     if (type == NULL || !has_claims(host, store_id)) {
@@ -250,7 +250,7 @@ void host_see(struct host *host, const char *store_id, const char *actor_type, u
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
         struct slot *slot = &type->slots[block * HOME_BLOCK_SLOTS + i];
         if (home_slot_is_newer(&slots[i], &slot->record)) {
-            slot_follow(slot, &slots[i]);
+            slot_apply_record(slot, &slots[i]);
         } else if (home_slot_is_newer(&slot->record, &slots[i])) {
             host->has_newer_record = true;
         } else {
@@ -263,7 +263,7 @@ void host_see(struct host *host, const char *store_id, const char *actor_type, u
     pthread_mutex_unlock(&host->lock);
 }
 
-void host_see_links(struct host *host, const char *store_id, const char *actor_type, qvt_slice first_block)
+void host_apply_links(struct host *host, const char *store_id, const char *actor_type, qvt_slice first_block)
 {
     struct host_type *type = host_type_find(host, actor_type);
     if (type != NULL && has_claims(host, store_id)) {

@@ -54,7 +54,7 @@ struct host_driver {
     /* Tells the tracker how a move ends: UNSPECIFIED is the release. It may get lost, because the host repeats it. */
     void (*end_move)(void *data, const struct move_name *move, enum proto_move_failure failure);
     /* Tells the tracker that a barred target of the type has answered a ping. The host repeats this too. */
-    void (*tell_reached)(void *data, const char *actor_type, uint64_t target);
+    void (*report_reached)(void *data, const char *actor_type, uint64_t target);
     /* Returns a message to the application. holder is the incarnation that has the actor, or 0. Any thread. */
     void (*give_back)(void *data, const qvt_returned_message *message, uint64_t holder);
     /* An actor has handled a message, or its restore or save has failed. Any thread. */
@@ -89,11 +89,11 @@ bool host_renewed(struct host *host, const char *store_id, int64_t lease_until_u
 QVT_MUST_CHECK qvt_status host_write_load(struct host *host, uint32_t number, struct buf *request);
 
 /* A watch on this store delivered a record. */
-void host_see(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
-              const struct home_slot slots[HOME_BLOCK_SLOTS]);
+void host_apply_block(struct host *host, const char *store_id, const char *actor_type, uint32_t block,
+                      const struct home_slot slots[HOME_BLOCK_SLOTS]);
 
 /* Call this too if the record is the first block of its type. first_block is the encoded HomeBlock. */
-void host_see_links(struct host *host, const char *store_id, const char *actor_type, qvt_slice first_block);
+void host_apply_links(struct host *host, const char *store_id, const char *actor_type, qvt_slice first_block);
 
 /* --- other silos --- */
 

@@ -1,6 +1,6 @@
 /* Each slot of a host follows its record at the tracker, and moves between silos. state.h has the phases.
  *
- * slot_follow gets a new record. It ends the move under way, and then keeps or drops the slot's actors. In a move, the
+ * slot_apply_record gets a new record. It ends the move under way, and then keeps or drops the slot's actors. In a move, the
  * holder first waits for an answer of the target (targets.c). Then it saves the actors, sends their packets in chunks,
  * and asks the tracker for the release. The target keeps the packets aside, and opens them when the record names it as
  * the holder.
@@ -140,7 +140,7 @@ static void end_move(struct slot *slot, const struct home_slot *record, bool is_
     slot->has_failed_save = false;
 }
 
-void slot_follow(struct slot *slot, const struct home_slot *record)
+void slot_apply_record(struct slot *slot, const struct home_slot *record)
 {
     const enum slot_phase next = phase_by(record, slot->type->host->incarnation);
     const bool is_held = next >= SLOT_HELD;

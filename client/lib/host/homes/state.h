@@ -259,7 +259,7 @@ void host_advance_by(struct host *host, int64_t due_us);
 void slot_each_actor(struct slot *slot, void (*visit)(struct actor *actor));
 
 /* Acts on the record, and on host.incarnation. Releases the lock meanwhile. */
-void slot_follow(struct slot *slot, const struct home_slot *record);
+void slot_apply_record(struct slot *slot, const struct home_slot *record);
 
 /* Lets the next host_advance take a step of the move. */
 void move_hurry(struct slot *slot);

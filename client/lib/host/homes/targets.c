@@ -142,7 +142,7 @@ static void on_ping_answered(struct host *host, struct target *target)
         hurry_asking_moves(type, target);
         if (target->rest_until_us <= host_now_us(host) && type_bars(type, target->incarnation) && !host->is_closing) {
             pthread_mutex_unlock(&host->lock);
-            host->driver.tell_reached(host->driver.data, type->functions->actor_type, target->incarnation);
+            host->driver.report_reached(host->driver.data, type->functions->actor_type, target->incarnation);
             pthread_mutex_lock(&host->lock);
         }
     }

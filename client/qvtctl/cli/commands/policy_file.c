@@ -298,7 +298,7 @@ static bool read_message(struct reader *reader, const struct json_message_type *
     }
 
     for (const struct document_node *member = map->first; member != NULL; member = member->next) {
-        if (!member->is_null && json_message_note_zero(&reader->json, message, field_of(type, member)) != QVT_OK) {
+        if (!member->is_null && json_message_record_zero(&reader->json, message, field_of(type, member)) != QVT_OK) {
             command_end_without_memory();
         }
     }

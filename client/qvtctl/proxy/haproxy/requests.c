@@ -129,7 +129,7 @@ static enum voter_use cast_vote(struct roster *roster, const struct roster_entry
     if (request.has_id && request.vote.kind == VOTE_KIND_DROPPED) {
         roster->dropped_s[request.is_target][attempt->slot] = roster->now_s;
     }
-    return voter_note(&roster->voter, &request);
+    return voter_count_request(&roster->voter, &request);
 }
 
 /* ---- sums ---- */

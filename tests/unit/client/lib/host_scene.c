@@ -103,7 +103,7 @@ static void end_move(void *data, const struct move_name *move, enum proto_move_f
     note(data, failure != MOVE_FAILURE_UNSPECIFIED ? "give-up" : "release", "");
 }
 
-static void tell_reached(void *data, const char *actor_type, uint64_t target)
+static void report_reached(void *data, const char *actor_type, uint64_t target)
 {
     (void)actor_type;
     note(data, "reached-", names[target]);
@@ -136,8 +136,8 @@ void scene_begin(qvt_without_lease without_lease, const qvt_homes_options *given
     options.types = &type;
     options.type_count = 1;
     for (int silo = S; silo <= T; silo++) {
-        const struct host_driver driver = {&clock,       wake,      send_chunk, ping,       end_move,
-                                           tell_reached, give_back, note_call,  names[silo]};
+        const struct host_driver driver = {&clock,         wake,      send_chunk, ping,       end_move,
+                                           report_reached, give_back, note_call,  names[silo]};
         options.data = names[silo];
         CU_ASSERT_EQUAL_FATAL(host_new(&scene.hosts[silo], &options, &driver), QVT_OK);
         CU_ASSERT_FALSE(host_registers(scene.hosts[silo]));
@@ -163,14 +163,14 @@ void see(int silo, struct home_slot record)
     const uint32_t slot = rollout_slot(qvt_slice_text("Order"), qvt_slice_text("1"));
     struct home_slot block[HOME_BLOCK_SLOTS] = {{.term = 0}};
     block[slot % HOME_BLOCK_SLOTS] = record;
-    host_see(scene.hosts[silo], "store", "Order", slot / HOME_BLOCK_SLOTS, block);
+    host_apply_block(scene.hosts[silo], "store", "Order", slot / HOME_BLOCK_SLOTS, block);
 }
 
 void see_links(int silo, const struct home_links *links)
 {
     struct buf block = BUF_INIT;
     CU_ASSERT_EQUAL(home_links_write(&block, links), QVT_OK);
-    host_see_links(scene.hosts[silo], "store", "Order", buf_slice(&block));
+    host_apply_links(scene.hosts[silo], "store", "Order", buf_slice(&block));
     buf_deinit(&block);
 }
 

@@ -108,7 +108,7 @@ static void see(const char *actor_id, struct home_slot record)
     struct home_slot block[HOME_BLOCK_SLOTS] = {{.term = 0}};
     block[slot_of(actor_id) % HOME_BLOCK_SLOTS] = record;
     for (int silo = HOLDER; silo <= TARGET; silo++) {
-        host_see(hosts[silo], "store", "Order", slot_of(actor_id) / HOME_BLOCK_SLOTS, block);
+        host_apply_block(hosts[silo], "store", "Order", slot_of(actor_id) / HOME_BLOCK_SLOTS, block);
     }
 }
 

@@ -99,7 +99,7 @@ static void read_requests(struct script_stream *stream, void *data)
     buf_clear(&requests);
     while (rest.len > 0) {
         bool whole = false;
-        CU_ASSERT_EQUAL_FATAL(frame_decoder_take(&decoder, &rest, &whole), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(frame_decoder_feed(&decoder, &rest, &whole), QVT_OK);
         CU_ASSERT_TRUE_FATAL(whole);
         bool packed = frame_decoder_is_compressed(&decoder);
         CU_ASSERT_EQUAL(buf_append_byte(&requests, packed ? '1' : '0'), QVT_OK);

@@ -17,7 +17,7 @@ static qvt_status take(struct net_address_counts *addresses, const char *text, u
                        struct net_address_count **out)
 {
     struct sockaddr_storage peer = address(text);
-    return net_address_counts_take(addresses, &peer, max, out);
+    return net_address_counts_acquire(addresses, &peer, max, out);
 }
 
 static void each_address_has_its_own_limit(void)
@@ -30,12 +30,12 @@ static void each_address_has_its_own_limit(void)
     CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1002", 2, &none), QVT_RESOURCE_EXHAUSTED);
     CU_ASSERT_PTR_NULL(none);
     CU_ASSERT_EQUAL(take(&addresses, "10.0.0.2:1000", 2, &counts[2]), QVT_OK);
-    net_address_counts_give_back(&addresses, counts[0]);
+    net_address_counts_release(&addresses, counts[0]);
     CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1003", 2, &counts[0]), QVT_OK);
     for (size_t i = 0; i < 3; i++) {
-        net_address_counts_give_back(&addresses, counts[i]);
+        net_address_counts_release(&addresses, counts[i]);
     }
-    net_address_counts_give_back(&addresses, NULL);
+    net_address_counts_release(&addresses, NULL);
 }
 
 static void ipv6_address_counts_as_its_net(void)
@@ -46,8 +46,8 @@ static void ipv6_address_counts_as_its_net(void)
     CU_ASSERT_EQUAL(take(&addresses, "[2001:db8:1:2::1]:1", 1, &first), QVT_OK);
     CU_ASSERT_EQUAL(take(&addresses, "[2001:db8:1:2:ffff::1]:1", 1, &second), QVT_RESOURCE_EXHAUSTED);
     CU_ASSERT_EQUAL(take(&addresses, "[2001:db8:1:3::1]:1", 1, &second), QVT_OK);
-    net_address_counts_give_back(&addresses, first);
-    net_address_counts_give_back(&addresses, second);
+    net_address_counts_release(&addresses, first);
+    net_address_counts_release(&addresses, second);
 }
 
 static void mapped_ipv4_address_is_that_address(void)
@@ -58,8 +58,8 @@ static void mapped_ipv4_address_is_that_address(void)
     CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1", 1, &first), QVT_OK);
     CU_ASSERT_EQUAL(take(&addresses, "[::ffff:10.0.0.1]:1", 1, &second), QVT_RESOURCE_EXHAUSTED);
     CU_ASSERT_EQUAL(take(&addresses, "[::ffff:10.0.0.2]:1", 1, &second), QVT_OK);
-    net_address_counts_give_back(&addresses, first);
-    net_address_counts_give_back(&addresses, second);
+    net_address_counts_release(&addresses, first);
+    net_address_counts_release(&addresses, second);
 }
 
 static void loopback_and_no_limit_are_not_counted(void)
@@ -88,12 +88,12 @@ static void many_addresses_come_and_go(void)
         uint8_t *bytes = ((struct sockaddr_in6 *)&peer)->sin6_addr.s6_addr;
         bytes[6] = (uint8_t)(i >> 8);
         bytes[7] = (uint8_t)i;
-        CU_ASSERT_EQUAL_FATAL(net_address_counts_take(&addresses, &peer, 1, &counts[i]), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(net_address_counts_acquire(&addresses, &peer, 1, &counts[i]), QVT_OK);
         struct net_address_count *again = NULL;
-        CU_ASSERT_EQUAL(net_address_counts_take(&addresses, &peer, 1, &again), QVT_RESOURCE_EXHAUSTED);
+        CU_ASSERT_EQUAL(net_address_counts_acquire(&addresses, &peer, 1, &again), QVT_RESOURCE_EXHAUSTED);
     }
     for (size_t i = 0; i < COUNT; i++) {
-        net_address_counts_give_back(&addresses, counts[i * 7 % COUNT]);
+        net_address_counts_release(&addresses, counts[i * 7 % COUNT]);
     }
     for (size_t i = 0; i < NET_ADDRESS_COUNTS_BUCKETS; i++) {
         CU_ASSERT_PTR_NULL(addresses.buckets[i]);

@@ -32,7 +32,7 @@ static qvt_status feed(struct frame_decoder *decoder, qvt_slice input, struct se
 {
     while (input.len > 0) {
         bool whole = false;
-        qvt_status status = frame_decoder_take(decoder, &input, &whole);
+        qvt_status status = frame_decoder_feed(decoder, &input, &whole);
         if (status != QVT_OK) {
             return status;
         }

@@ -64,7 +64,7 @@ static enum voter_use ask(const char *path, unsigned slot, unsigned status, bool
                                           {(uint16_t)slot, (uint16_t)status, 5, vote_kind_of(status, false)},
                                           true,
                                           is_target};
-    return voter_note(&voter, &request);
+    return voter_count_request(&voter, &request);
 }
 
 static const char *path_of(unsigned number)
@@ -82,7 +82,7 @@ static void begin_rollout(unsigned users)
     for (unsigned slot = 0; slot < users; slot++) {
         ask("/", slot, 200, false);
     }
-    voter_follow(&voter, 1, 5000, 1);
+    voter_update(&voter, 1, 5000, 1);
 }
 
 static void a_million_paths_of_single_users_get_no_place(void)

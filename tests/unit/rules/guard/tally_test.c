@@ -10,7 +10,7 @@
 enum { OLD, NEW };
 
 static struct votes votes;
-static struct tally tally;
+static struct vote_tally tally;
 static struct tally_question question;
 static bool has_pins;
 

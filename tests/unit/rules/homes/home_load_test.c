@@ -82,7 +82,7 @@ static uint32_t end_moves(struct type *type)
 static void settle(void)
 {
     int64_t due_us = INT64_MAX;
-    CU_ASSERT_FATAL(home_joins_follow(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us) == QVT_OK);
+    CU_ASSERT_FATAL(home_joins_update(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us) == QVT_OK);
     for (struct type *type = types; type < types + type_count; type++) {
         do {
             CU_ASSERT_FATAL(home_plan(&scene, type->slots) == QVT_OK);
@@ -377,7 +377,7 @@ static void a_new_silo_waits_only_after_another_has_left(void)
     CU_ASSERT(held_by(3) == 256);
     leave(0);
     join(HOME_CURRENT, 0);
-    CU_ASSERT(home_joins_follow(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us) == QVT_OK);
+    CU_ASSERT(home_joins_update(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us) == QVT_OK);
     CU_ASSERT(held_by(4) == 0 && due_us == now_us + WAIT_S * SECOND_US);
     CU_ASSERT(run_for(300) == 256);
     leave(1);

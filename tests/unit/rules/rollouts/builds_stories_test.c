@@ -254,7 +254,7 @@ static void run_tracker(void)
         lineup->builds[i].is_idle = lineup->builds[i].basis_points == 0;
         lineup->builds[i].size = i == 0 || lineup->builds[i].silos.running > 0 ? lineup->builds[i].size : 0;
     }
-    (void)lineup_follow_current(lineup, now_us());
+    (void)lineup_replace_gone_current(lineup, now_us());
     if (lineup_is_undone(lineup)) {
         lineup_give_up(lineup, now_us());
     }
@@ -263,7 +263,7 @@ static void run_tracker(void)
     }
     lineup->remembered_size = lineup_has_shrunk(lineup) ? 0 : play.lasting_size;
     lineup->size = play.lasting_size;
-    shares_follow_size(lineup);
+    shares_update_size(lineup);
     shares_give(lineup);
     play.lasting_size = shares_lasting_size(lineup, play.lasting_size);
     if (lineup_is_open(lineup)) {

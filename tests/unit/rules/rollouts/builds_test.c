@@ -99,9 +99,9 @@ static void a_current_build_that_is_gone_yields_to_the_last_proven_one_that_can_
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         struct lineup *lineup = given_lineup(CASES[i].before);
         pass_time(lineup, GIVEN_GONE_US - 1);
-        CU_ASSERT(!lineup_follow_current(lineup, NOW_US));
+        CU_ASSERT(!lineup_replace_gone_current(lineup, NOW_US));
         pass_time(lineup, 1);
-        const bool has_changed = lineup_follow_current(lineup, NOW_US);
+        const bool has_changed = lineup_replace_gone_current(lineup, NOW_US);
         CU_ASSERT_EQUAL(has_changed, lineup_current(lineup)->key != 'c');
         EXPECT_TEXT(lineup_text(lineup), CASES[i].after);
     }

@@ -42,7 +42,7 @@ static uint32_t size_of(const char *text, bool keeps_current)
 {
     struct lineup *lineup = given_lineup(text);
     lineup->keeps_current = keeps_current;
-    shares_follow_size(lineup);
+    shares_update_size(lineup);
     return lineup->size;
 }
 

@@ -42,7 +42,7 @@ static void expect_told(const struct exchange *exchange, const char *message, co
     struct buf value = BUF_INIT;
     char decoded[DECODED_MAX];
     struct encoder encoder = {.out = &value};
-    exchange->subject->tell(exchange->data, &encoder);
+    exchange->subject->encode(exchange->data, &encoder);
     CU_ASSERT_EQUAL_FATAL(encoder.status, QVT_OK);
     decode(message, buf_slice(&value), decoded);
     buf_deinit(&value);
@@ -111,7 +111,7 @@ static void report_calls(struct calls *calls)
     heartbeat.n_calls = 1;
     CU_ASSERT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
     world_advance_ms(&world, 1000);
-    calls_note(calls, NULL, world_silo(&world, "a"), &heartbeat);
+    calls_count_heartbeat(calls, NULL, world_silo(&world, "a"), &heartbeat);
 }
 
 static void a_baseline_decodes_by_the_schema(void)

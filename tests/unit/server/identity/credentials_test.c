@@ -75,12 +75,12 @@ static void a_grant_covers_its_clusters_and_fits_its_silos(void)
     CU_ASSERT_FALSE(grant_covers(grant, "b"));
     CU_ASSERT_FALSE(grant_covers(grant, "a,bc"));
     CU_ASSERT_FALSE(grant_covers(grant, ""));
-    CU_ASSERT_TRUE(grant_fits(grant, qvt_slice_text("orders-7")));
-    CU_ASSERT_TRUE(grant_fits(grant, qvt_slice_text("carts-1")));
-    CU_ASSERT_FALSE(grant_fits(grant, qvt_slice_text("carts-11")));
-    CU_ASSERT_FALSE(grant_fits(grant, qvt_slice_text("")));
+    CU_ASSERT_TRUE(grant_matches_silo(grant, qvt_slice_text("orders-7")));
+    CU_ASSERT_TRUE(grant_matches_silo(grant, qvt_slice_text("carts-1")));
+    CU_ASSERT_FALSE(grant_matches_silo(grant, qvt_slice_text("carts-11")));
+    CU_ASSERT_FALSE(grant_matches_silo(grant, qvt_slice_text("")));
     CU_ASSERT_TRUE(grant_covers(read->list[1].grants, "whatever"));
-    CU_ASSERT_FALSE(grant_fits(read->list[1].grants, qvt_slice_text("orders-7")));
+    CU_ASSERT_FALSE(grant_matches_silo(read->list[1].grants, qvt_slice_text("orders-7")));
     credentials_free(read);
 }
 
@@ -91,12 +91,12 @@ static void a_silo_may_serve_any_type_unless_its_line_names_some(void)
                                                                         "y silo clusters=a silos=*" TOKEN("02"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(read);
     const struct grant *some = read->list[0].grants;
-    CU_ASSERT_TRUE(grant_fits_type(some, qvt_slice_text("Order")));
-    CU_ASSERT_TRUE(grant_fits_type(some, qvt_slice_text("OrderLine")));
-    CU_ASSERT_TRUE(grant_fits_type(some, qvt_slice_text("Cart")));
-    CU_ASSERT_FALSE(grant_fits_type(some, qvt_slice_text("Carts")));
-    CU_ASSERT_FALSE(grant_fits_type(some, qvt_slice_text("order")));
-    CU_ASSERT_TRUE(grant_fits_type(read->list[1].grants, qvt_slice_text("Payment, by card")));
+    CU_ASSERT_TRUE(grant_matches_type(some, qvt_slice_text("Order")));
+    CU_ASSERT_TRUE(grant_matches_type(some, qvt_slice_text("OrderLine")));
+    CU_ASSERT_TRUE(grant_matches_type(some, qvt_slice_text("Cart")));
+    CU_ASSERT_FALSE(grant_matches_type(some, qvt_slice_text("Carts")));
+    CU_ASSERT_FALSE(grant_matches_type(some, qvt_slice_text("order")));
+    CU_ASSERT_TRUE(grant_matches_type(read->list[1].grants, qvt_slice_text("Payment, by card")));
     credentials_free(read);
 }
 

@@ -7,7 +7,7 @@
 
 static bool fits(const char *pattern, const char *text)
 {
-    return pattern_fits(qvt_slice_text(pattern), qvt_slice_text(text));
+    return pattern_matches(qvt_slice_text(pattern), qvt_slice_text(text));
 }
 
 static void a_star_is_any_run_and_the_rest_itself(void)
@@ -64,8 +64,8 @@ static void a_random_walk_agrees_with_the_definition(void)
         }
         qvt_slice p = qvt_slice_make(pattern, pattern_len);
         qvt_slice t = qvt_slice_make(text, text_len);
-        CU_ASSERT_EQUAL(pattern_fits(p, t), fits_simply(p, t));
-        fitting += pattern_fits(p, t) ? 1 : 0;
+        CU_ASSERT_EQUAL(pattern_matches(p, t), fits_simply(p, t));
+        fitting += pattern_matches(p, t) ? 1 : 0;
     }
     CU_ASSERT_TRUE(fitting > 100);
 }
@@ -79,7 +79,7 @@ static void many_stars_take_no_exponential_time(void)
         text[i] = 'a';
     }
     text[127] = 'b';
-    CU_ASSERT_FALSE(pattern_fits(qvt_slice_make(pattern, 128), qvt_slice_make(text, 128)));
+    CU_ASSERT_FALSE(pattern_matches(qvt_slice_make(pattern, 128), qvt_slice_make(text, 128)));
 }
 
 SUITE_MAIN("server/identity/pattern", SUITE_CASE(a_star_is_any_run_and_the_rest_itself),

@@ -696,7 +696,7 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
         Quark__Version__V1__CheckSiloReadyRequest request;
         quark__version__v1__check_silo_ready_request__init(&request);
         request.silo_id = text("s");
-        const struct command ready = {.kind = COMMAND_NOTE_READY, .note_ready = &request};
+        const struct command ready = {.kind = COMMAND_CHECK_READY, .readiness_check = &request};
         begin(&tracker);
         CU_ASSERT_EQUAL(scene_run(later(&tracker), &ready), QVT_OK);
         begin_empty(&store);

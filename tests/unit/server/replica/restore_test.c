@@ -352,7 +352,7 @@ static void a_tracker_tells_of_its_callers_at_once_after_a_load(void)
                 scene.replica, &scene.held.base, "one");
     drains_turn(&drains, now_us);
     CU_ASSERT(acks_deadline_us(&drains.acks) > now_us);
-    drains_note(&drains, NULL);
+    drains_on_change(&drains, NULL);
     CU_ASSERT(acks_deadline_us(&drains.acks) <= now_us);
     drains_deinit(&drains);
     scene_end(&scene);

@@ -43,7 +43,7 @@ static bool has_rest(struct demand *demand, const char *actor_type)
 static qvt_status write_told(struct demand *demand, struct buf *out)
 {
     struct encoder encoder = {.out = out};
-    demand->exchange.subject->tell(demand, &encoder);
+    demand->exchange.subject->encode(demand, &encoder);
     return encoder.status;
 }
 

@@ -11,7 +11,7 @@ static const struct attendee *missing[PROXIES_MAX];
 
 static void report(uint64_t proxy_id, int64_t at_s)
 {
-    attendance_note(&attendance, proxy_id, "shop", false, at_s * SECOND_US);
+    attendance_record_report(&attendance, proxy_id, "shop", false, at_s * SECOND_US);
 }
 
 static size_t missing_at(int64_t at_s)
@@ -28,7 +28,7 @@ static void a_silent_proxy_is_missing_for_an_hour_or_until_it_reports(void)
     CU_ASSERT_EQUAL(missing_at(3600), 0);
     report(1, 20);
     CU_ASSERT_EQUAL(missing_at(21), 0);
-    attendance_note(&attendance, 1, "shop", true, 22 * SECOND_US);
+    attendance_record_report(&attendance, 1, "shop", true, 22 * SECOND_US);
     CU_ASSERT_EQUAL(missing_at(60), 0);
     attendance_clear(&attendance);
 }
@@ -39,7 +39,7 @@ static void each_new_proxy_replaces_one_of_its_type(void)
     report(2, 0);
     report(3, 0);
     report(3, 20);
-    attendance_note(&attendance, 4, "blog", false, 20 * SECOND_US);
+    attendance_record_report(&attendance, 4, "blog", false, 20 * SECOND_US);
     CU_ASSERT_EQUAL(missing_at(20), 2);
     report(5, 21);
     CU_ASSERT_EQUAL(missing_at(21), 1);
@@ -64,7 +64,7 @@ static void a_gap_hides_only_the_proxies_that_may_have_left_in_it(void)
     report(1, 0);
     report(2, 0);
     report(2, 30);
-    attendance_note_gap(&attendance, 31 * SECOND_US);
+    attendance_record_gap(&attendance, 31 * SECOND_US);
     CU_ASSERT_EQUAL_FATAL(missing_at(60), 1);
     CU_ASSERT_EQUAL(missing[0]->proxy_id, 1);
     report(2, 61);

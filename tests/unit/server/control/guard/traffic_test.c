@@ -53,7 +53,7 @@ static void report_for(struct traffic *to, const struct traffic_names *names, ui
     const struct verdict_report said = {.calls = {.ok = ok, .failed = failed},
                                         .began_us = world.clock.monotonic_us - REPORT_S * SECOND_US,
                                         .ended_us = world.clock.monotonic_us};
-    traffic_note(to, names, team, &said, 1);
+    traffic_add_report(to, names, team, &said, 1);
 }
 
 static void report(struct traffic *to, const char *actor_type, const char *version, uint64_t ok, uint64_t failed)
@@ -118,9 +118,9 @@ static void pass_on(const struct exchange *from, struct traffic *to)
 {
     struct buf told = BUF_INIT;
     struct encoder encoder = {.out = &told};
-    from->subject->tell(from->data, &encoder);
+    from->subject->encode(from->data, &encoder);
     CU_ASSERT_EQUAL_FATAL(encoder.status, QVT_OK);
-    from->subject->hear(to, &(struct store_value){.replica = from->tracker, .value = buf_slice(&told)}, 1);
+    from->subject->decode(to, &(struct store_value){.replica = from->tracker, .value = buf_slice(&told)}, 1);
     buf_deinit(&told);
 }
 
@@ -239,7 +239,7 @@ static void submit(const struct command *command)
     replica_submit(world.replica, command, world_on_outcome, &world);
     world_settle(&world);
     CU_ASSERT_EQUAL_FATAL(world.status, QVT_OK);
-    recordings_note(&recordings, NULL);
+    recordings_on_change(&recordings, NULL);
 }
 
 static void start_rollout(void)

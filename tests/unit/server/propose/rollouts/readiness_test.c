@@ -22,7 +22,7 @@ static qvt_status check_ready_with(struct scene *scene, const char *silo_id, str
     quark__version__v1__check_silo_ready_request__init(&request);
     request.silo_id = text(silo_id);
     const struct rollout_witness witness = {.evidence = tell_evidence, .data = evidence};
-    const struct command command = {.kind = COMMAND_NOTE_READY, .witness = &witness, .note_ready = &request};
+    const struct command command = {.kind = COMMAND_CHECK_READY, .witness = &witness, .readiness_check = &request};
     return scene_run(scene, &command);
 }
 

@@ -100,7 +100,8 @@ static bool is_ready(const char *silo_id)
     Quark__Version__V1__CheckSiloReadyRequest request;
     quark__version__v1__check_silo_ready_request__init(&request);
     request.silo_id = text(silo_id);
-    return scene_run(&scene, &(const struct command){.kind = COMMAND_NOTE_READY, .note_ready = &request}) == QVT_OK;
+    return scene_run(&scene, &(const struct command){.kind = COMMAND_CHECK_READY, .readiness_check = &request}) ==
+           QVT_OK;
 }
 
 /* gone: the build that the tracker has not seen for long; NULL: none. */

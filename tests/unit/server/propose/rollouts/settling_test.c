@@ -90,7 +90,8 @@ static bool is_ready(const char *id)
     Quark__Version__V1__CheckSiloReadyRequest request;
     quark__version__v1__check_silo_ready_request__init(&request);
     request.silo_id = text(id);
-    return scene_run(&scene, &(const struct command){.kind = COMMAND_NOTE_READY, .note_ready = &request}) == QVT_OK;
+    return scene_run(&scene, &(const struct command){.kind = COMMAND_CHECK_READY, .readiness_check = &request}) ==
+           QVT_OK;
 }
 
 static void pass(int64_t time_us)
