@@ -36,7 +36,8 @@ ALLOWED = {
     ("server/store/redis/call.c", "redis_call_init"): CLOCK,
     ("server/app/standstill.c", "wall_us"): CLOCK,
     ("common/base/portable.c", "portable_sem_wait_until"): "musl has no other timed wait; the monotonic clock ends it",
-    ("client/qvtctl/wrapper/slots_file.c", "slots_file_set"): "any language reads this clock; a monotonic timer also empties the file",
+    ("client/qvtctl/wrapper/slots_file.c", "slots_file_set"):
+        "any language reads this clock; a monotonic timer also empties the file",
     ("common/base/log.c", "put_time"): SHOWN,
     ("server/gateway/metrics/process_stats.c", "start_time_us"): SHOWN,
     ("server/replica/heartbeat.c", "last_heard_wall_us"): SHOWN,

@@ -71,6 +71,48 @@ MAY_INCLUDE = {
     "examples": ["common/base/include", "common/rpc/include", "client/include"],
 }
 
+# In these layers, a feature has a subfolder, which belongs to the layer. The files at the top are the core: the version tracker.
+FEATURES = ("rollouts", "guard", "homes", "drains")
+LAYERS_WITH_FEATURES = ("common/rules", "server/record", "server/mirror", "server/propose", "server/replica", "server/control")
+
+# Core file → the features that it may include. No other core file may include one.
+MAY_INCLUDE_FEATURES = {
+    "common/rules/placement.c": ["rollouts"],
+    "common/rules/placement_request.c": ["rollouts"],
+    "common/rules/placement_request.h": ["rollouts"],
+    "common/rules/routes.c": ["homes"],
+    "common/rules/routes.h": ["rollouts"],
+    "server/record/image.h": ["homes"],
+    "server/record/silo_view.c": ["rollouts"],
+    "server/mirror/audit.c": ["drains", "rollouts"],
+    "server/mirror/audit.h": ["rollouts"],
+    "server/mirror/conflict.c": ["rollouts"],
+    "server/mirror/contracts.c": ["rollouts"],
+    "server/mirror/contracts.h": ["rollouts"],
+    "server/mirror/decisions.c": ["drains", "homes", "rollouts"],
+    "server/mirror/touched_types.c": ["rollouts"],
+    "server/mirror/version_set.h": ["rollouts"],
+    "server/propose/audit.c": ["rollouts"],
+    "server/propose/cluster.c": ["homes"],
+    "server/propose/command.c": ["rollouts"],
+    "server/propose/draft.c": ["drains", "guard", "rollouts"],
+    "server/propose/liveness.c": ["homes"],
+    "server/propose/policy.c": ["rollouts"],
+    "server/propose/put_back.c": ["drains", "rollouts"],
+    "server/propose/register.c": ["homes", "rollouts"],
+    "server/propose/silo.c": ["homes", "rollouts"],
+    "server/propose/snapshot.c": ["rollouts"],
+    "server/replica/expiry.c": ["rollouts"],
+    "server/replica/head_check.c": ["rollouts"],
+    "server/replica/home_rule.h": ["homes"],
+    "server/replica/recovery.c": ["drains"],
+    "server/replica/replica_state.h": ["homes"],
+    "server/replica/view.c": ["homes", "rollouts"],
+    "server/control/controller.c": ["homes", "rollouts"],
+    "server/control/controller.h": ["drains", "guard", "homes", "rollouts"],
+    "server/control/exchange.h": ["guard"],
+}
+
 # A file below one of these must be in a layer.
 ROOTS = {folder.split("/")[0] for folder in MAY_INCLUDE}
 
@@ -132,10 +174,21 @@ def check_angle(layer, name):
     return None
 
 
+def check_feature(path, target):
+    """A core file includes only the features that are listed for it."""
+    feature = Path(target).parent.name
+    is_core = Path(path).parent.as_posix() in LAYERS_WITH_FEATURES
+    if is_core and feature in FEATURES and feature not in MAY_INCLUDE_FEATURES.get(path, []):
+        return f"this file of the version tracker must not include the feature {feature}"
+    return None
+
+
 def check_quoted(root, path, layer, name):
     target = resolve(root, name)
     if target is None:
         return f'"{name}" is no path from the source root' if layer not in ("generated", "examples") else None
+    if fault := check_feature(path, target):
+        return fault
     if layer in WITHOUT_EFFECTS and target in EFFECT_HEADERS:
         return f"layer {layer} must not include {target}"
     # Field numbers and enums of the contract depend on nothing.

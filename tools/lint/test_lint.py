@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 import clocks
+import conditionals
 import layers
 import reasons
 import references
@@ -62,6 +63,16 @@ class Layers(Scratch):
     def expect_clean(self, path, *includes):
         self.write(path, "".join(f"#include {include}\n" for include in includes))
         self.assertEqual(layers.check(self.root), [])
+
+    def test_only_listed_core_files_include_a_feature(self):
+        self.write("server/propose/homes/homes.h", "")
+        self.expect_clean("server/propose/register.c", '"server/propose/homes/homes.h"')
+        self.expect_clean("server/propose/drains/drain.c", '"server/propose/homes/homes.h"')
+        self.expect_fault("server/propose/a.c", '"server/propose/homes/homes.h"', "must not include the feature homes")
+
+    def test_a_listed_file_includes_only_its_features(self):
+        self.write("common/rules/guard/votes.h", "")
+        self.expect_fault("server/propose/register.c", '"rules/guard/votes.h"', "must not include the feature guard")
 
     def test_base_includes_libc_only(self):
         self.expect_fault("common/base/a.c", "<uv.h>", "layer common/base must not include uv.h")
@@ -149,7 +160,11 @@ class Layers(Scratch):
 class Sources(Scratch):
     def test_long_file_is_found(self):
         self.write("common/base/a.c", "int x;\n" * 801)
-        self.assertEqual(sources.check(self.root), ["common/base/a.c:801: longer than 800 lines"])
+        self.assertEqual(sources.check(self.root), ["common/base/a.c:801: longer than 800 lines, without comments and blank lines"])
+
+    def test_comments_and_blank_lines_do_not_count(self):
+        self.write("common/base/a.c", "/* one\n * two */\nint x;\n\n" * 800)
+        self.assertEqual(sources.check(self.root), [])
 
     def test_long_test_is_allowed(self):
         self.write("tests/unit/a.c", "int x;\n" * 801)
@@ -167,6 +182,19 @@ class Sources(Scratch):
     def test_template_of_mktemp_is_no_marker(self):
         self.write("tests/a.sh", "mktemp /tmp/a." + "X" * 6 + "\n")
         self.assertEqual(sources.check(self.root), [])
+
+
+class Conditionals(Scratch):
+    def test_what_stands_for_an_if_is_found(self):
+        for code, words in [("a->x = c ? y : a->x;", "?: assigns a->x to itself"), ("x = c ? x\n : y;", "?: assigns x to itself"),
+                            ("return a ? 1 : b ? 2 : 3;", "a chain of ?:"), ("x = a ? 1 : (b ? 2 : 3);", "a chain of ?:"),
+                            ("QVT_TRY(c ? f() : QVT_OK);", "?: decides what QVT_TRY runs")]:
+            self.write("server/api/a.c", f"/* one\n */\n{code}\n")
+            self.assertEqual(conditionals.check(self.root), [f"server/api/a.c:3: {words}; write an if"])
+
+    def test_plain_values_comments_and_texts_are_clean(self):
+        self.write("server/api/a.c", 'x = c ? y : z; /* a ? b ? */\nQVT_TRY(f(a ? "?" : "", b ? \'?\' : 0));\n')
+        self.assertEqual(conditionals.check(self.root), [])
 
 
 class Reasons(Scratch):

@@ -45,7 +45,7 @@ static inline int qvt_slice_compare(qvt_slice a, qvt_slice b)
     if (order != 0) {
         return order;
     }
-    return a.len < b.len ? -1 : a.len > b.len ? 1 : 0;
+    return (a.len > b.len) - (a.len < b.len);
 }
 
 /* Whether the slice begins with the prefix. Every slice begins with the empty one. */
