@@ -373,7 +373,7 @@ end: do
     /* The hold lasts one lease time. Then each silo has sent its claim, or has no lease. */
     :: d_step { is_on_hold && !HAS_OLD_LEASES -> is_store_old = true; remembers_holders = false; end_hold() }
 
-    /* server/replica/hold.c. If the tracker knows of no holder, that time counts from when the store began. */
+    /* server/replica/homes/hold.c. If the tracker knows of no holder, that time counts from when the store began. */
     :: d_step { is_on_hold && !KNOWS_HOLDERS && is_store_old -> end_hold() }
 
     /* An operator says that the cluster is new. The model trusts this word unless the tracker knows better. */

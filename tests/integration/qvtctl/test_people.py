@@ -27,11 +27,12 @@ class Help(harness.TestCase):
         self.assertEqual(qvtctl("silo", "list", "--help"), qvtctl("help", "silo", "list"))
         self.assertEqual(qvtctl("--version"), qvtctl("version"))
 
-    def test_ten_commands_come_first_and_each_command_has_one_group(self):
+    def test_the_usual_commands_come_first_and_each_command_has_one_group(self):
         blocks = [block.splitlines() for block in qvtctl("--help")[1].split("\n\n") if block.startswith("Commands")]
         usual, *groups = [lines[1:] for lines in blocks]
         grouped = [line for lines in groups for line in lines]
-        self.assertEqual(10, len(usual))
+        self.assertEqual(11, len(usual))
+        self.assertIn("find", [line.split()[0] for line in usual])
         self.assertLess(set(usual), set(grouped))
         self.assertEqual(len(grouped), len(set(grouped)))
         self.assertLess(max(map(len, groups)), 20)
