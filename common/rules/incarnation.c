@@ -2,7 +2,9 @@
  *
  * A process that has just started gets a new incarnation, even if another process had its silo id. A process that
  * repeats its registration keeps its incarnation, unless the silo is dead by then. If the store has lost data, a
- * process gets back the incarnation that it still holds. A process that was replaced is refused with SUPERSEDED. */
+ * process gets back the incarnation that it still holds. A process that was replaced is refused with SUPERSEDED.
+ *
+ * These rules tell processes apart by their instance ids. A request without one counts as the process in the record. */
 #include "rules/incarnation.h"
 
 #include <inttypes.h>
@@ -21,21 +23,21 @@ enum verdict {
     VERDICT_SUPERSEDED /* none, because another process has taken the silo id */
 };
 
-static bool is_from_other_history(const struct incarnation_request *claim, uint64_t held)
+static bool is_from_other_history(const struct incarnation_request *request, uint64_t held)
 {
-    return held > 0 && claim->held_store_id[0] != '\0' && strcmp(claim->held_store_id, claim->store_id) != 0;
+    return held > 0 && request->held_store_id[0] != '\0' && strcmp(request->held_store_id, request->store_id) != 0;
 }
 
 /* The first rule that matches decides. */
-static enum verdict choose_incarnation(const struct incarnation_request *claim, struct incarnation before)
+static enum verdict choose_incarnation(const struct incarnation_request *request, struct incarnation before)
 {
-    /* Two silos never share an incarnation, because it names a lease. So a claim to another silo's number is
+    /* Two silos never share an incarnation, because it names a lease. So a request for another silo's number is
      * ignored. */
-    uint64_t held = claim->held_by_another ? 0 : claim->held;
+    uint64_t held = request->held_by_another ? 0 : request->held;
 
     /* The silo has no record: it is new, or the store has lost the record. */
     if (before.number == 0) {
-        return is_from_other_history(claim, held) ? VERDICT_HELD : VERDICT_NEW;
+        return is_from_other_history(request, held) ? VERDICT_HELD : VERDICT_NEW;
     }
 
     /* The record is older than what the process holds. */
@@ -44,7 +46,7 @@ static enum verdict choose_incarnation(const struct incarnation_request *claim, 
     }
 
     /* The same process registers again. A process without an instance id counts as the same. */
-    if (claim->instance_id.len == 0 || qvt_slice_equal(claim->instance_id, before.instance_id)) {
+    if (request->instance_id.len == 0 || qvt_slice_equal(request->instance_id, before.instance_id)) {
         return before.status == SILO_STATUS_DEAD ? VERDICT_NEW : VERDICT_SAME;
     }
 
@@ -62,80 +64,80 @@ static qvt_status refuse_superseded(qvt_slice silo_id, uint64_t number, qvt_erro
 }
 
 /* A new number is the wall clock in microseconds, but always above the numbers that were given before. */
-static uint64_t next_number(const struct incarnation_request *claim)
+static uint64_t next_number(const struct incarnation_request *request)
 {
-    uint64_t last = claim->last_number;
-    if (claim->ends_held) {
-        last = max_u64(claim->held, last);
+    uint64_t last = request->last_number;
+    if (request->ends_held) {
+        last = max_u64(request->held, last);
     }
-    return max_u64(last + 1, (uint64_t)claim->now_us);
+    return max_u64(last + 1, (uint64_t)request->now_us);
 }
 
-static enum proto_silo_status asked_status(const struct incarnation_request *claim)
+static enum proto_silo_status asked_status(const struct incarnation_request *request)
 {
-    return claim->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : claim->status;
+    return request->status == SILO_STATUS_UNSPECIFIED ? SILO_STATUS_ACTIVE : request->status;
 }
 
 /* What operators set stays with the silo id: a new incarnation gets it back, and only operators lift it. If the silo
  * is new, its registration may ask for STAGED or CORDONED. DRAINING belongs to one incarnation. A process that keeps
  * its incarnation may say that it drains, and a new incarnation does not drain. */
-static struct incarnation begin_another(const struct incarnation_request *claim, struct incarnation before,
+static struct incarnation begin_another(const struct incarnation_request *request, struct incarnation before,
                                         bool is_held)
 {
     enum proto_scheduling by_operator = before.operator_scheduling;
     if (before.number == 0) {
-        by_operator = incarnation_operator_scheduling(claim->scheduling, SCHEDULING_UNSPECIFIED);
+        by_operator = incarnation_operator_scheduling(request->scheduling, SCHEDULING_UNSPECIFIED);
     }
 
     struct incarnation begun = {
-        .instance_id = claim->instance_id,
-        .number = is_held ? claim->held : next_number(claim),
-        .registered_at_us = claim->now_us,
-        .status = asked_status(claim),
+        .instance_id = request->instance_id,
+        .number = is_held ? request->held : next_number(request),
+        .registered_at_us = request->now_us,
+        .status = asked_status(request),
         .scheduling = by_operator == SCHEDULING_UNSPECIFIED ? SCHEDULING_SCHEDULABLE : by_operator,
         .operator_scheduling = by_operator,
     };
 
-    if (is_held && claim->scheduling == SCHEDULING_DRAINING) {
+    if (is_held && request->scheduling == SCHEDULING_DRAINING) {
         begun.scheduling = SCHEDULING_DRAINING;
     }
     return begun;
 }
 
 /* A status only moves forward. DRAINING is the only scheduling that a registered silo may set itself. */
-static struct incarnation continue_same(const struct incarnation_request *claim, struct incarnation before)
+static struct incarnation continue_same(const struct incarnation_request *request, struct incarnation before)
 {
-    enum proto_silo_status asked = asked_status(claim);
+    enum proto_silo_status asked = asked_status(request);
     if (asked > before.status) {
         before.status = asked;
     }
-    if (claim->scheduling == SCHEDULING_DRAINING) {
+    if (request->scheduling == SCHEDULING_DRAINING) {
         before.scheduling = SCHEDULING_DRAINING;
     }
     return before;
 }
 
-qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_request *claim,
+qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_request *request,
                               struct incarnation before, qvt_error *error)
 {
     /* If the clock was set back, numbers that the tracker gave before are ahead of it, and silos still hold them. */
-    uint64_t given = max_u64(claim->last_number, before.number);
-    if (claim->held > given && claim->held > (uint64_t)(claim->now_us + HELD_AHEAD_MAX_US)) {
+    uint64_t given = max_u64(request->last_number, before.number);
+    if (request->held > given && request->held > (uint64_t)(request->now_us + HELD_AHEAD_MAX_US)) {
         return qvt_error_field(error, "held.incarnation", "%" PRIu64 ": more than an hour ahead of the tracker's clock",
-                               claim->held);
+                               request->held);
     }
 
-    enum verdict verdict = choose_incarnation(claim, before);
-    bool keeps_held = verdict == VERDICT_HELD || (verdict == VERDICT_SAME && before.number == claim->held);
-    if (keeps_held && claim->ends_held) {
+    enum verdict verdict = choose_incarnation(request, before);
+    bool keeps_held = verdict == VERDICT_HELD || (verdict == VERDICT_SAME && before.number == request->held);
+    if (keeps_held && request->ends_held) {
         verdict = VERDICT_NEW;
     }
 
     switch (verdict) {
-    case VERDICT_NEW: *out = begin_another(claim, before, false); break;
-    case VERDICT_HELD: *out = begin_another(claim, before, true); break;
-    case VERDICT_SAME: *out = continue_same(claim, before); break;
-    case VERDICT_SUPERSEDED: return refuse_superseded(claim->silo_id, before.number, error);
+    case VERDICT_NEW: *out = begin_another(request, before, false); break;
+    case VERDICT_HELD: *out = begin_another(request, before, true); break;
+    case VERDICT_SAME: *out = continue_same(request, before); break;
+    case VERDICT_SUPERSEDED: return refuse_superseded(request->silo_id, before.number, error);
     }
     return QVT_OK;
 }

@@ -41,7 +41,7 @@ struct incarnation_request {
 /* Decides which incarnation the silo has after the registration. `before` comes from the silo's record. If the
  * incarnation stays the same, so does its number. INVALID_ARGUMENT: the held number is more than an hour ahead of the
  * clock, and the tracker never gave one as high. ABORTED SUPERSEDED: another process has taken the silo over. */
-QVT_MUST_CHECK qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_request *claim,
+QVT_MUST_CHECK qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_request *request,
                                              struct incarnation before, qvt_error *error);
 
 /* What operators have set for a record with this scheduling: STAGED, CORDONED or UNSPECIFIED. A DRAINING record

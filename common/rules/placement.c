@@ -4,7 +4,7 @@
  * 1. It drops silos by status, scheduling and version.
  * 2. It drops suspect silos if others are left.
  * 3. It keeps the build and the version that the actor belongs to.
- * 4. It keeps the version that the selector picks.
+ * 4. It keeps the version that the selector picks. That is a setting of the request or the policy, such as LATEST.
  * 5. placement_order.c sorts the rest, and the limit cuts the list.
  * In each step, `order` lists the indexes of the candidates that are left, and `drops` says why the others are not.
  *
@@ -379,21 +379,23 @@ static uint32_t keep_builds(const struct placement_question *question, const str
     return drop_last_resorts(&judge, candidates, order, leave_out_dropped(order, count, drops), drops);
 }
 
-/* `home` is the version that the actor belongs to, or NULL. If a silo of that version is left, this drops the other
+/* `actor_version` is the version that the actor belongs to, or NULL. If a silo of that version is left, this drops the other
  * versions. It ignores silos that name a service, because their build decides. Returns how many silos are left. */
-static uint32_t keep_actor_version(const struct semver *home, const struct placement_candidate *candidates,
+static uint32_t keep_actor_version(const struct semver *actor_version, const struct placement_candidate *candidates,
                                    uint32_t *order, uint32_t count, enum proto_drop_reason *drops)
 {
-    bool has_home = false;
-    for (uint32_t i = 0; home != NULL && i < count && !has_home; i++) {
-        has_home = placement_uses_type_state(&candidates[order[i]]) && placement_is(home, candidates[order[i]].version);
+    bool is_offered = false;
+    for (uint32_t i = 0; actor_version != NULL && i < count && !is_offered; i++) {
+        is_offered = placement_uses_type_state(&candidates[order[i]]) &&
+                     placement_is(actor_version, candidates[order[i]].version);
     }
-    if (!has_home) {
+    if (!is_offered) {
         return count;
     }
 
     for (uint32_t i = 0; i < count; i++) {
-        if (placement_uses_type_state(&candidates[order[i]]) && !placement_is(home, candidates[order[i]].version)) {
+        if (placement_uses_type_state(&candidates[order[i]]) &&
+            !placement_is(actor_version, candidates[order[i]].version)) {
             drops[order[i]] = DROP_REASON_ROLLOUT;
         }
     }
@@ -490,7 +492,7 @@ static struct placement_order order_of(const struct placement_question *question
         .wanted = question->version,
         .selector = question->selector,
         .state = question->state,
-        .prefers_current = question->selector == SELECTOR_LATEST || question->home != NULL,
+        .prefers_current = question->selector == SELECTOR_LATEST || question->actor_version != NULL,
         .has_actor = question->has_slot,
     };
 }
@@ -519,7 +521,7 @@ void placement_answer(const struct placement_question *question, const struct pl
     uint32_t kept = keep_compatible(question, mode, candidates, count, order, drops);
     kept = drop_suspects(candidates, order, kept, drops);
     kept = keep_builds(question, candidates, order, kept, drops);
-    kept = keep_actor_version(question->home, candidates, order, kept, drops);
+    kept = keep_actor_version(question->actor_version, candidates, order, kept, drops);
     kept = keep_selected(&rule, order, kept, drops);
 
     *chosen = kept;
@@ -551,5 +553,6 @@ bool placement_is_other_version(const struct placement_question *question, const
     if (first->build != NULL && question->has_slot && !has_the_slot(question, first->build)) {
         return true;
     }
-    return question->home != NULL && placement_uses_type_state(first) && !placement_is(question->home, first->version);
+    return question->actor_version != NULL && placement_uses_type_state(first) &&
+           !placement_is(question->actor_version, first->version);
 }

@@ -105,7 +105,7 @@ struct placement_question {
     bool no_older;                      /* never offer a version below `version` */
     /* if this is a pre-release, all pre-releases with its numbers are offered; NULL: no ramp */
     const struct semver *ramp_target;
-    const struct semver *home;           /* the version that the actor belongs to; NULL: none */
+    const struct semver *actor_version;  /* the version that the actor belongs to; NULL: none */
     const struct placement_state *state; /* NULL: the type had no rollout */
     uint32_t slot;                       /* the actor's slot */
     bool has_slot;                       /* the question is about an actor */

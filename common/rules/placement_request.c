@@ -49,7 +49,7 @@ static void read_policy(struct placement_asked *out, struct placement_policy *po
     }
 }
 
-const struct semver *placement_home_of_slot(const struct placement_state *state, uint32_t slot)
+const struct semver *placement_version_of_slot(const struct placement_state *state, uint32_t slot)
 {
     if (state == NULL) {
         return NULL;
@@ -60,7 +60,7 @@ const struct semver *placement_home_of_slot(const struct placement_state *state,
 
 void placement_ask_for_slot(struct placement_question *question, uint32_t slot)
 {
-    question->home = placement_home_of_slot(question->state, slot);
+    question->actor_version = placement_version_of_slot(question->state, slot);
     question->slot = slot;
     question->has_slot = true;
 }

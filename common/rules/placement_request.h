@@ -39,7 +39,7 @@ QVT_MUST_CHECK qvt_status placement_request_read(struct placement_asked *out, co
                                                  const struct placement_state *state, qvt_error *error);
 
 /* The version that the actors of the slot belong to; NULL: they may be placed on any. state may be NULL. Pure. */
-const struct semver *placement_home_of_slot(const struct placement_state *state, uint32_t slot);
+const struct semver *placement_version_of_slot(const struct placement_state *state, uint32_t slot);
 
 /* Makes the question one about an actor of this slot. */
 void placement_ask_for_slot(struct placement_question *question, uint32_t slot);

@@ -1,12 +1,13 @@
-/* Applies a committed change to the registry, as a whole or not at all. Begin to read at registry_apply.
+/* Applies a committed change to the mirror, which is a struct registry. It applies all of the change or nothing.
+ * Begin to read at registry_apply.
  *
  * The change must follow the head. The first phase, prepare_change, decodes each put and allocates all that the change
- * needs. The second phase, commit_change, cannot fail: it notifies the listener, and replaces and deletes the records.
+ * needs. The second phase, install_change, cannot fail: it notifies the listener, and replaces and deletes the records.
  * Then advance_head adds the change to the history.
  *
- * Each record enters a table by its kind and key (records.c). A silo also joins the set of the silos that have the same
- * versions and the same build (silo.c, version_set.c). Each actor type lists the sets that contain it, and so a find
- * reaches the silo (find.c).
+ * Each record enters a table by its kind and key. silo_install (mirror/silo.c) also puts a silo into its version set:
+ * the silos that have the same versions and the same build. Each actor type lists the sets that contain it. So the index
+ * is: actor type -> version sets -> silos. For a find, registry_candidates (mirror/find.c) walks that index.
  *
  * If the first phase fails, it is undone. The status is NO_MEMORY, or DATA_LOSS if a record is damaged or is in the
  * change twice. */
@@ -35,7 +36,7 @@ struct pending_put {
 };
 
 /* Decodes the value, if the mirror keeps records of this kind decoded. `puts` is the number of puts in the change. */
-static qvt_status prepare_view(struct registry *registry, struct pending_put *put, size_t puts)
+static qvt_status decode_put(struct registry *registry, struct pending_put *put, size_t puts)
 {
     if (image_is_damaged(put->image)) {
         return QVT_DATA_LOSS;
@@ -61,7 +62,7 @@ static qvt_status prepare_put(struct registry *registry, struct image *image, st
         return QVT_DATA_LOSS; /* the change puts the record twice */
     }
 
-    qvt_status status = prepare_view(registry, put, puts);
+    qvt_status status = decode_put(registry, put, puts);
     if (status == QVT_OK) {
         put->record->pending = true;
     } else if (put->is_new) {
@@ -106,7 +107,7 @@ static bool is_strict(const struct policy *policy)
     return policy->view.other_contents > QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_WARN;
 }
 
-static void commit_policy(struct registry *registry, struct pending_put *put)
+static void install_policy(struct registry *registry, struct pending_put *put)
 {
     if (put->record->policy == NULL) {
         registry->counts.policies++;
@@ -122,7 +123,7 @@ static void commit_policy(struct registry *registry, struct pending_put *put)
     put->policy->record = put->record;
 }
 
-static void commit_type_state(struct registry *registry, struct pending_put *put)
+static void install_type_state(struct registry *registry, struct pending_put *put)
 {
     if (put->record->type_state == NULL) {
         registry->type_states++;
@@ -131,20 +132,20 @@ static void commit_type_state(struct registry *registry, struct pending_put *put
     put->record->type_state = put->type_state;
 }
 
-static void commit_put(struct registry *registry, struct pending_put *put)
+static void install_put(struct registry *registry, struct pending_put *put)
 {
     struct record *record = put->record;
     record->pending = false;
 
     /* Each kind has its own indexes and counts. */
     if (put->silo != NULL) {
-        silo_commit(registry, record, put->silo);
+        silo_install(registry, record, put->silo);
     } else if (put->policy != NULL) {
-        commit_policy(registry, put);
+        install_policy(registry, put);
     } else if (put->type_state != NULL) {
-        commit_type_state(registry, put);
+        install_type_state(registry, put);
     } else if (put->service != NULL) {
-        service_view_commit(registry, record, put->service);
+        service_view_install(registry, record, put->service);
     } else if (image_kind(put->image) == RECORD_KIND_SETTING) {
         apply_setting(registry, put->image, image_key(put->image));
     } else if (image_kind(put->image) == RECORD_KIND_DRAIN) {
@@ -165,7 +166,7 @@ static void commit_put(struct registry *registry, struct pending_put *put)
     }
 }
 
-static void commit_delete(struct registry *registry, struct record *record)
+static void install_delete(struct registry *registry, struct record *record)
 {
     if (record->silo != NULL) {
         silo_remove(registry, record->silo);
@@ -179,7 +180,7 @@ static void commit_delete(struct registry *registry, struct record *record)
         registry->type_states--;
         free(record->type_state);
     } else if (record->service != NULL) {
-        service_view_commit(registry, record, NULL);
+        service_view_install(registry, record, NULL);
     } else if (record->kind == RECORD_KIND_SETTING) {
         apply_setting(registry, NULL, image_key(record->image));
     } else if (record->kind == RECORD_KIND_HOMES) {
@@ -267,11 +268,11 @@ static void notify_listener(const struct registry *registry, const struct change
 }
 
 /* The second phase, which cannot fail. */
-static void commit_change(struct registry *registry, const struct change *change, struct prepared_change *prepared)
+static void install_change(struct registry *registry, const struct change *change, struct prepared_change *prepared)
 {
     for (size_t i = 0; i < change->put_count; i++) {
         notify_listener(registry, change, prepared->puts[i].record->silo, prepared->puts[i].silo);
-        commit_put(registry, &prepared->puts[i]);
+        install_put(registry, &prepared->puts[i]);
     }
 
     /* Rollouts are indexed after all puts, because the same change may create the record of their service or type. */
@@ -285,7 +286,7 @@ static void commit_change(struct registry *registry, const struct change *change
         struct record *record = records_find(registry, change->deletes[i].kind, change->deletes[i].key);
         if (record != NULL) {
             notify_listener(registry, change, record->silo, NULL);
-            commit_delete(registry, record);
+            install_delete(registry, record);
         }
     }
 
@@ -357,7 +358,7 @@ qvt_status registry_apply(struct registry *registry, struct change *change, int6
     struct prepared_change prepared;
     qvt_status status = prepare_change(registry, change, &prepared);
     if (status == QVT_OK) {
-        commit_change(registry, change, &prepared);
+        install_change(registry, change, &prepared);
         advance_head(registry, change, now_us);
     } else {
         while (prepared.put_count > 0) {
@@ -383,7 +384,7 @@ void registry_drop_record(struct registry *registry, uint32_t kind, qvt_slice ke
 {
     struct record *record = records_find(registry, kind, key);
     if (record != NULL) {
-        commit_delete(registry, record);
+        install_delete(registry, record);
     }
 }
 
@@ -393,6 +394,6 @@ qvt_status registry_put_record(struct registry *registry, struct image *image)
     QVT_TRY(table_reserve(&registry->incarnations, 1));
     QVT_TRY(table_reserve(&registry->addresses, 1));
     QVT_TRY(prepare_put(registry, image, &put, 1));
-    commit_put(registry, &put);
+    install_put(registry, &put);
     return QVT_OK;
 }

@@ -1,7 +1,7 @@
 /* The silos of a registry: their entries in the indexes, and the functions that read them.
  *
  * Each new record of a silo gets a new entry. silo_prepare allocates it and reserves room in the set of its
- * versions. silo_commit puts it in the place of the old entry in every index, and updates the counts. The old entry
+ * versions. silo_install puts it in the place of the old entry in every index, and updates the counts. The old entry
  * is freed as soon as no read view needs it.
  *
  * Only silo_prepare can fail: with NO_MEMORY, or with DATA_LOSS if a version cannot be parsed. silo_abandon undoes
@@ -195,7 +195,7 @@ static void join_group(struct silo *silo)
     }
 }
 
-void silo_commit(struct registry *registry, struct record *record, struct silo *silo)
+void silo_install(struct registry *registry, struct record *record, struct silo *silo)
 {
     struct silo *old = record->silo;
     silo->record = record;

@@ -228,7 +228,7 @@ const struct registry_silo *contents_find_other(const struct actor_type *type, c
 
 /* ---- silo.c ---- */
 
-/* Makes an entry for the image, and reserves all that silo_commit needs. `old` is the record's present entry, or NULL.
+/* Makes an entry for the image, and reserves all that silo_install needs. `old` is the record's present entry, or NULL.
  * NO_MEMORY; DATA_LOSS. */
 QVT_MUST_CHECK qvt_status silo_prepare(struct registry *registry, struct image *image, const struct silo *old,
                                        struct silo **out);
@@ -253,7 +253,7 @@ void silo_linked(struct registry *registry, struct silo *silo);
 
 /* Replaces record->silo with the prepared silo, and frees the old one. There is room in registry->incarnations and
  * registry->addresses. */
-void silo_commit(struct registry *registry, struct record *record, struct silo *silo);
+void silo_install(struct registry *registry, struct record *record, struct silo *silo);
 
 /* Whether the record of another silo than this one has the incarnation. */
 bool silo_another_has(const struct registry *registry, uint64_t incarnation, qvt_slice silo_id);
@@ -304,7 +304,7 @@ QVT_MUST_CHECK qvt_status service_view_new(struct registry_service **out, struct
                                            struct image *image, size_t puts);
 
 /* Gives the record this view, and frees the previous one. service is NULL if the record is deleted. */
-void service_view_commit(struct registry *registry, struct record *record, struct registry_service *service);
+void service_view_install(struct registry *registry, struct record *record, struct registry_service *service);
 
 /* What the service of the set's silos says of their build. NULL: they belong to no service. */
 const struct placement_build *set_build(const struct registry *registry, const struct version_set *set);

@@ -139,7 +139,8 @@ static qvt_status choose_incarnation(struct registration *registration, const st
     bool is_unrecorded = registration->held != 0 && (before == NULL || before->incarnation != registration->held);
     bool is_held_by_another = is_unrecorded && batch_another_has(batch, registration->held, registration->silo_id);
 
-    /* Homes may demand a new incarnation, if other silos may own the actors of the held one by now. */
+    /* With homes, other silos may own the actors of the held incarnation by now, so it must end. The silo says so itself
+     * if it has seen its lease lapse. */
     bool ends_held =
         held != NULL && (held->lapsed || homes_need_new_incarnation(&registration->homes, batch, is_unrecorded));
 

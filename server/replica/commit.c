@@ -5,7 +5,8 @@
  * (server/mirror/registry.h) has the resulting records in memory, and shows only what the store has committed.
  *
  * Begin to read at the end of the file:
- * 1. replica_submit queues the command, and asks the driver for a turn.
+ * 1. replica_submit queues the command, and asks for a turn: a call of replica_turn when the event loop has read its
+ *    input. server/app/driver.c makes that call, through api_turn.
  * 2. In that turn, replica_flush proposes the queued commands in one batch. Each sees the changes of those before it.
  * 3. store_append writes the batch's changes if the store's head is still the mirror's. The same transaction grants
  *    and ends leases. One append is in flight at a time, and new commands wait in the queue meanwhile.
@@ -321,7 +322,7 @@ bool replica_apply_change(struct replica *replica, struct change *change)
     replica->deleted_us = 0; /* a deletion before this change no longer counts */
     replica_after_apply(replica, change);
 
-    /* These two have work only after the store has lost data. */
+    /* These two have work only after the store has lost data. Finds then read the old mirror for a while (view.c). */
     replica_update_lost_decisions(replica, change);
     replica_show_in_view(replica, change);
 
@@ -595,8 +596,8 @@ bool replica_is_behind(struct replica *replica)
     return true;
 }
 
-/* Whether the queue waits for more commands, or for the end of another replica's turn. A batch that is made during
- * that turn would end in a conflict. */
+/* Whether the queue waits for more commands, or because a shared store has given another replica the right to append
+ * next. A batch that is made meanwhile would end in a conflict. */
 static bool must_wait(struct replica *replica)
 {
     int64_t now_us = replica_now_us(replica);

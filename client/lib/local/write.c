@@ -138,21 +138,21 @@ static bool another_has(const struct local_cluster *cluster, uint64_t incarnatio
     return false;
 }
 
-/* Adds what the cluster knows to the claim, lets rules/incarnation.h decide, and writes the result to the info. */
-static qvt_status decide(const struct local_request *request, struct incarnation_request *claim, qvt_silo_info *info)
+/* Adds what the cluster knows to `asked`, lets rules/incarnation.h decide, and writes the result to the info. */
+static qvt_status decide(const struct local_request *request, struct incarnation_request *asked, qvt_silo_info *info)
 {
     struct incarnation incarnation;
     const struct local_cluster *cluster = request->cluster;
     const struct local_entry *entry = local_cluster_find(cluster, info->silo_id);
-    claim->silo_id = qvt_slice_text(info->silo_id);
-    claim->status = (enum proto_silo_status)info->status;
-    claim->scheduling = (enum proto_scheduling)info->scheduling;
-    claim->held_by_another = claim->held > 0 && another_has(cluster, claim->held, info->silo_id);
-    claim->store_id = cluster->head.store_id;
-    claim->last_number = cluster->last_incarnation;
-    claim->now_us = clock_wall_us(clock_system());
+    asked->silo_id = qvt_slice_text(info->silo_id);
+    asked->status = (enum proto_silo_status)info->status;
+    asked->scheduling = (enum proto_scheduling)info->scheduling;
+    asked->held_by_another = asked->held > 0 && another_has(cluster, asked->held, info->silo_id);
+    asked->store_id = cluster->head.store_id;
+    asked->last_number = cluster->last_incarnation;
+    asked->now_us = clock_wall_us(clock_system());
 
-    QVT_TRY(incarnation_decide(&incarnation, claim, incarnation_of(entry), request->error));
+    QVT_TRY(incarnation_decide(&incarnation, asked, incarnation_of(entry), request->error));
     info->incarnation = incarnation.number;
     info->registered_at_us = incarnation.registered_at_us;
     info->status = (qvt_silo_status)incarnation.status;
@@ -264,12 +264,12 @@ qvt_status local_register(struct local_request *request)
         info.lease_ttl_ms = limits_clamp_lease(&local_limits, info.lease_ttl_ms);
     }
 
-    struct incarnation_request claim = {
+    struct incarnation_request asked = {
         .instance_id = qvt_slice_make(instance_id, INSTANCE_ID_BYTES),
         .held = message.held.incarnation,
         .held_store_id = held_store_id,
     };
-    QVT_TRY(decide(request, &claim, &info));
+    QVT_TRY(decide(request, &asked, &info));
     return commit_registration(request, &info, instance_id);
 }
 

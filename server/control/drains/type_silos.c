@@ -298,10 +298,11 @@ bool type_silos_serves(const struct type_silos *silos, uint32_t index)
 struct asked_under {
     const struct placement_rules *rules;
     const struct placement_state *state;
-    const struct semver *home; /* the version that the actor belongs to; NULL: the question is about no actor */
+    const struct semver
+        *actor_version; /* the version that the actor belongs to; NULL: the question is about no actor */
 };
 
-/* Counts the silos of these groups that serve the question. Without a home, every silo counts that can serve it, even
+/* Counts the silos of these groups that serve the question. Without an actor, every silo counts that can serve it, even
  * if a find would prefer others. */
 static struct type_served ask_groups(const struct type_silos *silos, const struct demand_question *question,
                                      const struct asked_under *under, uint32_t first, uint32_t count)
@@ -309,7 +310,7 @@ static struct type_served ask_groups(const struct type_silos *silos, const struc
     const struct placement_candidate *candidates = &silos->candidates[first];
     const struct type_group *groups = &silos->groups[first];
     struct placement_request request = demand_request(question);
-    request.limit = under->home == NULL ? 1 : 0;
+    request.limit = under->actor_version == NULL ? 1 : 0;
     struct type_served served = {.all = 0};
     struct placement_asked asked;
     uint32_t chosen = 0;
@@ -321,12 +322,13 @@ static struct type_served ask_groups(const struct type_silos *silos, const struc
         return served;
     }
 
-    asked.question.home = under->home;
+    asked.question.actor_version = under->actor_version;
     served.mode = asked.question.mode;
     placement_answer(&asked.question, candidates, count, silos->order, silos->drops, &chosen, &served.empty);
 
     for (uint32_t i = 0; i < count; i++) {
-        bool serves = under->home == NULL ? type_silos_serves(silos, i) : silos->drops[i] == DROP_REASON_UNSPECIFIED;
+        bool serves =
+            under->actor_version == NULL ? type_silos_serves(silos, i) : silos->drops[i] == DROP_REASON_UNSPECIFIED;
         if (!serves) {
             continue;
         }
@@ -358,12 +360,12 @@ static struct type_served ask_for_actors(const struct type_silos *silos, const s
                                          const struct placement_rules *rules, uint32_t basis_points)
 {
     struct placement_state state = *silos->state;
-    struct asked_under under = {.rules = rules, .state = &state, .home = state.target};
+    struct asked_under under = {.rules = rules, .state = &state, .actor_version = state.target};
     uint32_t count = silos->staying + silos->added;
     state.basis_points = basis_points;
 
     struct type_served taken = ask_groups(silos, question, &under, silos->stopping, count);
-    under.home = state.current;
+    under.actor_version = state.current;
     struct type_served others = ask_groups(silos, question, &under, silos->stopping, count);
 
     if (basis_points == 0) {

@@ -51,7 +51,7 @@ qvt_status service_view_new(struct registry_service **out, struct registry *regi
     return QVT_OK;
 }
 
-void service_view_commit(struct registry *registry, struct record *record, struct registry_service *service)
+void service_view_install(struct registry *registry, struct record *record, struct registry_service *service)
 {
     struct registry_service *old = record->service;
     if (old != NULL && old->unnamed != NULL) {

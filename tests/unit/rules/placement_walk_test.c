@@ -65,7 +65,7 @@ static void random_state(const struct entropy *entropy, struct asked *asked)
         .state_floor = below(entropy, 4),
     };
     asked->question.state = &asked->state;
-    asked->question.home = below(entropy, 2) == 0 ? NULL : &asked->state_versions[0];
+    asked->question.actor_version = below(entropy, 2) == 0 ? NULL : &asked->state_versions[0];
 }
 
 static void random_question(const struct entropy *entropy, struct asked *asked)

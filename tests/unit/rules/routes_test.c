@@ -112,7 +112,7 @@ static void each_slot_of_a_rollout_has_silos_of_its_version_however_many_there_a
     struct routes *routes = route(SILOS_MAX, &state, NULL);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         for (uint32_t place = 0; place < ROUTE_SILOS_MAX; place++) {
-            CU_ASSERT_PTR_EQUAL(silos[silo_at(routes, slot, place)].version, placement_home_of_slot(&state, slot));
+            CU_ASSERT_PTR_EQUAL(silos[silo_at(routes, slot, place)].version, placement_version_of_slot(&state, slot));
         }
     }
     free(routes);

@@ -22,8 +22,8 @@ typedef enum _quark_version_v1_SiloStatus {
     quark_version_v1_SiloStatus_SILO_STATUS_DEAD = 4
 } quark_version_v1_SiloStatus;
 
-/* Which callers get a silo. Operators set it. The silo itself may set only DRAINING. The tracker sets DRAINING if another
- silo registers at the same address (`displaced_by`). */
+/* Which callers get a silo. Operators set it. The silo itself may ask for STAGED or CORDONED when it begins an incarnation,
+ and may later set only DRAINING. The tracker sets DRAINING if another silo registers at the same address (`displaced_by`). */
 typedef enum _quark_version_v1_Scheduling {
     quark_version_v1_Scheduling_SCHEDULING_UNSPECIFIED = 0,
     quark_version_v1_Scheduling_SCHEDULING_SCHEDULABLE = 1,
@@ -35,7 +35,7 @@ typedef enum _quark_version_v1_Scheduling {
     quark_version_v1_Scheduling_SCHEDULING_DRAINING = 4
 } quark_version_v1_Scheduling;
 
-/* What a claim says of a build. */
+/* What a BuildClaim says of a build. */
 typedef enum _quark_version_v1_Claimed {
     quark_version_v1_Claimed_CLAIMED_UNSPECIFIED = 0,
     quark_version_v1_Claimed_CLAIMED_CURRENT = 1,
@@ -104,7 +104,7 @@ typedef struct _quark_version_v1_Activity {
 typedef struct _quark_version_v1_Predecessor {
     pb_callback_t instance_id;
     uint64_t incarnation;
-    /* A later process has proved that this instance has ended. Its slots need not wait. */
+    /* A later process has proved that this instance has ended. So other silos may get its actors before its lease ends. */
     bool ended;
 } quark_version_v1_Predecessor;
 
@@ -122,7 +122,8 @@ typedef struct _quark_version_v1_ClaimedBuild {
 } quark_version_v1_ClaimedBuild;
 
 /* What a tracker has told a silo of its service. The silo sends the last one back unchanged when it registers again. A claim counts
- only while a service settles whose record the store has lost. An answer without a claim leaves the silo's claim as it is. */
+ only if the store has lost the record of the service, and only while the tracker rebuilds that record.
+ An answer without a claim leaves the silo's claim as it is. */
 typedef struct _quark_version_v1_BuildClaim {
     /* At most three: the current build, the silo's build, and the build that was rejected last. The silo's build has no `build_id`
  and no `version`. The tracker ignores a claim that lacks the silo's build. */
@@ -138,7 +139,8 @@ typedef struct _quark_version_v1_BuildClaim {
 typedef struct _quark_version_v1_SiloInfo {
     /* 1 to 128 bytes of printable UTF-8. `:` and `/` are allowed, but not the ids `.` and `..`. */
     pb_callback_t silo_id;
-    /* 16 random bytes that the process chooses when it starts. May be empty, for example with curl. */
+    /* 16 random bytes that the process chooses when it starts. May be empty, for example with curl. The tracker then cannot tell
+ this process from another one with the same silo id. */
     pb_callback_t instance_id;
     /* Output only: the number that the tracker gave this instance. A higher number supersedes every lower one for good. */
     uint64_t incarnation;

@@ -44,8 +44,8 @@ typedef enum _Quark__Version__V1__SiloStatus {
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__SILO_STATUS)
 } Quark__Version__V1__SiloStatus;
 /*
- * Which callers get a silo. Operators set it. The silo itself may set only DRAINING. The tracker sets DRAINING if another
- * silo registers at the same address (`displaced_by`).
+ * Which callers get a silo. Operators set it. The silo itself may ask for STAGED or CORDONED when it begins an incarnation,
+ * and may later set only DRAINING. The tracker sets DRAINING if another silo registers at the same address (`displaced_by`).
  */
 typedef enum _Quark__Version__V1__Scheduling {
   QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED = 0,
@@ -65,7 +65,7 @@ typedef enum _Quark__Version__V1__Scheduling {
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__SCHEDULING)
 } Quark__Version__V1__Scheduling;
 /*
- * What a claim says of a build.
+ * What a BuildClaim says of a build.
  */
 typedef enum _Quark__Version__V1__Claimed {
   QUARK__VERSION__V1__CLAIMED__CLAIMED_UNSPECIFIED = 0,
@@ -207,7 +207,7 @@ struct  Quark__Version__V1__Predecessor
   ProtobufCBinaryData instance_id;
   uint64_t incarnation;
   /*
-   * A later process has proved that this instance has ended. Its slots need not wait.
+   * A later process has proved that this instance has ended. So other silos may get its actors before its lease ends.
    */
   protobuf_c_boolean ended;
 };
@@ -242,7 +242,8 @@ struct  Quark__Version__V1__ClaimedBuild
 
 /*
  * What a tracker has told a silo of its service. The silo sends the last one back unchanged when it registers again. A claim counts
- * only while a service settles whose record the store has lost. An answer without a claim leaves the silo's claim as it is.
+ * only if the store has lost the record of the service, and only while the tracker rebuilds that record.
+ * An answer without a claim leaves the silo's claim as it is.
  */
 struct  Quark__Version__V1__BuildClaim
 {
@@ -312,7 +313,8 @@ struct  Quark__Version__V1__SiloInfo
    */
   char *silo_id;
   /*
-   * 16 random bytes that the process chooses when it starts. May be empty, for example with curl.
+   * 16 random bytes that the process chooses when it starts. May be empty, for example with curl. The tracker then cannot tell
+   * this process from another one with the same silo id.
    */
   ProtobufCBinaryData instance_id;
   /*
