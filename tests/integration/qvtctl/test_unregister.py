@@ -45,6 +45,12 @@ class Unregister(QvtctlTestCase):
         self.assertEqual(["SILO", "a", "b", "unregistered"], [line.split()[0] for line in lines])
         self.assertIn("2 silos", lines[-1])
 
+    def test_lists_of_changed_silos_show_the_standing_of_a_build(self):
+        self.run_ok("silo", "register", "d", "--address", "10.0.0.7:4", "--service", "carts", "--build", "b1")
+        for words in (["cordon", "a", "d"], ["uncordon", "a", "d"], ["unregister", "--address", "10.0.0.7", "--yes"]):
+            with self.subTest(words):
+                self.assertRegex(self.run_ok("silo", *words, "-o", "wide"), r"(?mi)^d .* (proven|untried)$")
+
     def test_without_a_terminal_it_needs_yes(self):
         code, out, err = self.unregister("--zone", "z1")
         self.assertEqual((USAGE, "abc"), (code, self.living()))

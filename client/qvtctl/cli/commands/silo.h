@@ -44,6 +44,9 @@ Quark__Version__V1__GetSiloResponse *silo_ask(struct session *session, char *sil
 /* Prints the silo as names and values. For NULL, prints nothing and returns EXIT_NOT_FOUND. */
 enum exit_code silo_show(const Quark__Version__V1__SiloInfo *silo);
 
+/* Prints the silos as `silo list` does. It may ask the tracker for the standings of their builds. */
+enum exit_code silo_show_list(struct session *session, const Quark__Version__V1__ListSilosResponse *list);
+
 /* Gives the silos the scheduling that is the command's preset, and prints them. It is no failure to drain a DEAD
  * silo. */
 selection_work silo_schedule;

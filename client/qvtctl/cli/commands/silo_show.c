@@ -197,7 +197,7 @@ static void add_versions(struct table *table, const void *row)
 }
 
 /* The standings of builds come from a second request, which uses this session. */
-static struct session list_session;
+static struct session *list_session;
 static const Quark__Version__V1__ListServicesResponse *services; /* NULL: not known */
 
 static void add_standing(struct table *table, const void *row)
@@ -248,11 +248,11 @@ static enum exit_code show_rows(const silo_info **rows, size_t count)
     };
 
     if (has_services && table_columns() != TABLE_PLAIN) {
-        if (list_session.settings->watch) {
-            arena_reset(&list_session.memory); /* a watch keeps the silos in a session of its own */
+        if (list_session->settings->watch) {
+            arena_reset(&list_session->memory); /* a watch keeps the silos in a session of its own */
         }
         services =
-            ask_tracker(&list_session, &command_services.rpc, ask_new_request(&list_session, &command_services.rpc));
+            ask_tracker(list_session, &command_services.rpc, ask_new_request(list_session, &command_services.rpc));
     }
     return columns_show(columns, rows, count);
 }
@@ -282,6 +282,14 @@ static enum exit_code show_silos(const void *message)
     return code;
 }
 
+enum exit_code silo_show_list(struct session *session, const Quark__Version__V1__ListSilosResponse *list)
+{
+    list_session = session;
+    enum exit_code code = ask_show(session, &command_silo_list.rpc, list);
+    list_session = NULL;
+    return code;
+}
+
 /* Warns of a Kubernetes selector. It is a valid label, because a label may hold any character, but no silo has it. */
 static enum exit_code run_list(const struct invocation *invocation)
 {
@@ -294,14 +302,19 @@ static enum exit_code run_list(const struct invocation *invocation)
         }
     }
 
-    EXIT_TRY(session_open(&list_session, invocation->settings));
+    struct session session;
+    EXIT_TRY(session_open(&session, invocation->settings));
+    list_session = &session;
+
     enum exit_code code;
     if (invocation->settings->watch) {
         code = ask(invocation->settings, &invocation->command->rpc, invocation->request);
     } else {
-        code = ask_on(&list_session, &invocation->command->rpc, invocation->request);
+        code = ask_on(&session, &invocation->command->rpc, invocation->request);
     }
-    session_close(&list_session);
+
+    list_session = NULL;
+    session_close(&session);
     return code;
 }
 

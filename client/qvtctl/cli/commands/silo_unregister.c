@@ -93,11 +93,6 @@ static enum exit_code unregister_one(struct session *session, const struct invoc
 
 /* ---- the silos that match ---- */
 
-static enum exit_code show_list(const struct session *session, const silo_list *list)
-{
-    return ask_show(session, &command_silo_list.rpc, list);
-}
-
 static bool is_at(const silo_info *silo, const struct host_port *target)
 {
     uint32_t port = target->port != 0 ? target->port : silo->port;
@@ -149,7 +144,7 @@ static enum exit_code unregister_all(struct session *session, const struct invoc
 
     list->n_silos = count;
     if (session->settings->json) {
-        (void)show_list(session, list);
+        (void)silo_show_list(session, list);
     } else {
         printf("unregistered %zu silo%s\n", count, count == 1 ? "" : "s");
     }
@@ -173,12 +168,12 @@ static enum exit_code unregister_matching(struct session *session, const struct 
         return EXIT_DONE;
     }
     if (list->n_silos == 0) {
-        return show_list(session, list);
+        return silo_show_list(session, list);
     }
 
     bool asks = !options->yes && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
     if (!session->settings->json || !options->yes) {
-        (void)show_list(session, list);
+        (void)silo_show_list(session, list);
     }
     if (!options->yes && !asks) {
         return report(EXIT_USAGE, "nothing was unregistered: to unregister these silos, add --yes");

@@ -156,7 +156,7 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
     if (list.n_silos == 0) {
         return code;
     }
-    enum exit_code shown = ask_show(session, &command_silo_list.rpc, &list);
+    enum exit_code shown = silo_show_list(session, &list);
     return code == EXIT_DONE ? shown : code;
 }
 
