@@ -94,6 +94,12 @@ static void on_log(void *data, qvt_log_level level, const char *line)
     }
 }
 
+static void on_snapshot(void *data)
+{
+    const qvt_silo *silo = data;
+    silo->user.on_snapshot(silo->user.data);
+}
+
 static void on_modules(struct module_listener *listener)
 {
     qvt_silo *silo = LIST_ENTRY(listener, qvt_silo, modules);
@@ -139,6 +145,7 @@ static qvt_status make_client(qvt_silo *silo, qvt_error *error)
     options.on_lease_held = on_lease_held;
     options.on_drain = on_drain;
     options.on_log = silo->user.on_log != NULL ? on_log : NULL;
+    options.on_snapshot = silo->user.on_snapshot != NULL ? on_snapshot : NULL;
     options.data = silo;
 
     QVT_TRY(qvt_client_new(&silo->client, &options, error));

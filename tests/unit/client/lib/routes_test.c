@@ -6,6 +6,7 @@
 #include <CUnit/CUnit.h>
 
 #include "qvt/qvt.h"
+#include "qvt/life.h"
 #include "tests/support/suite.h"
 
 static void on_snapshot(void *data)
@@ -54,4 +55,42 @@ static void routes_come_after_a_snapshot_and_outlive_their_client(void)
     (void)sem_destroy(&snapshots);
 }
 
-SUITE_MAIN("client/routes", SUITE_CASE(routes_come_after_a_snapshot_and_outlive_their_client))
+static sem_t is_noted;
+static void *noted_data;
+
+static void note_data(void *data)
+{
+    noted_data = data;
+    (void)sem_post(&is_noted);
+}
+
+static void client_of_a_silo_passes_the_applications_data_to_on_snapshot(void)
+{
+    qvt_client_options client = QVT_CLIENT_OPTIONS_INIT;
+    qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
+    qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
+    const qvt_actor_version order = {.actor_type = "Order", .version = "1.0.0"};
+    qvt_silo *silo;
+
+    unsetenv("QVT_ENDPOINTS");
+    client.on_snapshot = note_data;
+    client.data = &client;
+    client.cached_types = &order.actor_type;
+    client.cached_type_count = 1;
+    who.silo_id = who.address = "a";
+    who.port = 9000;
+    who.versions = &order;
+    who.version_count = 1;
+    life.client = &client;
+    life.silo = &who;
+
+    CU_ASSERT_EQUAL_FATAL(sem_init(&is_noted, 0, 0), 0);
+    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    (void)sem_wait(&is_noted);
+    qvt_silo_free(silo);
+    CU_ASSERT_PTR_EQUAL(noted_data, &client);
+    (void)sem_destroy(&is_noted);
+}
+
+SUITE_MAIN("client/routes", SUITE_CASE(routes_come_after_a_snapshot_and_outlive_their_client),
+           SUITE_CASE(client_of_a_silo_passes_the_applications_data_to_on_snapshot))
