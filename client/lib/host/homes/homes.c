@@ -85,7 +85,7 @@ static qvt_status copy_declared_types(struct homes *homes, const struct version_
     return status;
 }
 
-/* Sets homes.options, with copies of the given or the declared types. INVALID_ARGUMENT, NO_MEMORY. */
+/* Sets homes.options, with copies of its texts and of the given or the declared types. INVALID_ARGUMENT, NO_MEMORY. */
 static qvt_status read_options(struct homes *homes, const qvt_homes_options *given, const struct version_set *versions,
                                qvt_error *error)
 {
@@ -108,6 +108,11 @@ static qvt_status read_options(struct homes *homes, const qvt_homes_options *giv
     }
     if (options->peer_port > UINT16_MAX) {
         return qvt_error_field(error, "peer_port", "peer_port is %u; a port is at most 65535", options->peer_port);
+    }
+
+    const char **const texts[] = {&options->peer_listen, &options->lock_file};
+    if (copy_texts(&homes->arena, texts, sizeof texts / sizeof *texts) != QVT_OK) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for the options of homes");
     }
 
     qvt_status status;

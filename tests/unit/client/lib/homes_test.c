@@ -2,11 +2,14 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include <CUnit/CUnit.h>
 
 #include "qvt/qvt.h"
 #include "client/lib/host/homes/identity.h"
+#include "client/lib/host/homes/homes.h"
+#include "client/lib/host/life/life.h"
 #include "tests/support/suite.h"
 
 enum { WORKERS = 4, MESSAGES = 2000 };
@@ -213,9 +216,25 @@ static void proof_holds_only_for_its_key_sender_and_target(void)
     identity_free(other);
 }
 
+static void silo_copies_the_path_of_its_lock_file(void)
+{
+    char path[] = "homes_test.XXXXXX";
+    qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
+    qvt_silo *silo;
+    CU_ASSERT_EQUAL_FATAL(close(mkstemp(path)), 0);
+    homes.lock_file = path;
+
+    CU_ASSERT_EQUAL_FATAL(start(&silo, &homes, NULL), QVT_OK);
+    CU_ASSERT_PTR_NOT_EQUAL(silo->homes->options.lock_file, path);
+    EXPECT_TEXT(silo->homes->options.lock_file, path);
+    qvt_silo_free(silo);
+    CU_ASSERT_EQUAL(unlink(path), 0);
+}
+
 SUITE_MAIN("client/homes", SUITE_CASE(pool_handles_messages_in_order_and_the_end_saves_the_actor),
            SUITE_CASE(last_save_that_fails_is_logged),
            SUITE_CASE(find_says_that_the_home_is_here_if_its_version_serves),
            SUITE_CASE(local_tracker_refuses_a_second_silo_with_homes), SUITE_CASE(silo_cannot_drop_a_homed_type),
            SUITE_CASE(bad_types_are_refused_with_the_cause), SUITE_CASE(a_negative_weight_is_refused),
-           SUITE_CASE(proof_holds_only_for_its_key_sender_and_target))
+           SUITE_CASE(proof_holds_only_for_its_key_sender_and_target),
+           SUITE_CASE(silo_copies_the_path_of_its_lock_file))
