@@ -22,6 +22,7 @@
 
 /* ---- records and changes ---- */
 
+/* The stream must have passed decode_check_stream, or be a part of one that has. */
 static qvt_slice rest_of(const pb_istream_t *stream)
 {
     return qvt_slice_make(((const struct decode_source *)stream->state)->next, stream->bytes_left);
@@ -185,6 +186,10 @@ static bool read_value(pb_istream_t *stream, const pb_field_t *field, void **arg
 /* Appends to `states` if the record is a service, a rollout, or the state or the homes of an actor type. */
 static bool decode_record(pb_istream_t *stream, qvt_record *out, struct decode_list *states)
 {
+    if (!decode_check_stream(stream)) {
+        return false;
+    }
+
     const qvt_slice encoded = rest_of(stream);
     struct record_reader reader = {.record = out};
     quark_version_v1_Record record = quark_version_v1_Record_init_zero;

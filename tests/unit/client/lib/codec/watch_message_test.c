@@ -4,6 +4,9 @@
 
 #include <CUnit/CUnit.h>
 
+#include "base/wire.h"
+#include "quark/version/v1/change.fields.h"
+#include "quark/version/v1/version_tracker.fields.h"
 #include "tests/support/alloc.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/lib/watch_answers.h"
@@ -205,6 +208,19 @@ static void message_that_costs_too_much_is_refused(void)
     buf_deinit(&wire);
 }
 
+static void put_that_is_a_number_is_refused(void)
+{
+    struct buf change = BUF_INIT, wire = BUF_INIT;
+    /* The bytes of this number would be a valid record, which names its kind four times. */
+    const uint64_t kinds = UINT64_C(0x0001000100010001) * (RECORD_KIND_ROLLOUT << 8 | RECORD_FIELD_KIND << 3);
+    CU_ASSERT_EQUAL(wire_put_fixed64(&change, CHANGE_FIELD_PUTS, kinds), QVT_OK);
+    CU_ASSERT_EQUAL(wire_put_bytes(&wire, WATCH_RESPONSE_FIELD_CHANGE, buf_slice(&change)), QVT_OK);
+
+    CU_ASSERT_EQUAL(decode(&wire), QVT_INTERNAL);
+    buf_deinit(&change);
+    release(&wire);
+}
+
 SUITE_MAIN("client/watch_message", SUITE_CASE(record_of_a_silo_shows_every_field),
            SUITE_CASE(record_of_a_policy_shows_every_field_and_its_defaults),
            SUITE_CASE(record_of_a_setting_shows_every_field),
@@ -214,4 +230,4 @@ SUITE_MAIN("client/watch_message", SUITE_CASE(record_of_a_silo_shows_every_field
            SUITE_CASE(events_without_content_are_told_by_their_tag),
            SUITE_CASE(no_prefix_of_a_message_is_taken_for_more_than_it_is),
            SUITE_CASE(every_failing_allocation_is_a_status_and_leaks_nothing),
-           SUITE_CASE(message_that_costs_too_much_is_refused))
+           SUITE_CASE(message_that_costs_too_much_is_refused), SUITE_CASE(put_that_is_a_number_is_refused))
