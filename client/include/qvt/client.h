@@ -91,8 +91,8 @@ typedef struct qvt_client_options {
     size_t cached_type_count;
     bool without_cache; /* every find asks the tracker */
     /* The client uses TLS if any of the next five is set. If the endpoints come from $QVT_ENDPOINTS, these variables
-     * count as well: QVT_CLIENT_TLS=true, QVT_CLIENT_TLS_CA, _CERT, _KEY and _SERVER_NAME. Files are PEM and read
-     * once. */
+     * count as well: QVT_CLIENT_TLS=true, QVT_CLIENT_TLS_CA, _CERT, _KEY and _SERVER_NAME. Files are PEM. If they have
+     * changed, the client reads them again for its next connection. */
     const char *tls_authority_file;   /* the CAs that may sign the tracker's certificate; NULL: the system's CAs */
     const char *tls_certificate_file; /* shown to a tracker that asks for one; needs tls_key_file too */
     const char *tls_key_file;
@@ -100,7 +100,7 @@ typedef struct qvt_client_options {
     bool tls;
     /* A token ("qvt_…") that proves who calls. It is sent with every call and written nowhere. NULL: none; but if the
      * endpoints come from $QVT_ENDPOINTS, the first line of the file $QVT_TOKEN_FILE, else $QVT_TOKEN. The client reads
-     * that file again when it changes, and the files of TLS too. */
+     * that file again when it changes. */
     const char *token;
     /* The tracker drains the silo, and the drain is in another phase than before. left_ms is how long the silo may
      * still take. From UNREACHABLE on, save the actors, refuse calls that would activate new ones, and then call
