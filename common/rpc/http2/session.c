@@ -84,7 +84,6 @@ static int submit_settings(struct http2_session *session, const struct http2_opt
     size_t count = sizeof(entries) / sizeof(entries[0]);
     if (session->role == HTTP2_CLIENT) {
         entries[2] = (nghttp2_settings_entry){NGHTTP2_SETTINGS_ENABLE_PUSH, 0};
-        count--;
     }
 
     int result = nghttp2_submit_settings(session->ng, NGHTTP2_FLAG_NONE, entries, count);

@@ -306,6 +306,25 @@ static void every_failing_allocation_ends_cleanly(void)
     CU_ASSERT_TRUE(nth > 30);
 }
 
+static void client_forbids_pushes(void)
+{
+    /* The preface and the head of the frame come before the settings (RFC 9113 §3.4, §6.5.1). */
+    enum { FIRST_SETTING = 24 + 9, SETTING_LEN = 6 };
+    static const uint8_t no_push[SETTING_LEN] = {0, 2, 0, 0, 0, 0};
+    struct pair pair;
+    struct buf sent = BUF_INIT;
+    CU_ASSERT_EQUAL_FATAL(pair_init(&pair), QVT_OK);
+    OK(pair_collect(&pair, &pair.client, &sent));
+
+    bool forbids = false;
+    for (size_t at = FIRST_SETTING; at + SETTING_LEN <= sent.len; at += SETTING_LEN) {
+        forbids = forbids || memcmp(sent.data + at, no_push, SETTING_LEN) == 0;
+    }
+    CU_ASSERT_TRUE(forbids);
+    buf_deinit(&sent);
+    pair_deinit(&pair);
+}
+
 SUITE_MAIN("rpc/http2/session", SUITE_CASE(unary_call_in_any_pieces), SUITE_CASE(clients_end_goes_with_the_last_data),
            SUITE_CASE(client_may_end_without_data), SUITE_CASE(client_may_end_after_the_data_left),
            SUITE_CASE(client_may_end_after_the_answer), SUITE_CASE(trailers_only_is_one_block),
@@ -314,4 +333,4 @@ SUITE_MAIN("rpc/http2/session", SUITE_CASE(unary_call_in_any_pieces), SUITE_CASE
            SUITE_CASE(streams_over_the_peers_limit_wait), SUITE_CASE(waiting_stream_may_be_reset),
            SUITE_CASE(freeing_a_session_closes_its_streams), SUITE_CASE(header_list_over_the_limit_is_cut_and_told),
            SUITE_CASE(only_a_token_makes_the_server_wipe_its_memory), SUITE_CASE(what_is_not_http2_is_refused),
-           SUITE_CASE(every_failing_allocation_ends_cleanly))
+           SUITE_CASE(every_failing_allocation_ends_cleanly), SUITE_CASE(client_forbids_pushes))
