@@ -198,7 +198,9 @@ static bool read_int64(const struct json_value *from, int64_t *out)
     if (has_digits(from) && number_int64_from_text(from->text, out)) {
         return true;
     }
-    bool fits = read_whole_real(from, &real) && real >= -0x1p63 && real < 0x1p63;
+
+    /* Numbers just below the range are rounded to -2^63, so that value is refused here. */
+    bool fits = read_whole_real(from, &real) && real > -0x1p63 && real < 0x1p63;
     *out = fits ? (int64_t)real : 0;
     return fits;
 }

@@ -151,6 +151,7 @@ static void whole_numbers_are_exact_or_refused(void)
     harness_expect_error(scalars, "{\"aUint64\": 18446744073709551616}",
                          "a_uint64: must be a whole number from 0 to 18446744073709551615, not 18446744073709551616");
     harness_expect_error(scalars, "{\"anInt64\": 9223372036854775808}", "an_int64: must be a whole number");
+    harness_expect_error(scalars, "{\"anInt64\": -9223372036854775809}", "an_int64: must be a whole number");
     harness_expect_error(scalars, "{\"anInt64\": \"1 \"}", "an_int64: must be a whole number");
     harness_expect_error(scalars, "{\"anInt64\": \"0x10\"}", "an_int64: must be a whole number");
     harness_expect_error(scalars, "{\"anInt64\": \"\"}", "an_int64: must be a whole number");
