@@ -282,7 +282,7 @@ void replica_end_repair(void *data, qvt_status status, const struct position *he
     replica->repairing = false;
 
     replica_reload(replica);
-    if (status != QVT_OK) {
+    if (status != QVT_OK && replica->phase != REPLICA_CLOSING) {
         replica->reload_us += RECHECK_US;
     }
     replica_leave(replica);

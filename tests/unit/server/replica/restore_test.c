@@ -2,6 +2,7 @@
 #include <CUnit/CUnit.h>
 
 #include "server/control/drains/drain.h"
+#include "server/replica/head_check.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/held_store.h"
 #include "tests/unit/server/replica/world.h"
@@ -358,6 +359,25 @@ static void a_tracker_tells_of_its_callers_at_once_after_a_load(void)
     scene_end(&scene);
 }
 
+static void note_closed(void *data)
+{
+    *(bool *)data = true;
+}
+
+static void a_repair_may_fail_while_the_replica_closes(void)
+{
+    struct world world;
+    bool is_closed = false;
+    world_init(&world);
+    replica_begin_repair(world.replica);
+    replica_close(world.replica, note_closed, &is_closed);
+    CU_ASSERT_FALSE_FATAL(is_closed);
+
+    replica_end_repair(world.replica, QVT_UNAVAILABLE, NULL);
+    CU_ASSERT_TRUE(is_closed);
+    store_close(world.store, NULL, NULL);
+}
+
 SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_comes_back),
            SUITE_CASE(a_lost_policy_comes_back_if_a_fail_over_has_closed_the_new_history),
            SUITE_CASE(a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted),
@@ -369,4 +389,5 @@ SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_comes_back),
            SUITE_CASE(steps_wait_during_and_after_a_silence_of_the_store),
            SUITE_CASE(an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied),
            SUITE_CASE(a_policy_that_was_set_meanwhile_stays),
-           SUITE_CASE(nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile))
+           SUITE_CASE(nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile),
+           SUITE_CASE(a_repair_may_fail_while_the_replica_closes))
