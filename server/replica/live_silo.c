@@ -287,6 +287,7 @@ static struct live_silo *update_live_silo(struct replica *replica, const struct 
 
     live_silos_replace(&replica->live_silos, live, now->incarnation, now->id, now->lease_ttl_ms, now_us);
     want_as_recorded(live, now);
+    live->team = now->team;
     return live;
 }
 

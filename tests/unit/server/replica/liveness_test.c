@@ -1,10 +1,13 @@
 /* Leases, suspicion, health and expiry on virtual time. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <CUnit/CUnit.h>
 
 #include "quark/version/v1/silo.pb-c.h"
+#include "common/credentials/caller.h"
+#include "server/replica/replica_state.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/world.h"
 
@@ -354,6 +357,35 @@ static void the_record_says_since_when_a_silo_is_dead(void)
     world_deinit(&world);
 }
 
+static void a_superseding_silo_has_its_team_before_its_first_heartbeat(void)
+{
+    struct world world;
+    struct caller *caller = calloc(1, sizeof *caller + sizeof(struct grant));
+    CU_ASSERT_PTR_NOT_NULL_FATAL(caller);
+    strcpy(caller->name, "shop");
+    caller->role = ROLE_SILO;
+    caller->grant_count = 1;
+    caller->grants[0] = (struct grant){.role = ROLE_SILO, .silos = "*", .types = "*"};
+    world_init(&world);
+
+    for (uint8_t instance = 1; instance <= 2; instance++) {
+        struct given_silo given;
+        given_silo(&given, "a");
+        given_instance(&given, instance);
+        struct command command = command_register(&given);
+        command.caller = caller;
+        replica_submit(world.replica, &command, world_on_outcome, &world);
+        world_settle(&world);
+        CU_ASSERT_EQUAL_FATAL(world.status, QVT_OK);
+
+        const struct live_silo *live =
+            live_silos_find(&world.replica->live_silos, world_silo(&world, "a")->incarnation);
+        CU_ASSERT_EQUAL(live->team, silo_view_team(qvt_slice_text("shop")));
+    }
+    world_deinit(&world);
+    free(caller);
+}
+
 SUITE_MAIN("server/replica/liveness", SUITE_CASE(a_silo_expires_when_its_lease_is_over_and_not_before),
            SUITE_CASE(heartbeats_keep_a_silo_alive_without_touching_the_log),
            SUITE_CASE(a_silo_that_misses_two_heartbeats_is_suspect),
@@ -369,4 +401,5 @@ SUITE_MAIN("server/replica/liveness", SUITE_CASE(a_silo_expires_when_its_lease_i
            SUITE_CASE(the_seven_days_count_from_death_whatever_operators_set_meanwhile),
            SUITE_CASE(a_dead_silo_that_operators_cordoned_stays_until_they_lift_it),
            SUITE_CASE(who_died_first_goes_first_after_a_restart_too),
-           SUITE_CASE(the_record_says_since_when_a_silo_is_dead))
+           SUITE_CASE(the_record_says_since_when_a_silo_is_dead),
+           SUITE_CASE(a_superseding_silo_has_its_team_before_its_first_heartbeat))
