@@ -315,7 +315,8 @@ static qvt_status check_silo_id(const update_request *request, qvt_error *error)
 static qvt_status check_bytes(const struct draft *draft, const struct silo_patch *patch)
 {
     bool may_grow = (patch->fields & (SILO_PATCH_ADDRESS | SILO_PATCH_LABELS | SILO_PATCH_VERSIONS)) != 0;
-    size_t bytes = image_value(draft->change.puts[0]).len;
+    struct image *record = draft->change.puts[0];
+    size_t bytes = image_value(record).len - services_exempt_bytes(image_silo(record));
     uint32_t most = draft->batch->registry->limits.registration_bytes;
     const char *field = (patch->fields & SILO_PATCH_VERSIONS) != 0 ? "actor_type_versions" : "silo";
 

@@ -5,6 +5,7 @@
 #include <CUnit/CUnit.h>
 
 #include "quark/version/v1/version_tracker.fields.h"
+#include "server/mirror/state.h"
 #include "server/mirror/rollouts/claim.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "tests/support/suite.h"
@@ -347,6 +348,19 @@ static void a_malformed_claim_is_refused_and_one_of_another_build_is_ignored(voi
     end();
 }
 
+static void a_claim_does_not_count_against_the_size_of_an_update(void)
+{
+    begin_with_lost_rollback();
+    scene.is_recovering = true;
+    join("b1");
+    const struct registry_silo *silo = scene_silo(&scene, "b1");
+    CU_ASSERT_TRUE_FATAL(silo->has_claim);
+
+    scene.registry->limits.registration_bytes = (uint32_t)image_value(silo->image).len;
+    CU_ASSERT_EQUAL(scene_versions(&scene, "b1", "Order=1.0.0-longer.than.before"), QVT_OK);
+    end();
+}
+
 SUITE_MAIN("server/propose/settling", SUITE_CASE(a_rejection_stays_in_each_order_of_return),
            SUITE_CASE(a_build_that_a_finding_has_rejected_takes_no_overflow_while_silos_return),
            SUITE_CASE(the_current_build_may_come_after_the_service_has_settled),
@@ -358,4 +372,5 @@ SUITE_MAIN("server/propose/settling", SUITE_CASE(a_rejection_stays_in_each_order
            SUITE_CASE(a_claim_changes_no_service_that_has_its_record),
            SUITE_CASE(claims_from_the_future_keep_their_order_but_not_their_time),
            SUITE_CASE(silos_without_a_service_stay_the_current_build),
-           SUITE_CASE(a_malformed_claim_is_refused_and_one_of_another_build_is_ignored))
+           SUITE_CASE(a_malformed_claim_is_refused_and_one_of_another_build_is_ignored),
+           SUITE_CASE(a_claim_does_not_count_against_the_size_of_an_update))
