@@ -216,7 +216,8 @@ int64_t wire_read_time_us(qvt_slice message)
         }
     }
 
-    if (seconds > INT64_MAX / 1000000 - 1 || seconds < INT64_MIN / 1000000 + 1) {
+    const int64_t most = INT64_MAX / 1000000 - 3; /* the nanos add less than 3 seconds */
+    if (seconds > most || seconds < -most) {
         return 0;
     }
     return seconds * 1000000 + nanos / 1000;

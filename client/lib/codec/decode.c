@@ -190,8 +190,11 @@ uint32_t decode_duration_ms(const google_protobuf_Duration *duration)
 
 int64_t decode_time_us(const google_protobuf_Timestamp *time)
 {
-    bool fits = time->seconds > INT64_MIN / 1000000 && time->seconds < INT64_MAX / 1000000;
-    return fits ? time->seconds * 1000000 + time->nanos / 1000 : 0;
+    const int64_t most = INT64_MAX / 1000000 - 3; /* the nanos add less than 3 seconds */
+    if (time->seconds > most || time->seconds < -most) {
+        return 0;
+    }
+    return time->seconds * 1000000 + time->nanos / 1000;
 }
 
 void decode_answer(const quark_version_v1_Position *position, const char *store_id,

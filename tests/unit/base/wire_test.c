@@ -145,7 +145,19 @@ static void writers_report_that_memory_is_out(void)
     CU_ASSERT_TRUE(nth > 2);
 }
 
+static void time_that_overflows_by_its_nanos_is_zero(void)
+{
+    for (int64_t sign = -1; sign <= 1; sign += 2) {
+        struct buf time = BUF_INIT;
+        CU_ASSERT_EQUAL(wire_put_varint(&time, 1, (uint64_t)(sign * (INT64_MAX / 1000000 - 1))), QVT_OK);
+        CU_ASSERT_EQUAL(wire_put_varint(&time, 2, (uint64_t)(sign * INT32_MAX)), QVT_OK);
+        CU_ASSERT_EQUAL(wire_read_time_us(buf_slice(&time)), 0);
+        buf_deinit(&time);
+    }
+}
+
 SUITE_MAIN("base/wire", SUITE_CASE(fields_read_back_as_written_and_cut_ones_are_none),
            SUITE_CASE(an_opened_message_gets_its_length_when_it_is_closed),
            SUITE_CASE(every_wire_type_but_groups_is_read), SUITE_CASE(of_a_number_over_64_bits_the_lower_64_count),
-           SUITE_CASE(what_is_no_field_is_refused), SUITE_CASE(writers_report_that_memory_is_out))
+           SUITE_CASE(what_is_no_field_is_refused), SUITE_CASE(writers_report_that_memory_is_out),
+           SUITE_CASE(time_that_overflows_by_its_nanos_is_zero))

@@ -166,9 +166,17 @@ static void registration_without_incarnation_or_lease_is_no_answer(void)
     buf_deinit(&wire);
 }
 
+static void time_that_overflows_by_its_nanos_is_zero(void)
+{
+    const int64_t seconds = INT64_MAX / 1000000 - 1;
+    CU_ASSERT_EQUAL(decode_time_us(&(google_protobuf_Timestamp){seconds, INT32_MAX}), 0);
+    CU_ASSERT_EQUAL(decode_time_us(&(google_protobuf_Timestamp){-seconds, INT32_MIN}), 0);
+}
+
 SUITE_MAIN("client/decode", SUITE_CASE(answer_cut_anywhere_is_an_error_or_a_shorter_answer),
            SUITE_CASE(strings_that_are_not_utf8_are_refused), SUITE_CASE(strings_with_nul_are_refused),
            SUITE_CASE(number_in_place_of_a_string_or_a_message_is_refused),
            SUITE_CASE(answer_over_its_budget_is_out_of_memory), SUITE_CASE(last_of_equal_map_keys_counts),
            SUITE_CASE(unknown_fields_are_skipped), SUITE_CASE(durations_are_clamped),
-           SUITE_CASE(registration_without_incarnation_or_lease_is_no_answer))
+           SUITE_CASE(registration_without_incarnation_or_lease_is_no_answer),
+           SUITE_CASE(time_that_overflows_by_its_nanos_is_zero))
