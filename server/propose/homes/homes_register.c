@@ -235,7 +235,7 @@ qvt_status homes_validate_registration(struct homes_registration *out, struct dr
 qvt_status homes_validate_versions(const struct draft *draft, const struct registry_silo *silo,
                                    const struct map *versions)
 {
-    bool is_homed;
+    bool is_homed = false;
     QVT_TRY(validate_homed(versions, &draft->batch->registry->limits, "actor_type_versions", &is_homed, draft->error));
     if (is_homed && registry_silo_homed(silo) == HOMED_NOT) {
         return qvt_error_field(draft->error, "actor_type_versions",
@@ -313,7 +313,7 @@ static int64_t lease_left_us(const struct draft *draft, const struct registry_si
 static qvt_status check_other(const struct draft *draft, const struct registry_silo *other, qvt_slice actor_type,
                               bool wants_homes)
 {
-    bool is_homed;
+    bool is_homed = false;
     if (other == NULL || !read_homed(other, actor_type, &is_homed) || is_homed == wants_homes) {
         return QVT_OK;
     }
@@ -420,7 +420,7 @@ static qvt_status check_dropped(struct draft *draft, const struct registry_silo 
 {
     qvt_slice versions = before->versions;
     struct silo_view_version version;
-    bool is_homed;
+    bool is_homed = false;
     while (silo_view_next_version(&versions, &version)) {
         if (version.homed != HOMED_NOT && !read_homed(now, version.actor_type, &is_homed)) {
             QVT_TRY(check_no_slots(draft, before, version.actor_type));
