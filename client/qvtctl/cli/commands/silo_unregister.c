@@ -240,7 +240,7 @@ const struct command command_silo_unregister = {
     .summary = "Take silos out of the cluster at once",
     .details =
         "The silo becomes DEAD. If it is unknown or already dead, nothing changes, and the exit code is 0.\n"
-        "Its homed actors start elsewhere when its lease is over. With --ended they start at once, also if it was "
+        "Its homed actors start elsewhere when its lease is over. With --ended they start at once, even if it was "
         "dead\n"
         "already. Use --ended before the next process with this id starts, and never for a silo that is only silent.\n"
         "\n"
