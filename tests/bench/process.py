@@ -1,6 +1,7 @@
-"""Starts servers on one core and load on the other, and reads what a process costs from /proc."""
+"""Starts servers on one core and load on the other, and reads what a process costs."""
 
 import contextlib
+import ctypes
 import os
 import shutil
 import signal
@@ -24,6 +25,15 @@ def pinned(core, command):
     if (os.cpu_count() or 1) < 2 or shutil.which("taskset") is None:
         return [str(word) for word in command]
     return ["taskset", "-c", core, *(str(word) for word in command)]
+
+
+def cpu_ns(pid: int) -> int:
+    """User and system time of the process so far. Threads that have ended count too."""
+    clock = ctypes.c_int()
+    failure = ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock))
+    if failure:
+        raise OSError(failure, f"process {pid} has no CPU clock")
+    return time.clock_gettime_ns(clock.value)
 
 
 class Server:
@@ -69,10 +79,7 @@ class Server:
 
     def cpu_us(self):
         """User and system time of all threads so far."""
-        total = 0
-        for task in Path(f"/proc/{self.process.pid}/task").iterdir():
-            total += int((task / "schedstat").read_text().split()[0])
-        return total / 1000
+        return cpu_ns(self.process.pid) / 1000
 
     def rss_mib(self):
         for line in Path(f"/proc/{self.process.pid}/status").read_text().splitlines():

@@ -81,14 +81,10 @@ def change_ms(qvtd: tracker.Tracker, router: haproxy.Router, scheduling: str) ->
     return (time.monotonic() - began) * 1000
 
 
-def used_ns(pid: int) -> int:
-    return sum(int(path.read_text().split()[0]) for path in Path(f"/proc/{pid}/task").glob("*/schedstat"))
-
-
 def cpu_at_rest_percent(pid: int) -> float:
-    before = used_ns(pid)
+    before = process.cpu_ns(pid)
     time.sleep(REST_S)
-    return (used_ns(pid) - before) / 1e7 / REST_S
+    return (process.cpu_ns(pid) - before) / 1e7 / REST_S
 
 
 def start_tracker(bench: Any, stack: contextlib.ExitStack, ports: list[int]) -> tracker.Tracker:
@@ -163,11 +159,11 @@ def visit(proxy: process.Server, seconds: int) -> dict[str, float]:
     """The processor time includes what the proxy costs at rest, such as its checks."""
     script = Path(__file__).with_name("visitors.lua")
     load = ["wrk", "-t1", "-c16", f"-d{seconds}", "-s", script, f"http://127.0.0.1:{proxy.port}"]
-    before = {pid: used_ns(pid) for pid in with_descendants(proxy.process.pid)}
+    before = {pid: process.cpu_ns(pid) for pid in with_descendants(proxy.process.pid)}
     done = json.loads(subprocess.check_output(process.pinned(process.LOAD_CORE, load)).splitlines()[-1])
     if done["failed"] or not done["requests"]:
         raise RuntimeError(f"{proxy.name}: {done['failed']} of {done['requests']} requests failed")
-    costs_us = [(used_ns(pid) - used) / 1000 / done["requests"] for pid, used in before.items()]
+    costs_us = [(process.cpu_ns(pid) - used) / 1000 / done["requests"] for pid, used in before.items()]
     return {"cpu_us": sum(costs_us), "parent_us": costs_us[0], "p99_ms": done["p99_ms"],
             "rate": done["requests"] / done["seconds"]}
 

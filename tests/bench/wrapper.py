@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+import process
 import table
 import tracker
 
@@ -21,9 +22,8 @@ def memory_mib(pid: int, field: str) -> float:
 
 def cpu_s(pid: int) -> float:
     """Of its threads, exactly, and of the commands that have ended, in ticks of 10 ms."""
-    threads_ns = sum(int((task / "schedstat").read_text().split()[0]) for task in Path(f"/proc/{pid}/task").iterdir())
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return threads_ns / 1e9 + (int(fields[13]) + int(fields[14])) / 100
+    return process.cpu_ns(pid) / 1e9 + (int(fields[13]) + int(fields[14])) / 100
 
 
 def measure(bench: Any, flags: list[str]) -> tuple[float, float, float]:
