@@ -20,7 +20,7 @@ static inline struct wire_list wire_list_with(struct wire_list list, qvt_slice r
     return list;
 }
 
-/* Cuts everything up to the end of the next BYTES field with this number off *rest. Returns false if there is none. */
+/* Finds the next BYTES field with this number, and advances *rest past it. Returns false if there is none. */
 bool wire_next_element(qvt_slice *rest, uint32_t number, qvt_slice *element);
 
 /* Splits an entry of a map whose keys are texts, and whose values are texts or messages. An absent part is empty. */

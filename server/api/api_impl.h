@@ -131,8 +131,7 @@ struct api {
 
 /* ---- cluster.c ---- */
 
-/* The cluster with this name, or NULL: nobody created it. Touches it, because whoever looks for a cluster may change
- * it. */
+/* Returns the cluster with this name, or NULL. Calls cluster_touch, because the caller may change the cluster. */
 struct cluster *cluster_find(const struct api *api, const char *name);
 
 /* The cluster that a request names ("": "default"), or NULL as cluster_find. *name is borrowed from the request.

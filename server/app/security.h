@@ -50,8 +50,8 @@ void file_watch_record_read(struct file_watch *watch);
 /* Records that reading failed. The files become due again after some checks, because the cause may pass. */
 void file_watch_record_failure(struct file_watch *watch);
 
-/* Checks the files. True if they have changed since they were read, but not since the last check: whoever writes them
- * has probably finished. */
+/* Returns true if the files have changed since they were read, but not since the last check. Their writer has then
+ * probably finished. */
 bool file_watch_is_due(struct file_watch *watch);
 
 #endif
