@@ -78,7 +78,9 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
         batch->votes[batch->count++] = request->vote;
     }
 
-    voter->busy_until_s[slot] = voter->now_s + BUSY_S;
+    if (request->has_id) {
+        voter->busy_until_s[slot] = voter->now_s + BUSY_S;
+    }
 }
 
 /* ---- endpoints of one build ---- */
@@ -155,7 +157,7 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
     endpoint_fold(&name, request->method, request->path);
     const size_t path = text_hash(name.text, strlen(name.text)) % VOTER_PATHS;
 
-    if (request->has_id) {
+    if (request->has_id || request->has_token) {
         cast_vote(voter, name.text, request);
     }
     if (vote_is_served(request->vote.kind)) {

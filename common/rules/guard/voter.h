@@ -50,6 +50,7 @@ struct voter_request {
     qvt_slice path;
     struct vote vote; /* the slot is below VOTES_SLOTS */
     bool has_id;      /* the client has sent the id that chose the slot */
+    bool has_token;   /* it has no id, and the vote's slot is a hash of its credentials. This only adds the vote */
     bool is_target;
 };
 
