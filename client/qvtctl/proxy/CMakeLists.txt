@@ -19,6 +19,7 @@ target_sources(qvtctl_commands PRIVATE
     haproxy/driver.c
     haproxy/files.c
     haproxy/names.c
+    haproxy/pin_cookie.c
     haproxy/requests.c
     haproxy/socket.c
     haproxy/usage.c

@@ -76,6 +76,9 @@ qvt_script_test(integration_qvtctl_holds
 qvt_script_test(integration_qvtctl_holds_slow
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_holds.py" Slow
     LABELS integration soak)
+qvt_script_test(integration_qvtctl_pin_cookie
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_pin_cookie.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_pin_drains
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_pin_drains.py" Quick
     LABELS integration slow)

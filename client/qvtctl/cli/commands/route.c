@@ -55,6 +55,8 @@ static const struct flag flags[] = {
     {"--cookie", "NAME", "the cookie with the id; a visitor without an id gets one", CONFIG(STRING, cookie)},
     {"--client-address", NULL, "the id is the client's IP address", CONFIG(BOOL, by_client_address)},
     {"--pin", NULL, "keep each user on one silo, for programs that keep logins in memory", CONFIG(BOOL, has_pins)},
+    {"--pin-cookie", "NAME", "pin only users with a login, in the program's own cookie, such as JSESSIONID",
+     CONFIG(STRING, pin_cookie)},
     {"--cookie-attributes", "TEXT", "for the proxy's cookies, such as 'Secure; Domain=example.com; Max-Age=86400'",
      CONFIG(STRING, cookie_attributes)},
     {"--grpc", NULL, "the silos speak gRPC, or other HTTP/2 without TLS", CONFIG(BOOL, is_grpc)},
@@ -147,6 +149,10 @@ static const char *find_fault(const struct options *options)
         {!is_name(config->backend, ":"), "--backend is 1 to 256 letters, digits and . - _ :"},
         {!is_name(config->header, ""), "--header is 1 to 256 letters, digits and . - _"},
         {!is_name(config->cookie, ""), "--cookie is 1 to 256 letters, digits and . - _"},
+        {!is_name(config->pin_cookie, ""), "--pin-cookie is 1 to 256 letters, digits and . - _"},
+        {config->pin_cookie != NULL && config->cookie != NULL && strcmp(config->pin_cookie, config->cookie) == 0,
+         "--cookie and --pin-cookie name the same cookie; give --cookie a name that the program does not use, such as "
+         "visitor"},
         {!is_name(config->query, ""), "--query is 1 to 256 letters, digits and . - _"},
         {!is_name(config->cookie_attributes, " ;=/,:"),
          "--cookie-attributes is 1 to 256 letters, digits, blanks and . - _ ; = / , :"},
@@ -172,8 +178,10 @@ static void set_defaults(struct haproxy_config *config, struct arena *memory)
 {
     const bool names_place = config->header != NULL || haproxy_config_has_rooms(config) || config->cookie != NULL ||
                              config->by_client_address;
+    config->has_pins |= config->pin_cookie != NULL;
     config->pins_by_header = config->has_pins && config->header != NULL;
-    config->pins_by_cookie = config->has_pins && (config->cookie != NULL || config->header == NULL);
+    config->pins_by_cookie =
+        config->has_pins && config->pin_cookie == NULL && (config->cookie != NULL || config->header == NULL);
 
     if (!names_place) {
         config->header = "qvt-actor";
@@ -311,6 +319,7 @@ const struct command command_route_haproxy = {
         "With --run, SIGHUP reloads HAProxy. That reads --include and certificates, and opens --access-log again.\n"
         "If a request has an id in several places, they count in this order: header, path, query, cookie, address.\n"
         "A pin is a cookie. With --header, it is a prefix of that header's value, if the silo sets the header.\n"
+        "With --pin-cookie, it is a prefix of that cookie's value. That flag needs no --pin, and goes with --cookie.\n"
         "An id in the path or the query names a room. A room ignores pins, so that its members are on one silo.\n"
         "example: qvtctl route haproxy Order --run --listen :8000 --path-segment 2\n",
     .flags = flags,

@@ -11,6 +11,7 @@
 
 #include "base/base64.h"
 #include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/proxy/haproxy/pin_cookie.h"
 
 #define PIN_PATTERN "^[0-9a-f]{12}[0-9.]{0,40}"
 #define SET_ID "    http-request set-var(txn.qvt_id,ifnotset,ifnotempty)"
@@ -23,15 +24,19 @@ static unsigned cookie_suffix(const struct haproxy_config *config)
 
 /* ---- requests ---- */
 
+/* --pin-cookie reads the proxy's cookie too, so that the pins from an earlier --pin hold. */
 static void print_pin_reading(FILE *out, const struct haproxy_config *config)
 {
     fputs("    acl has_pin var(txn.qvt_pin) -m found\n", out);
-    if (config->pins_by_cookie) {
+    if (config->pins_by_cookie || config->pin_cookie != NULL) {
         fprintf(out,
                 "    http-request set-var(txn.qvt_pin) req.cook(qvt-pin-%06x) unless again\n"
                 "    http-request unset-var(txn.qvt_pin) unless again || { var(txn.qvt_pin) -m reg '" PIN_PATTERN
                 "$' }\n",
                 cookie_suffix(config));
+    }
+    if (config->pin_cookie != NULL) {
+        pin_cookie_print_reading(out, config);
     }
 
     if (config->pins_by_header) {
@@ -114,8 +119,13 @@ void affinity_print_slot_rules(FILE *out, const struct haproxy_config *config)
     }
 
     print_id_rules(out, config);
+    if (config->pin_cookie != NULL) {
+        fputs("    # A login keeps its slot, even if a parallel request has given the visitor another id.\n"
+              "    http-request set-var(txn.qvt_slot) var(txn.qvt_prefix),field(4,.),and(1023) if has_pin\n",
+              out);
+    }
     print_hash_rule(out, config->actor_type);
-    if (config->pins_by_cookie) {
+    if (config->pins_by_cookie || config->pin_cookie != NULL) {
         fputs("    http-request set-var(txn.qvt_slot,ifnotset) var(txn.qvt_pin),field(4,.),and(1023)\n", out);
     }
 
@@ -196,6 +206,9 @@ static void print_pin_writing(FILE *out, const struct haproxy_config *config, co
                 "srv_name,strcmp(txn.qvt_pinned) eq 0 }\n"
                 "%s { res.fhdr(%s) -m found }\n",
                 config->header, config->header, mark_new, config->header);
+    }
+    if (config->pin_cookie != NULL) {
+        pin_cookie_print_writing(out, config);
     }
 
     if (config->pins_by_cookie) {

@@ -23,7 +23,8 @@ struct haproxy_config {
     protobuf_c_boolean is_grpc;
     protobuf_c_boolean is_run; /* qvtctl runs this HAProxy */
     protobuf_c_boolean has_pins;
-    bool pins_by_cookie, pins_by_header;
+    bool pins_by_cookie; /* the proxy sets a cookie of its own for the pin */
+    bool pins_by_header;
 
     /* The other members are NULL or 0 if their flag was not given. The first five say where requests have the actor's
      * id. */
@@ -32,6 +33,7 @@ struct haproxy_config {
     const char *query;
     const char *cookie;
     protobuf_c_boolean by_client_address;
+    const char *pin_cookie;
     const char *cookie_attributes;
     const char *check_path;
     char *fallback;

@@ -8,8 +8,11 @@
 #include <unistd.h>
 
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/proxy/haproxy/pin_cookie.h"
 
 enum { INCLUDE_BYTES_MAX = 1 << 20 };
+
+static const char EMPTY_MAP[] = "# This file stays empty. `qvtctl route haproxy` fills the map in HAProxy's memory.\n";
 
 /* HAProxy may end an action without notice if the client gives up. So waiting requests are counted by their
  * deadlines. */
@@ -149,13 +152,14 @@ bool files_print_config(FILE *out, const struct haproxy_config *config)
 }
 
 /* The new file replaces the old one in one step. So HAProxy never reads half of it, and qvtctl follows no link. */
-static bool write_file(const char *path, const char *head, const char *body)
+static bool write_file(const char *path, qvt_slice text)
 {
     char draft[PATH_MAX + sizeof ".XXXXXX"];
     snprintf(draft, sizeof draft, "%s.XXXXXX", path);
     const int file = mkstemp(draft);
-    const bool is_written =
-        file >= 0 && fchmod(file, 0644) == 0 && dprintf(file, "%s%s", head, body) > 0 && rename(draft, path) == 0;
+    const bool is_written = file >= 0 && fchmod(file, 0644) == 0 &&
+                            dprintf(file, "%.*s", (int)text.len, (const char *)text.data) > 0 &&
+                            rename(draft, path) == 0;
 
     if (!is_written) {
         report_notice("warning: cannot write %s: %s; HAProxy does not start without it", path, strerror(errno));
@@ -171,12 +175,17 @@ static bool write_file(const char *path, const char *head, const char *body)
 bool files_write(const struct haproxy_config *config)
 {
     const struct haproxy_names names = haproxy_names_of(config->backend);
-    char map[PATH_MAX], lua[PATH_MAX], head[2 * PATH_MAX];
+    char map[PATH_MAX], lua[PATH_MAX];
     snprintf(map, sizeof map, "%s/%s.map", config->folder, names.file);
     snprintf(lua, sizeof lua, "%s/%s.lua", config->folder, names.file);
-    snprintf(head, sizeof head, "local name, map = '%s', Map.new('%s', Map._str)\n", names.file, map);
 
-    return write_file(map, "",
-                      "# This file stays empty. `qvtctl route haproxy` fills the map in HAProxy's memory.\n") &&
-           write_file(lua, head, ACTIONS);
+    struct buf code = BUF_INIT;
+    if (buf_printf(&code, "local name, map = '%s', Map.new('%s', Map._str)\n%s%s", names.file, map, ACTIONS,
+                   PIN_COOKIE_ACTIONS) != QVT_OK) {
+        command_end_without_memory();
+    }
+
+    const bool is_written = write_file(map, qvt_slice_text(EMPTY_MAP)) && write_file(lua, buf_slice(&code));
+    buf_deinit(&code);
+    return is_written;
 }

@@ -33,8 +33,8 @@
 #define HAPROXY_USER_BROKEN "broken" /* the request's pin did not hold */
 #define HAPROXY_USER_ISSUED "issued" /* without pins: the silo has answered with a new id */
 
-/* A second environment variable has this suffix. Its value has `cookie` or `header` if pins travel there, and
- * `rooms`. */
+/* A second environment variable has this suffix. Its value has `cookie` if pins travel in the proxy's cookie,
+ * `header` if they are prefixes in a header or a cookie of the program, and `rooms`. */
 #define HAPROXY_AFFINITY "_AFFINITY"
 
 /* The servers of the configuration. */
