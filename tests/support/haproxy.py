@@ -64,10 +64,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.echo()
         else:
             text = self.count() if self.path.endswith("/count") else str(self.headers) if self.path == "/headers" else ""
-            status, body = 500 if self.path == "/fail" else 200, (text or self.server.name).encode()
+            status, body = {"/fail": 500, "/unchanged": 304}.get(self.path, 200), (text or self.server.name).encode()
+            if status == 304 or self.command == "HEAD":
+                body = b""
             self.wfile.write(b"HTTP/1.1 %d OK\r\n%scontent-length: %d\r\n\r\n%s" % (status, headers, len(body), body))
 
-    do_POST = do_GET
+    do_HEAD = do_POST = do_GET
 
     def count(self) -> str:
         """Counts the requests of the slot, in a file for each slot."""

@@ -112,21 +112,26 @@ static void warn_of_pins(struct router *router, const char *text)
 /* If the type gets homes while the proxy serves it, the proxy goes on. Returns false if the command ends. */
 static bool check_pins(struct router *router, const struct proxy_plan *plan)
 {
+    const char *flag = router->options->config.pin_cookie != NULL ? "--pin-cookie" : "--pin";
     if (plan->has_homes && router->driver.has_pins && !router->has_served) {
-        router->code = report(EXIT_REFUSED,
-                              "--pin: %s has homes, so only the holder of a slot may get its requests; leave --pin out",
-                              router->options->actor_type);
+        router->code =
+            report(EXIT_REFUSED, "%s: %s has homes, so only the holder of a slot may get its requests; leave %s out",
+                   flag, router->options->actor_type, flag);
         uv_stop(&router->loop);
         return false;
     }
 
     if (plan->has_homes && router->driver.has_pins) {
-        warn_of_pins(router, "the type has homes now, so --pin has no effect");
+        warn_of_pins(router, "the type has homes now, so pins have no effect");
     } else if (router->options->config.has_pins && !router->driver.has_pins) {
-        warn_of_pins(router, "--pin has no effect, because HAProxy's configuration was printed without it");
+        warn_of_pins(
+            router,
+            "--pin has no effect, nor has --pin-cookie, because HAProxy's configuration was printed without them");
     } else if (router->roster.has_issued_ids && !plan->has_homes) {
-        warn_of_pins(router, "a silo sets the header or cookie that has the id, so the user's next request may go to "
-                             "another silo; if the program keeps logins in memory, add --pin");
+        warn_of_pins(
+            router,
+            "a silo sets the header or cookie that has the id, so the user's next request may go to "
+            "another silo; if the program keeps logins in memory, add --pin, or name its cookie with --pin-cookie");
     }
 
     router->has_served |= plan->serving_count > 0;

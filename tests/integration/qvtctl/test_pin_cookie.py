@@ -7,10 +7,11 @@ import time
 import urllib.parse
 from email.utils import formatdate
 
-from test_proxy import ProxyCase
-from test_qvtctl import harness
+from test_pins import ServiceCase
+from test_qvtctl import DONE, USAGE, harness, qvtctl
 
-from haproxy import Browser, Caller
+from haproxy import Browser, Caller, Router
+from harness import until
 
 PREFIX = r"[0-9a-f]{12}\.\d+\.\d+\.\d+~"
 FLAGS = ["--pin-cookie=my.sid", "--cookie=visitor"]
@@ -21,10 +22,10 @@ def setting(*cookies, path="/"):
     return f"{path}?" + urllib.parse.urlencode([("set-cookie", cookie) for cookie in cookies])
 
 
-class CookieCase(ProxyCase):
+class CookieCase(ServiceCase):
     def begin_with_one_silo(self, *flags):
         self.begin(flags=flags)
-        self.first = self.add("a")
+        self.add("a")
         self.router = self.route()
         self.router.until_says("silos 1,")
 
@@ -76,6 +77,106 @@ class PinCookie(CookieCase):
             expected = {"visitor": user.cookies["visitor"], "my.sid": user.cookies["my.sid"].replace("first", "second")}
             self.assertEqual("a", user.get(setting("my.sid=second")))
             self.assertEqual(expected, user.cookies)
+
+    def test_the_prefix_passes_a_retry_and_its_slot_places_the_user_when_the_silo_is_gone(self):
+        self.begin(flags=[*FLAGS, "--access-log=-"])
+        first = self.add("a")
+        router = Router(self.haproxy, self.server.grpc, "Order")
+        self.addCleanup(router.process.kill)
+        router.until_says("silos 1,")
+        user = Browser(self.port)
+        user.get(setting("my.sid=secret"))
+        tag, _, _, slot = user.cookies["my.sid"].partition("~")[0].split(".")
+        self.add("b")
+        router.until_says("silos 2,")
+        self.assertEqual(DONE, router.stop())  # so that no check changes the map
+        first.close()
+
+        for visitor in "12":
+            user.cookies["visitor"] = visitor
+            seen = email.message_from_string(user.get("/headers"))
+            self.assertEqual((slot, f"my.sid=secret; visitor={visitor}"), (seen["qvt-slot"], seen["cookie"]))
+        self.assertEqual("b", user.get(setting("my.sid=secret2", path="/last")))
+        self.assertRegex(user.headers["set-cookie"], rf"^my.sid=(?!{tag})[^~]+\.{slot}~secret2$")
+        until(lambda: "/last" in self.haproxy.log())
+        self.assertNotIn("secret", self.haproxy.log())
+
+    def test_the_fallback_neither_sees_nor_sets_a_prefix(self):
+        self.begin(flags=[*FLAGS, f"--fallback=127.0.0.1:{self.service('spare').port}"])
+        self.route()
+        user = Browser(self.port)
+        user.cookies.update({"my.sid": "0123456789ab.0.1.2~x", "visitor": "1"})
+        self.assertIn("cookie: my.sid=x;", user.get(setting("my.sid=y", path="/headers")))
+        self.assertEqual("y", user.cookies["my.sid"])
+
+    def test_earlier_pins_hold_and_are_emptied_when_their_silo_is_gone(self):
+        self.server = self.serve(harness.LONG_LEASES)
+        earlier_port = self.haproxy.configure("Order", "--pin", "--cookie=visitor", "--backend=earlier")
+        self.port = self.haproxy.configure("Order", *FLAGS)
+        self.haproxy.start()
+        self.add("a")
+        self.route("Order", "--backend=earlier").until_says("silos 1,")
+        user = Browser(earlier_port)
+        user.get(setting("my.sid=x"))
+        (name,) = set(user.cookies) - {"visitor", "my.sid"}
+        self.add("b")
+        self.ctl("silo", "cordon", "a")
+        self.route().until_says("silos 1,")
+
+        user.port = self.port
+        self.assertEqual("a", user.get(setting("my.sid=y")))
+        self.assertEqual(user.cookies[name] + "~y", user.cookies["my.sid"])
+        user.cookies = {name: "0123456789ab.0.1.2"}
+        self.assertEqual(("b", ""), (user.get(), user.cookies[name]))
+
+    def test_the_guard_counts_visitors_and_new_logins_and_an_earlier_user_stays_one(self):
+        self.begin(flags=FLAGS)
+        self.ctl("policy", "set", "Order", "--steps=50%:1h,100%", "--min-ready=1")
+        self.join("old")
+        router = self.route()
+        router.until_says("silos 1,")
+        earlier = Browser(self.port)
+        earlier.get(setting("my.sid=x"))
+        self.join("new")
+        router.until_says("silos 2,")
+
+        earlier.get(setting("my.sid=y"))
+        visitors = [Browser(self.port) for _ in range(30)]
+        places = [visitor.get(path) for path in ("/", "/", setting("my.sid=x"), "/") for visitor in visitors]
+        self.assertEqual(places[:30] * 4, places)
+        until(lambda: self.target_calls("new") == (places.count("new"), 0))
+        self.assertEqual("0", earlier.cookies["my.sid"].split(".")[1])
+        self.assertNotEqual("0", visitors[0].cookies["my.sid"].split(".")[1])
+
+    def test_a_bad_name_is_refused(self):
+        for name, words in (("", "--pin-cookie"), ("a=b", "--pin-cookie is 1 to 256"), ("visitor", "name the same cookie")):
+            code, _, err = qvtctl("route", "haproxy", "Order", "--print-config", f"--config-dir={self.folder}",
+                                  "--cookie=visitor", f"--pin-cookie={name}")
+            self.assertEqual(USAGE, code, err)
+            self.assertIn(words, err)
+
+
+class OwnCookies(CookieCase):
+    def test_static_and_public_answers_get_none_unless_they_are_pages_or_set_a_cookie(self):
+        self.begin_with_one_silo("--pin", "--cookie=visitor")
+        without = [
+            "GET /?content-type=text/css", "HEAD /?content-type=image/png", "GET /?content-type=font/woff2",
+            "GET /?content-type=application/javascript&cache-control=no-store", "GET /?cache-control=max-age=0,Public",
+            "GET /?content-type=application/json&last-modified=today", "GET /?cache-control=s-maxage=9",
+            "GET /?cache-control=max-age=60", "GET /unchanged", "GET /?content-type=image/png text/html",
+        ]
+        with_cookies = [
+            "GET /", "GET /?content-type=text/plain", "GET /?content-type=application/json&etag=1",
+            "GET /?content-type=application/octet-stream", "GET /?cache-control=max-age=0", "POST /?content-type=image/png",
+            "GET /?last-modified=today&cache-control=max-age=9,private", "HEAD /?content-type=text/html&cache-control=public",
+            "GET /?content-type=image/png&set-cookie=captcha=1", "GET /unchanged text/html,*/*",
+        ]
+        for request in without + with_cookies:
+            method, path, accept = [*request.split(), "*/*"][:3]
+            with self.subTest(request), Caller(self.port) as caller:
+                caller.connection.request(method, path, headers={"accept": accept})
+                headers = str(caller.connection.getresponse().headers)
+                self.assertEqual([request in with_cookies] * 3, [word in headers for word in ("visitor=", "qvt-pin", "private")])
 
 
 if __name__ == "__main__":

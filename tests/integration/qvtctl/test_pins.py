@@ -20,7 +20,7 @@ def places(users):
     return [user.get() for user in users]
 
 
-class Pins(ProxyCase):
+class ServiceCase(ProxyCase):
     def join(self, name):
         """The name begins with that of the build."""
         service = self.service(name)
@@ -29,6 +29,8 @@ class Pins(ProxyCase):
         self.server.stub().RegisterSilo(pb.RegisterSiloRequest(silo=silo))
         return service
 
+
+class Pins(ServiceCase):
     def newcomers(self):
         return [Browser(self.port) for _ in range(40)]
 
@@ -133,7 +135,7 @@ class Pins(ProxyCase):
         self.route().until_says("silos 1,")
         for own, expected in (("", "private"), ("no-store", "private, no-store"), ("Public,max-age=9", "private,max-age=9"),
                               ("s-maxage=9", "private"), ("private", "private")):
-            user, path = Browser(self.port), f"/?cache-control={own}&cdn-cache-control=max-age=9"
+            user, path = Browser(self.port), f"/?content-type=text/html&cache-control={own}&cdn-cache-control=max-age=9"
             user.get(path)
             self.assertEqual(([expected], None), (user.headers.get_all("cache-control"), user.headers["cdn-cache-control"]))
             self.assertEqual(["Path=/; HttpOnly; Secure; samesite=None"] * 2,

@@ -14,6 +14,7 @@
 #include "client/qvtctl/proxy/haproxy/pin_cookie.h"
 
 #define PIN_PATTERN "^[0-9a-f]{12}[0-9.]{0,40}"
+#define MARK_NEW "    http-response set-var(txn.qvt_user,ifnotset) str(" HAPROXY_USER_NEW ") if gets_pin"
 #define SET_ID "    http-request set-var(txn.qvt_id,ifnotset,ifnotempty)"
 
 /* Browsers send a cookie to all ports of a host, so the names of the proxy's cookies end with a hash of the type. */
@@ -22,13 +23,18 @@ static unsigned cookie_suffix(const struct haproxy_config *config)
     return (unsigned)(haproxy_hash("cookie", config->actor_type) & 0xFFFFFF);
 }
 
+/* --pin-cookie reads the proxy's own cookie too, so that the pins from an earlier --pin hold. */
+static bool reads_own_pin(const struct haproxy_config *config)
+{
+    return config->pins_by_cookie || config->pin_cookie != NULL;
+}
+
 /* ---- requests ---- */
 
-/* --pin-cookie reads the proxy's cookie too, so that the pins from an earlier --pin hold. */
 static void print_pin_reading(FILE *out, const struct haproxy_config *config)
 {
     fputs("    acl has_pin var(txn.qvt_pin) -m found\n", out);
-    if (config->pins_by_cookie || config->pin_cookie != NULL) {
+    if (reads_own_pin(config)) {
         fprintf(out,
                 "    http-request set-var(txn.qvt_pin) req.cook(qvt-pin-%06x) unless again\n"
                 "    http-request unset-var(txn.qvt_pin) unless again || { var(txn.qvt_pin) -m reg '" PIN_PATTERN
@@ -125,7 +131,7 @@ void affinity_print_slot_rules(FILE *out, const struct haproxy_config *config)
               out);
     }
     print_hash_rule(out, config->actor_type);
-    if (config->pins_by_cookie || config->pin_cookie != NULL) {
+    if (reads_own_pin(config)) {
         fputs("    http-request set-var(txn.qvt_slot,ifnotset) var(txn.qvt_pin),field(4,.),and(1023)\n", out);
     }
 
@@ -192,8 +198,6 @@ static void print_issue_rule(FILE *out, const char *fetch, const char *name)
 
 static void print_pin_writing(FILE *out, const struct haproxy_config *config, const char *map)
 {
-    static const char *const mark_new =
-        "    http-response set-var(txn.qvt_user,ifnotset) str(" HAPROXY_USER_NEW ") if gets_pin";
     fprintf(out,
             "    acl gets_pin var(txn.qvt_new_pin) -m found\n"
             "    http-response set-var(txn.qvt_new_pin) 'srv_name,%s)' unless pinned%s\n",
@@ -203,21 +207,82 @@ static void print_pin_writing(FILE *out, const struct haproxy_config *config, co
         fprintf(out,
                 "    http-response replace-header %s (.+) %%[var(txn.qvt_new_pin)].%%[date]~\\1 if gets_pin\n"
                 "    http-response replace-header %s (.+) %%[var(txn.qvt_pin)]~\\1 if { "
-                "srv_name,strcmp(txn.qvt_pinned) eq 0 }\n"
-                "%s { res.fhdr(%s) -m found }\n",
-                config->header, config->header, mark_new, config->header);
+                "srv_name,strcmp(txn.qvt_pinned) eq 0 }\n" MARK_NEW " { res.fhdr(%s) -m found }\n",
+                config->header, config->header, config->header);
     }
     if (config->pin_cookie != NULL) {
         pin_cookie_print_writing(out, config);
     }
+}
+
+/* Caches often strip the cookies from requests for static files. New cookies in these answers would replace the user's
+ * own. A page always gets them, so that its scripts come from the same build.
+ *
+ * A 304 has no type, so the request must show whether it is for a page. An ETag does not mark a file, because many
+ * frameworks add one to each answer. */
+static void print_static_rules(FILE *out, const struct haproxy_config *config)
+{
+    fputs("    # A static or public answer gets no cookie of the proxy, unless it is a page or sets a cookie itself.\n",
+          out);
+    if (config->cookie != NULL) {
+        fputs("    acl lacks_cookie var(txn.qvt_new) -m found\n", out);
+    }
+    if (reads_own_pin(config)) {
+        fputs("    acl lacks_cookie var(txn.qvt_pinned,-) -m str -- -\n", out);
+    }
+
+    fputs(
+        "    acl page res.fhdr(content-type) -i -m beg text/html application/xhtml\n"
+        "    acl sets_cookie res.fhdr(set-cookie) -m found\n"
+        "    acl static status 304\n"
+        "    acl static res.hdr(cache-control) -i public immutable\n"
+        "    acl static res.fhdr(content-type) -i -m beg image/ audio/ video/ text/css application/wasm\n"
+        "    acl static res.fhdr(content-type) -i -m sub javascript font\n"
+        "    acl cacheable res.fhdr(last-modified) -m found\n"
+        "    acl cacheable res.hdr(cache-control) -i -m reg ^(max-age|s-maxage)=0*[1-9]\n"
+        "    acl uncached res.hdr(cache-control) -i private no-store no-cache\n"
+        "    acl shared var(txn.qvt_shared) -m found\n"
+        "    http-request set-var(txn.qvt_accept) req.hdr(accept,1) if lacks_cookie\n"
+        "    http-response set-var(txn.qvt_shared) bool(1) if lacks_cookie static || lacks_cookie cacheable !uncached\n"
+        "    http-response unset-var(txn.qvt_shared) if shared page || shared sets_cookie || shared !METH_GET || "
+        "shared { status 304 } { var(txn.qvt_accept) -m str text/html }\n",
+        out);
+}
+
+/* A visitor without an id gets a cookie, unless the silo sets it. */
+static void print_id_cookie(FILE *out, const struct haproxy_config *config)
+{
+    fprintf(out,
+            "    acl gets_id var(txn.qvt_new) -m len gt 0\n"
+            "    http-response set-var(txn.qvt_new) str() if gets_id shared || gets_id { res.cook(%s) -m found }\n"
+            "    http-response set-var(txn.qvt_private) bool(1) if gets_id\n"
+            "    http-response add-header set-cookie \"%s=%%[var(txn.qvt_new)]",
+            config->cookie, config->cookie);
+    print_cookie_end(out, config, "gets_id");
+}
+
+static void print_own_pin(FILE *out, const struct haproxy_config *config, const char *value, const char *condition)
+{
+    fprintf(out,
+            "    http-response set-var(txn.qvt_private) bool(1) if %s\n"
+            "    http-response add-header set-cookie \"qvt-pin-%06x=%s",
+            condition, cookie_suffix(config), value);
+    print_cookie_end(out, config, condition);
+}
+
+static void print_own_cookies(FILE *out, const struct haproxy_config *config)
+{
+    print_static_rules(out, config);
+    if (config->cookie != NULL) {
+        print_id_cookie(out, config);
+    }
 
     if (config->pins_by_cookie) {
-        fprintf(out,
-                "%s\n    http-response add-header set-cookie "
-                "\"qvt-pin-%06x=%%[var(txn.qvt_new_pin)].%%[date].%%[var(txn.qvt_slot)]",
-                mark_new, cookie_suffix(config));
-        print_cookie_end(out, config, "gets_pin");
-        fputs("    http-response set-var(txn.qvt_private) bool(1) if gets_pin\n", out);
+        fputs(MARK_NEW " !shared\n", out);
+        print_own_pin(out, config, "%[var(txn.qvt_new_pin)].%[date].%[var(txn.qvt_slot)]", "gets_pin !shared");
+    } else if (config->pin_cookie != NULL) {
+        fputs("    # A pin from an earlier --pin is emptied when it no longer holds.\n", out);
+        print_own_pin(out, config, "", "gets_pin has_pin !has_prefix !again !shared");
     }
 }
 
@@ -243,19 +308,11 @@ void affinity_print_answer_rules(FILE *out, const struct haproxy_config *config,
         print_issue_rule(out, "res.cook", config->cookie);
     }
 
-    if (config->cookie != NULL) {
-        fprintf(out,
-                "    # A visitor without an id gets a cookie, unless the silo sets it.\n"
-                "    acl gets_id var(txn.qvt_new) -m len gt 0\n"
-                "    http-response set-var(txn.qvt_new) str() if gets_id { res.cook(%s) -m found }\n"
-                "    http-response set-var(txn.qvt_private) bool(1) if gets_id\n"
-                "    http-response add-header set-cookie \"%s=%%[var(txn.qvt_new)]",
-                config->cookie, config->cookie);
-        print_cookie_end(out, config, "gets_id");
-    }
-
     if (config->has_pins) {
         print_pin_writing(out, config, map);
+    }
+    if (config->cookie != NULL || reads_own_pin(config)) {
+        print_own_cookies(out, config);
     }
 
     fprintf(out, "    http-response add-header set-cookie \"qvt-tester-%06x=%%[var(txn.qvt_link)]",
