@@ -60,6 +60,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct roster_en
     calls->uncompared = describe_calls(memory, &entry->uncompared);
     calls->excused = describe_calls(memory, &entry->excused);
     calls->placed = entry->placed;
+    calls->warming = entry->side == SIDE_TARGET && voter_is_warming(&entry->process);
 
     calls->takes_pins = entry->takes_pins;
     calls->connected = entry->takes_pins && entry->is_connected;
@@ -87,24 +88,39 @@ static void add_quiet_moves(report_request *request, struct arena *memory, const
     }
 }
 
+static Quark__Version__V1__Vote *describe_vote(struct arena *memory, const struct vote *vote)
+{
+    Quark__Version__V1__Vote *out = command_alloc(memory, sizeof *out);
+    quark__version__v1__vote__init(out);
+    out->slot = vote->slot;
+    out->kind = (Quark__Version__V1__VoteKind)vote->kind;
+    out->status = vote->status;
+    out->time_ms = vote->time_ms;
+    out->warming = vote->is_warming;
+    return out;
+}
+
+static char *copy_name(struct arena *memory, const char *name)
+{
+    return memcpy(command_alloc(memory, strlen(name) + 1), name, strlen(name) + 1);
+}
+
 static endpoint_calls *describe_batch(struct arena *memory, const struct voter *voter, size_t index, bool is_target)
 {
     const struct voter_batch *batch = &voter->batches[index][is_target];
     const char *name = endpoint_table_name(&voter->table, index);
     endpoint_calls *calls = command_alloc(memory, sizeof *calls);
     quark__version__v1__endpoint_calls__init(calls);
-    calls->endpoint = memcpy(command_alloc(memory, strlen(name) + 1), name, strlen(name) + 1);
+    calls->endpoint = copy_name(memory, name);
     calls->target = is_target;
     calls->calls = batch->calls;
 
     calls->votes = command_alloc(memory, (batch->count + 1) * sizeof(Quark__Version__V1__Vote *));
     for (const struct vote *vote = batch->votes; vote < batch->votes + batch->count; vote++) {
-        Quark__Version__V1__Vote *encoded = calls->votes[calls->n_votes++] = command_alloc(memory, sizeof *encoded);
-        quark__version__v1__vote__init(encoded);
-        encoded->slot = vote->slot;
-        encoded->kind = (Quark__Version__V1__VoteKind)vote->kind;
-        encoded->status = vote->status;
-        encoded->time_ms = vote->time_ms;
+        calls->votes[calls->n_votes++] = describe_vote(memory, vote);
+    }
+    if (batch->regression.kind != 0) {
+        calls->regression = describe_vote(memory, &batch->regression);
     }
     return calls;
 }
@@ -113,6 +129,7 @@ static endpoint_calls *describe_batch(struct arena *memory, const struct voter *
 static void add_votes(report_request *request, struct arena *memory, struct voter *voter)
 {
     request->voted_rollout = voter->rollout;
+    request->failing_endpoint = copy_name(memory, voter->failing.text);
     request->endpoints = command_alloc(memory, sizeof(endpoint_calls *) * 2 * ENDPOINT_COUNT);
     for (size_t index = 0; index < ENDPOINT_COUNT; index++) {
         for (int is_target = 0; is_target <= 1; is_target++) {

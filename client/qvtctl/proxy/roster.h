@@ -17,23 +17,24 @@ struct roster_entry {
     struct comparison_calls totals, earlier_users, uncompared, excused; /* as in the message ProxiedCalls */
     uint64_t placed;                                                    /* the calls of `totals` that had no pin */
     uint32_t called_s[QVT_ROUTES_SLOTS];                                /* when each slot last had a call; 0: never */
-    bool is_draining, is_rolled_back;                                   /* what the tracker says of the silo */
-    bool keeps_pins;            /* the tracker says that the silo's drain waits for pinned users */
-    bool takes_pins;            /* as in plan_server */
-    bool is_connected;          /* the silo has an open request or stream; known only with pins */
-    bool is_unused;             /* no slot and no pin leads to the silo, so it stays idle; set only with pins */
-    bool holds_moves;           /* the proxy holds the requests of each slot that moves away from the silo */
-    bool holds_drain;           /* the proxy holds all requests of the silo while it drains and its slots move */
-    bool cuts_requests;         /* the silo's stop is short of time, so the proxy cuts its long requests */
-    bool is_routed;             /* the plan sends requests to the silo */
-    bool is_idle;               /* the silo was seen without open requests since the plan last changed */
-    bool is_cleared;            /* the silo was rolled back, and then seen idle with this map */
-    int64_t open;               /* the silo's open requests; valid only while they are being counted */
-    int64_t moving_ms;          /* when a slot was last seen moving away from the silo; 0: never */
-    int64_t needed_ms;          /* when the silo was last in the plan, or not idle */
-    struct roster_keep_answer { /* the last answer of the silo's wrapper to KeepSlots */
-        int64_t until_ms;       /* when the answer becomes too old, or 0 without an answer */
-        bool is_promise;        /* the proxy was cut off from the trackers when it asked */
+    struct voter_process process;
+    bool is_draining, is_rolled_back; /* what the tracker says of the silo */
+    bool keeps_pins;                  /* the tracker says that the silo's drain waits for pinned users */
+    bool takes_pins;                  /* as in plan_server */
+    bool is_connected;                /* the silo has an open request or stream; known only with pins */
+    bool is_unused;                   /* no slot and no pin leads to the silo, so it stays idle; set only with pins */
+    bool holds_moves;                 /* the proxy holds the requests of each slot that moves away from the silo */
+    bool holds_drain;                 /* the proxy holds all requests of the silo while it drains and its slots move */
+    bool cuts_requests;               /* the silo's stop is short of time, so the proxy cuts its long requests */
+    bool is_routed;                   /* the plan sends requests to the silo */
+    bool is_idle;                     /* the silo was seen without open requests since the plan last changed */
+    bool is_cleared;                  /* the silo was rolled back, and then seen idle with this map */
+    int64_t open;                     /* the silo's open requests; valid only while they are being counted */
+    int64_t moving_ms;                /* when a slot was last seen moving away from the silo; 0: never */
+    int64_t needed_ms;                /* when the silo was last in the plan, or not idle */
+    struct roster_keep_answer {       /* the last answer of the silo's wrapper to KeepSlots */
+        int64_t until_ms;             /* when the answer becomes too old, or 0 without an answer */
+        bool is_promise;              /* the proxy was cut off from the trackers when it asked */
         uint8_t kept[QVT_ROUTES_SLOTS];
     } word;
     char server[]; /* the server's name */

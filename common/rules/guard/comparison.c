@@ -166,6 +166,22 @@ struct comparison_calls comparison_drop_failed_latencies(const struct comparison
     return drop_latencies(calls, calls->ok, is_target);
 }
 
+static uint64_t least_ms_of(size_t bucket)
+{
+    return bucket == 0 ? 0 : UINT64_C(1) << (bucket - 1);
+}
+
+struct comparison_calls comparison_allow_warming(const struct comparison_calls *calls)
+{
+    struct comparison_calls out = *calls;
+    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
+        const uint64_t middle_ms = (least_ms_of(i) + least_ms_of(i + 1)) / 2;
+        out.buckets[i] -= calls->buckets[i];
+        out.buckets[comparison_bucket_of(gain(middle_ms, COMPARISON_WARMING_MS))] += calls->buckets[i];
+    }
+    return out;
+}
+
 /* If the buckets add up to more than the number of calls, each call is counted in all later buckets too. */
 static bool is_cumulative(uint64_t calls, const uint64_t *buckets, size_t bucket_count)
 {
@@ -244,11 +260,6 @@ static size_t find_first_slow(const struct comparison_calls *calls, struct mark 
         slow += calls->buckets[--first];
     }
     return first == 0 ? 0 : first + mark.doublings;
-}
-
-static uint64_t least_ms_of(size_t bucket)
-{
-    return bucket == 0 ? 0 : UINT64_C(1) << (bucket - 1);
 }
 
 static struct measure measure_by(const struct comparison_calls *control, const struct comparison_test *test,

@@ -25,6 +25,14 @@ enum { COMPARISON_BUCKETS = 24 };
  * Test: a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it. */
 #define COMPARISON_EVIDENCE 9
 
+/* While a process of the target warms up, it is slow only if it also takes this much more. So a program that compiles
+ * its code as it runs, as on the JVM, is not found slower. */
+enum { COMPARISON_WARMING_MS = 100 };
+
+/* Behind a proxy, a faster call is never slow. A JVM that has warmed up still pauses for some milliseconds to compile,
+ * which no visitor feels. */
+enum { COMPARISON_PROXIED_SLOW_MIN_MS = 16 };
+
 /* The calls of one version. A call of unknown latency is in no bucket. */
 struct comparison_calls {
     uint64_t ok;
@@ -125,6 +133,9 @@ double comparison_share_failed(const struct comparison_calls *calls);
  * to failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never
  * make the target look slower. */
 struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target);
+
+/* Returns the calls with latencies that are COMPARISON_WARMING_MS shorter. */
+struct comparison_calls comparison_allow_warming(const struct comparison_calls *calls);
 
 /* The log-likelihood ratio of "bad of all" against the other share. It is 0 unless the first share is the larger
  * one. */

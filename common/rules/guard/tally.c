@@ -72,8 +72,9 @@ enum view {
 struct group {
     const char *name;
     const struct votes_endpoint *votes;
-    uint64_t slow_ms; /* 0: speed is not judged */
-    bool is_new;      /* the current build does not serve it */
+    uint64_t slow_ms;            /* 0: speed is not judged */
+    uint64_t slow_if_warming_ms; /* a process that warms up must take this long too */
+    bool is_new;                 /* the current build does not serve it */
     bool is_in_all;
     uint32_t counts[VIEWS][2][FACTS];
 };
@@ -103,6 +104,15 @@ static unsigned speed_facts(const struct group *group, uint8_t time, double fact
     return facts;
 }
 
+static unsigned speed_facts_as_voted(const struct group *group, struct votes_slot slot, uint8_t time)
+{
+    const unsigned facts = speed_facts(group, time, 1);
+    if ((slot.kinds & VOTES_WARMING) != 0 && votes_least_ms(time) < group->slow_if_warming_ms) {
+        return facts & 1u << TIMED;
+    }
+    return facts;
+}
+
 /* A new endpoint may redirect or be empty on purpose. */
 static unsigned target_facts(const struct group *group, struct votes_slot slot, enum view view)
 {
@@ -113,7 +123,7 @@ static unsigned target_facts(const struct group *group, struct votes_slot slot, 
     if (group->is_new) {
         kinds &= ~VOTES_SERVED;
     }
-    return kinds | speed_facts(group, slot.time, 1);
+    return kinds | speed_facts_as_voted(group, slot, slot.time);
 }
 
 static unsigned current_facts(const struct group *group, struct votes_slot slot, enum view view)
@@ -140,10 +150,11 @@ static void count_slot(struct group *sum, const struct group *group, bool is_tar
 {
     unsigned (*const tested)(const struct group *, struct votes_slot, enum view) =
         is_target ? target_facts : current_facts;
-    const unsigned facts[VIEWS] = {[SHOWN] = 1u << VOTED | 1u << slot.kind | speed_facts(group, slot.time, 1),
+    const unsigned facts[VIEWS] = {[SHOWN] =
+                                       1u << VOTED | 1u << slot.kind | speed_facts_as_voted(group, slot, slot.time),
                                    [TESTED] = 1u << VOTED | tested(group, slot, TESTED),
                                    [STEP] = slot.step == step ? 1u << VOTED | tested(group, slot, STEP) : 0,
-                                   [EVER] = 1u << VOTED | slot.kinds | speed_facts(group, slot.slowest, 1)};
+                                   [EVER] = 1u << VOTED | slot.kinds | speed_facts_as_voted(group, slot, slot.slowest)};
 
     for (size_t view = 0; view < VIEWS; view++) {
         for (unsigned fact = 0; fact < FACTS; fact++) {
@@ -168,9 +179,8 @@ static uint32_t find_median_ms(const struct votes_side *side, unsigned least)
     return (uint32_t)votes_least_ms(time);
 }
 
-static uint64_t find_slow_ms(const struct votes_side *current, uint64_t tolerated_ms)
+static uint64_t find_slow_ms(uint64_t median_ms, uint64_t tolerated_ms)
 {
-    const uint64_t median_ms = find_median_ms(current, COMPARISON_BAD_MIN);
     if (median_ms == 0) {
         return 0;
     }
@@ -209,7 +219,9 @@ static void count_endpoint(struct count *count, const struct votes *votes, size_
     }
 
     if (index != ENDPOINT_OTHER) {
-        group->slow_ms = find_slow_ms(&sides[false], question->tolerance.latency_ms);
+        const uint64_t median_ms = find_median_ms(&sides[false], COMPARISON_BAD_MIN);
+        group->slow_ms = find_slow_ms(median_ms, question->tolerance.latency_ms);
+        group->slow_if_warming_ms = median_ms + COMPARISON_WARMING_MS;
     }
     group->is_new = votes_count_served(&sides[false]) == 0;
     group->is_in_all =
@@ -455,6 +467,43 @@ static void judge(struct tally_finding *out, const struct count *count)
     out->is_early = out->is_question && is_too_early_to_ask(count, out);
 }
 
+static bool is_regression_tolerated(const struct count *count, const struct group *group)
+{
+    const struct comparison_tolerance tolerance = count->question->tolerance;
+    const struct vote *vote = &group->votes->regression;
+    if (vote->kind != VOTE_KIND_FAILED) {
+        return vote->time_ms < tolerance.latency_ms || !is_judged(count, group, SLOW);
+    }
+
+    const struct tally_share failed = share_of(group, EVER, true, VOTE_KIND_FAILED);
+    return failed.bad < tolerance.failures * failed.all || !is_judged(count, group, VOTE_KIND_FAILED);
+}
+
+/* A regression has hit too few users for a finding, so it is only a question. */
+static void ask_about_regression(struct tally_finding *out, const struct count *count)
+{
+    for (const struct group *group = count->groups; group < count->groups + count->len; group++) {
+        const struct vote *vote = &group->votes->regression;
+        if (vote->kind == 0 || is_regression_tolerated(count, group)) {
+            continue;
+        }
+
+        const bool is_failure = vote->kind == VOTE_KIND_FAILED;
+        describe(out, group, group, EVER, is_failure ? VOTE_KIND_FAILED : SLOW);
+        out->is_question = true;
+        out->slow_above_ms = 0;
+        out->sides[true] = (struct tally_share){.bad = 1, .all = 1};
+        out->sides[false] = (struct tally_share){.bad = 0, .all = 1};
+
+        const bool is_other = strcmp(group->name, ENDPOINT_OTHER_NAME) == 0;
+        utf8_format(out->text, sizeof out->text, "%s", is_other ? "A path with few users" : group->name);
+        append_fault(out, vote->status);
+        utf8_append(out->text, sizeof out->text,
+                    " again and again for a user whom the current build served well there");
+        return;
+    }
+}
+
 static void explain(struct tally_finding *out, const struct count *count, unsigned fact)
 {
     const struct group *worst = find_worst(count, EVER, fact, EXPLAINS_MIN);
@@ -523,6 +572,9 @@ void tally_make(struct vote_tally *out, const struct votes *votes, const struct 
     qsort(out->rows, out->count, sizeof out->rows[0], compare_rows);
 
     judge(&out->finding, &count);
+    if (out->finding.verdict == COMPARISON_TOO_FEW) {
+        ask_about_regression(&out->finding, &count);
+    }
     explain(&out->most_failed, &count, VOTE_KIND_FAILED);
     explain(&out->most_slowed, &count, SLOW);
 }

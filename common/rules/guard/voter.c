@@ -1,36 +1,34 @@
 /* Makes votes of a proxy's requests, and decides how each request counts in the sums of calls.
  *
- * The sums would blame a good build for a new, slow endpoint, and for one user who repeats a failing or slow request.
- * So they get no times of an endpoint that only one build serves. They also leave a slot out while it has added far
- * more calls, failures, or calls of one latency than the other slots. */
+ * The sums must not blame a good build. So they get no time of a process's first answer for an endpoint, and none of an
+ * endpoint that only one build serves. They get no failures of an endpoint that has never worked. spread.h leaves out
+ * the bad calls of single users. */
 #include "rules/guard/voter.h"
 
 #include "base/text_hash.h"
 
-/* ---- thresholds; their tests are in endpoint_test.c ---- */
+/* ---- thresholds; their tests are in voter_test.c ---- */
 
 /* A path of fewer users may hold a name or a secret, so it is not reported.
  * Test: a_million_paths_of_single_users_get_no_place. */
 enum { NAME_USERS_MIN = 3 };
 
-/* Single users are limited only if MANY_USERS slots have had a request in the last BUSY_S seconds. On a smaller site,
- * each user counts in full. Test: one_of_many_users_adds_few_failures. */
+/* A process warms up until it has had this many calls. So a JVM that still interprets its code is not found slower. */
+enum { WARM_CALLS = 1000 };
+
+/* Busy users are limited only if MANY_USERS slots have had a request in the last BUSY_S seconds. Otherwise a small site
+ * would have too few calls for a comparison. */
 enum { MANY_USERS = 50, BUSY_S = 600 };
 
-/* A slot may add MEAN_FACTOR times the mean of the other slots to a class, and SPARE calls more. So one user who
- * repeats a failing or slow request stops no rollout. Test: one_of_many_users_adds_few_failures. */
-enum { MEAN_FACTOR = 3, SPARE = 2 };
+/* A slot may add MEAN_FACTOR times the mean of the other slots to the sums, and SPARE calls more. So one client does
+ * not decide what is usual for its build. Test: one_of_many_users_cannot_hide_an_outage_with_good_calls. */
+enum { MEAN_FACTOR = 3, SPARE = 20 };
 
-/* This replaces SPARE in the class of all calls, which limits a busy user's good calls too.
- * Test: one_of_many_users_cannot_hide_an_outage_with_good_calls. */
-enum { SPARE_OF_ALL = 20 };
+/* The endpoint that fails most leads by at most this many failures. So the one of a later outage soon replaces it. */
+enum { FAILING_LEAD_MAX = 50 };
 
 /* If more counters are in use, a new endpoint would often share one with an old endpoint, and be timed. */
 enum { SERVED_PATHS_MAX = VOTER_PATHS / 16 };
-
-/* Each of the first classes has the calls of this many latency buckets. Two more classes follow them. */
-enum { BUCKETS_PER_CLASS = 2 };
-enum { FAILURES = VOTER_CLASSES - 2, ALL_CALLS };
 
 /* ---- votes ---- */
 
@@ -45,8 +43,15 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
         memset(voter->served, 0, sizeof voter->served);
         memset(voter->served_paths, 0, sizeof voter->served_paths);
     }
+    if (rollout != voter->rollout) {
+        memset(voter->has_failed, 0, sizeof voter->has_failed);
+        voter->knows_past = voter->served_paths[false] > 0;
+        voter->failing.text[0] = '\0';
+        voter->failing_lead = 0;
+        spread_reset(&voter->spread);
+    }
     if (rollout != voter->rollout || basis_points != voter->basis_points) {
-        memset(voter->classes, 0, sizeof voter->classes);
+        memset(voter->calls, 0, sizeof voter->calls);
         voter_clear_batches(voter);
     }
 
@@ -55,23 +60,30 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
         busy += voter->busy_until_s[i] > now_s;
     }
     voter->has_many_users = busy >= MANY_USERS;
+    if (rollout != 0 && now_s != voter->now_s) {
+        spread_update(&voter->spread, now_s);
+    }
 
     voter->rollout = rollout;
     voter->basis_points = basis_points;
     voter->now_s = now_s;
 }
 
-static void cast_vote(struct voter *voter, const char *name, const struct voter_request *request)
+static size_t use_name(struct voter *voter, const char *name, uint16_t slot)
 {
-    const uint16_t slot = request->vote.slot;
-    const uint8_t bit = (uint8_t)(1u << slot % 8);
     bool is_new = false;
     const size_t index = endpoint_table_use(&voter->table, name, slot, NAME_USERS_MIN, &is_new);
     if (is_new) {
         memset(voter->batches[index], 0, sizeof voter->batches[index]);
     }
+    return index;
+}
 
-    struct voter_batch *batch = &voter->batches[index][request->is_target];
+static void cast_vote(struct voter *voter, const char *name, const struct voter_request *request)
+{
+    const uint16_t slot = request->vote.slot;
+    const uint8_t bit = (uint8_t)(1u << slot % 8);
+    struct voter_batch *batch = &voter->batches[use_name(voter, name, slot)][request->is_target];
     batch->calls++;
     if (batch->count < VOTES_REPORTED_MAX && (batch->voted[slot / 8] & bit) == 0) {
         batch->voted[slot / 8] |= bit;
@@ -108,70 +120,154 @@ static bool is_one_sided(const struct voter *voter, size_t path, bool is_target)
            voter->served_paths[!is_target] > 0;
 }
 
+/* ---- endpoints that fail in both builds ---- */
+
+/* Keeps the name that has most of the recent failures, by Boyer and Moore's majority vote. */
+static void record_shared_failure(struct voter *voter, const struct endpoint_name *name, uint16_t slot)
+{
+    if (use_name(voter, name->text, slot) == ENDPOINT_OTHER) {
+        return;
+    }
+
+    if (voter->failing_lead == 0) {
+        voter->failing = *name;
+    }
+    if (strcmp(voter->failing.text, name->text) != 0) {
+        voter->failing_lead--;
+    } else if (voter->failing_lead < FAILING_LEAD_MAX) {
+        voter->failing_lead++;
+    }
+}
+
+static bool has_never_worked(const struct voter *voter, size_t path)
+{
+    return voter->knows_past && voter->served[false][path] == 0 && voter->served[true][path] == 0;
+}
+
+/* ---- processes that warm up ---- */
+
+bool voter_is_warming(const struct voter_process *process)
+{
+    return process->calls < WARM_CALLS;
+}
+
+/* The first answer for an endpoint gets no time, because the process may load or compile the page for it. */
+static void allow_for_warming(struct voter_request *request, size_t path)
+{
+    struct voter_process *process = request->process;
+    uint8_t *answered = &process->has_answered[path % VOTER_PROCESS_PATHS / 8];
+    const uint8_t bit = (uint8_t)(1u << path % 8);
+
+    if ((*answered & bit) == 0) {
+        request->vote.time_ms = 0;
+    }
+    request->vote.is_warming = request->is_target && voter_is_warming(process);
+
+    *answered |= bit;
+    process->calls++;
+}
+
 /* ---- single users ---- */
 
-/* Whether the slot has added more than `spare` calls beyond MEAN_FACTOR times the mean of the others. */
-static bool stands_out(const struct voter_class *class, uint16_t slot, uint64_t spare)
+/* Returns false if the slot has added far more calls than the others. The call's own answer does not decide that.
+ * Otherwise the sums would keep a busy user's good calls, and that user's build would look better in an outage. */
+static bool admit_call(struct voter_calls *calls, uint16_t slot)
 {
-    const uint64_t own = class->counts[slot];
-    return own > spare && (own - spare) * class->slots > MEAN_FACTOR * (class->sum - own);
-}
-
-static void add_to_class(struct voter_class *class, uint16_t slot)
-{
-    if (class->counts[slot] == 0) {
-        class->slots++;
+    const uint64_t own = calls->counts[slot];
+    if (own > SPARE && (own - SPARE) * calls->slots > MEAN_FACTOR * (calls->sum - own)) {
+        return false;
     }
-    class->counts[slot]++;
-    class->sum++;
+
+    if (own == 0) {
+        calls->slots++;
+    }
+    calls->counts[slot]++;
+    calls->sum++;
+    return true;
 }
 
-/* Only the slot's earlier calls decide. If this call's own answer did, the sums would keep a busy user's good calls and
- * drop the bad ones. That user's build would then look better than the other in an outage of both. */
-static enum voter_use limit_user(struct voter *voter, const struct voter_request *request, enum voter_use use)
+/* Records the answer, and returns whether it shows a regression. */
+static bool compare_with_history(struct voter *voter, const struct voter_request *request, size_t path)
+{
+    const struct regression_call call = {.user = request->has_id ? request->id_hash * VOTES_SLOTS + request->vote.slot
+                                                                 : UINT32_MAX,
+                                         .endpoint = (uint32_t)path,
+                                         .vote = request->vote,
+                                         .now_s = voter->now_s};
+    if (request->is_target) {
+        return request->has_id && regressions_add_target(&voter->regressions, &call);
+    }
+
+    regressions_add_current(&voter->regressions, &call);
+    return false;
+}
+
+static enum voter_use limit_user(struct voter *voter, const struct voter_request *request, const char *name,
+                                 size_t path)
 {
     const struct vote *vote = &request->vote;
-    struct voter_class *classes = voter->classes[request->is_target];
-    uint8_t *last_class = &voter->last_class[request->is_target][vote->slot];
-    if (stands_out(&classes[FAILURES], vote->slot, SPARE) ||
-        stands_out(&classes[ALL_CALLS], vote->slot, SPARE_OF_ALL)) {
+    const bool is_regression = compare_with_history(voter, request, path);
+    if (!request->has_id) {
+        return VOTER_TIMED;
+    }
+
+    const bool counts = spread_add_call(&voter->spread, vote, request->is_target, voter->now_s);
+    if (!counts && is_regression) {
+        voter->batches[endpoint_table_find(&voter->table, name)][true].regression = *vote;
+    }
+
+    if (!counts && vote->kind == VOTE_KIND_FAILED) {
         return VOTER_EXCUSED;
     }
-
-    add_to_class(&classes[ALL_CALLS], vote->slot);
-    if (vote->kind == VOTE_KIND_FAILED) {
-        add_to_class(&classes[FAILURES], vote->slot);
+    if (voter->rollout != 0 && voter->has_many_users && !admit_call(&voter->calls[request->is_target], vote->slot)) {
+        return VOTER_EXCUSED;
     }
-
-    if (use == VOTER_UNTIMED || stands_out(&classes[*last_class], vote->slot, SPARE)) {
-        return VOTER_UNTIMED;
-    }
-    *last_class = (uint8_t)(comparison_bucket_of(vote->time_ms) / BUCKETS_PER_CLASS);
-    add_to_class(&classes[*last_class], vote->slot);
-    return VOTER_TIMED;
+    return counts ? VOTER_TIMED : VOTER_UNTIMED;
 }
 
-enum voter_use voter_count_request(struct voter *voter, const struct voter_request *request)
+/* ---- requests ---- */
+
+static enum voter_use choose_use(struct voter *voter, struct voter_request request, const struct endpoint_name *name,
+                                 size_t path)
 {
-    struct endpoint_name name;
-    endpoint_fold(&name, request->method, request->path);
-    const size_t path = text_hash(name.text, strlen(name.text)) % VOTER_PATHS;
-
-    if (request->has_id || request->has_token) {
-        cast_vote(voter, name.text, request);
-    }
-    if (vote_is_served(request->vote.kind)) {
-        count_served(voter, path, request->is_target);
-    }
-
-    if (voter->rollout != 0 && endpoint_is_listed(voter->tolerated, name.text)) {
+    const bool is_failure = request.vote.kind == VOTE_KIND_FAILED;
+    if (voter->rollout != 0 && endpoint_is_listed(voter->tolerated, name->text)) {
         return VOTER_EXCUSED;
     }
 
-    const bool has_time = request->vote.time_ms > 0 && request->vote.kind != VOTE_KIND_FAILED;
-    const enum voter_use use = has_time && !is_one_sided(voter, path, request->is_target) ? VOTER_TIMED : VOTER_UNTIMED;
-    if (voter->rollout != 0 && voter->has_many_users && request->has_id) {
-        return limit_user(voter, request, use);
+    if (is_failure && voter->has_failed[!request.is_target][path]) {
+        if (has_never_worked(voter, path)) {
+            return VOTER_EXCUSED;
+        }
+        record_shared_failure(voter, name, request.vote.slot);
     }
-    return use;
+
+    if (is_failure || is_one_sided(voter, path, request.is_target)) {
+        request.vote.time_ms = 0;
+    }
+    const enum voter_use use = limit_user(voter, &request, name->text, path);
+    return use == VOTER_TIMED && request.vote.time_ms == 0 ? VOTER_UNTIMED : use;
+}
+
+enum voter_use voter_count_request(struct voter *voter, const struct voter_request *answered)
+{
+    struct voter_request request = *answered;
+    struct endpoint_name name;
+    endpoint_fold(&name, request.method, request.path);
+    const size_t path = text_hash(name.text, strlen(name.text)) % VOTER_PATHS;
+
+    allow_for_warming(&request, path);
+    if (request.has_id || request.has_token) {
+        cast_vote(voter, name.text, &request);
+    }
+
+    if (vote_is_served(request.vote.kind)) {
+        count_served(voter, path, request.is_target);
+    }
+    if (request.vote.kind == VOTE_KIND_FAILED) {
+        voter->has_failed[request.is_target][path] = true;
+    } else if (request.is_target) {
+        spread_add_success(&voter->spread, request.vote.slot);
+    }
+    return choose_use(voter, request, &name, path);
 }

@@ -3,20 +3,22 @@
 #ifndef QVT_RULES_GUARD_VOTER_H
 #define QVT_RULES_GUARD_VOTER_H
 
-#include "rules/guard/votes.h"
+#include "rules/guard/regression.h"
+#include "rules/guard/spread.h"
 
-enum { VOTER_PATHS = 32768, VOTER_CLASSES = COMPARISON_BUCKETS / 2 + 2 };
+enum { VOTER_PATHS = 32768, VOTER_PROCESS_PATHS = 1024 };
 
 /* The votes for one endpoint and build since the last report. */
 struct voter_batch {
     uint64_t calls;
     size_t count;
     struct vote votes[VOTES_REPORTED_MAX];
+    struct vote regression; /* as in the contract's EndpointCalls; the kind 0: none */
     uint8_t voted[VOTES_SLOTS / 8];
 };
 
-/* How many calls of one class each slot has added to a build's sums. Private. */
-struct voter_class {
+/* How many calls each slot has added to a build's sums. Private. */
+struct voter_calls {
     uint64_t sum;
     uint32_t slots; /* how many slots have added a call */
     uint32_t counts[VOTES_SLOTS];
@@ -28,13 +30,18 @@ struct voter {
     struct voter_batch batches[ENDPOINT_COUNT][2];
     struct endpoint_list tolerated; /* borrowed; the owner sets it */
     uint64_t rollout;
+    struct endpoint_name failing; /* as the contract's ReportProxyRequest.failing_endpoint */
 
     /* Private. */
     uint32_t basis_points;
-    uint8_t served[2][VOTER_PATHS]; /* how often the build has served the endpoints with this hash */
-    uint32_t served_paths[2];       /* how many of these numbers are not 0 */
-    struct voter_class classes[2][VOTER_CLASSES];
-    uint8_t last_class[2][VOTES_SLOTS];
+    uint8_t served[2][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
+    uint32_t served_paths[2];        /* how many of these numbers are not 0 */
+    bool has_failed[2][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */
+    bool knows_past;                 /* the proxy has seen answers from before the rollout */
+    uint32_t failing_lead;           /* by how many failures `failing` leads the other endpoints */
+    struct voter_calls calls[2];
+    struct spread spread;
+    struct regressions regressions;
     uint32_t now_s;
     uint32_t busy_until_s[VOTES_SLOTS];
     bool has_many_users;
@@ -44,6 +51,15 @@ struct voter {
  * rollout: the number of the service's open rollout; 0: it has none. */
 void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, uint32_t now_s);
 
+/* What one process of a silo has answered. Private; start from all zero. */
+struct voter_process {
+    uint64_t calls;
+    uint8_t has_answered[VOTER_PROCESS_PATHS / 8]; /* one bit for the endpoints with the same hash */
+};
+
+/* Whether the process has had too few calls to be as fast as it can be. */
+bool voter_is_warming(const struct voter_process *process);
+
 /* A request that the guard compares. Without a rollout, all count as answered by the current build. */
 struct voter_request {
     qvt_slice method;
@@ -52,12 +68,14 @@ struct voter_request {
     bool has_id;      /* the client has sent the id that chose the slot */
     bool has_token;   /* it has no id, and the vote's slot is a hash of its credentials. This only adds the vote */
     bool is_target;
+    uint32_t id_hash;              /* tells the users of one slot apart */
+    struct voter_process *process; /* the one that has answered */
 };
 
 /* How the request counts in the sums of calls. */
 enum voter_use { VOTER_TIMED, VOTER_UNTIMED, VOTER_EXCUSED };
 
-enum voter_use voter_count_request(struct voter *voter, const struct voter_request *request);
+enum voter_use voter_count_request(struct voter *voter, const struct voter_request *answered);
 
 /* Empties the batches, after they have gone into a report. */
 void voter_clear_batches(struct voter *voter);

@@ -39,15 +39,23 @@ static bool is_answer(unsigned kind)
     return kind >= VOTE_KIND_GOOD && kind <= VOTE_KIND_EMPTY;
 }
 
+/* A slot keeps its first time, until it gets its first one from a warm process. */
+static void join_time(struct votes_slot *slot, struct votes_slot more)
+{
+    const bool has_warmed_up = (slot->kinds & ~more.kinds & VOTES_WARMING) != 0;
+    if (more.time != 0 && (slot->time == 0 || has_warmed_up)) {
+        slot->time = more.time;
+        slot->kinds = (uint8_t)((slot->kinds & ~VOTES_WARMING) | (more.kinds & VOTES_WARMING));
+    }
+}
+
 static void join_slot(struct votes_slot *slot, struct votes_slot more)
 {
     if (slot->kind == 0 || more.step > slot->step) {
         *slot = more;
     } else if (more.step == slot->step) {
-        if (slot->time == 0) {
-            slot->time = more.time;
-        }
-        slot->kinds |= more.kinds;
+        join_time(slot, more);
+        slot->kinds |= (uint8_t)(more.kinds & ~VOTES_WARMING);
         if (more.slowest > slot->slowest) {
             slot->slowest = more.slowest;
         }
@@ -71,8 +79,9 @@ static void add_vote(struct votes_endpoint *endpoint, const struct votes_report 
      * have logged in, so only the first answers in the whole rollout are comparable. */
     const uint8_t kind = report->has_pins && slot->kind != 0 ? slot->kind : (uint8_t)vote->kind;
 
+    const unsigned warming = vote->is_warming ? VOTES_WARMING : 0;
     const struct votes_slot before = *slot;
-    join_slot(slot, (struct votes_slot){report->step, kind, time, (uint8_t)(1u << vote->kind), time});
+    join_slot(slot, (struct votes_slot){report->step, kind, time, (uint8_t)(1u << vote->kind | warming), time});
     if (report->is_target && memcmp(slot, &before, sizeof before) != 0) {
         endpoint->statuses[vote->kind] = vote->status;
     }
@@ -88,6 +97,9 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     endpoint->type = report->type;
     endpoint->is_method = report->is_method;
     endpoint->sides[report->is_target].calls += min_u64(report->calls, UINT32_MAX);
+    if (report->regression.kind == VOTE_KIND_FAILED || (is_answer(report->regression.kind) && !report->is_cold)) {
+        endpoint->regression = report->regression;
+    }
 
     for (size_t i = 0; i < report->count; i++) {
         if (report->votes[i].slot < VOTES_SLOTS && is_answer(report->votes[i].kind)) {

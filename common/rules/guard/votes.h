@@ -24,6 +24,7 @@ struct vote {
     uint16_t status;
     uint32_t time_ms;
     enum proto_vote_kind kind;
+    bool is_warming;
 };
 
 /* The kind of an HTTP answer that has come whole. */
@@ -36,6 +37,9 @@ static inline bool vote_is_served(enum proto_vote_kind kind)
 {
     return (VOTES_SERVED >> kind & 1) != 0;
 }
+
+/* This bit of votes_slot.kinds stands for no kind. It says that the slot's time is from a process that warms up. */
+#define VOTES_WARMING (1u << VOTE_KIND_UNSPECIFIED)
 
 /* The answers of one slot. The layout is that of CountedVotes in exchange.proto. All zero: the slot has no vote. */
 struct votes_slot {
@@ -60,6 +64,7 @@ struct votes_endpoint {
     /* for each kind, the HTTP status of the target's last answer that changed a slot */
     uint16_t statuses[VOTE_KIND_ARRAY_SIZE];
     struct votes_side sides[2]; /* by is_target */
+    struct vote regression;     /* the last one that a proxy has reported to this tracker; the kind 0: none */
 };
 
 /* Start from all zero. */
@@ -80,6 +85,7 @@ struct votes_report {
     uint64_t calls;
     const struct vote *votes; /* one with an unknown slot or kind is left out */
     size_t count;
+    struct vote regression; /* as in the contract's EndpointCalls; the kind 0: none */
 };
 
 /* A slot's first answer in a step replaces its vote from earlier steps. */

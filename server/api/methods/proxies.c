@@ -190,6 +190,9 @@ static qvt_status check_report(const proxy_report *report, qvt_error *error)
     for (size_t i = 0; i < report->n_endpoints; i++) {
         QVT_TRY(check_votes(report->endpoints[i], i, error));
     }
+    if (report->failing_endpoint[0] != '\0') {
+        QVT_TRY(rollout_check_endpoint(report->failing_endpoint, "failing_endpoint", error));
+    }
 
     QVT_TRY(check_count(report->n_quiet_moves, HOME_SLOTS, "quiet_moves", error));
     for (size_t i = 0; i < report->n_quiet_moves; i++) {

@@ -142,6 +142,19 @@ static void describe_unseen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
     }
 }
 
+static void describe_harm(char *out, const rollout_message *rollout, const struct rollout_view *view)
+{
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                "recovery: %s of \"%s\" fail far more often than before the rollout, at both versions. The release "
+                "may have broken something that they share",
+                finding_words(rollout).calls, UTF8_SHORT_TEXT(rollout->actor_types[view->plan.type]->actor_type));
+
+    const char *failing = view->evidence->types[view->plan.type].failing.text;
+    if (failing[0] != '\0') {
+        (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, ". Both fail at %s", failing);
+    }
+}
+
 static const char *explain_silence(const rollout_message *rollout)
 {
     if (rollout->proxied) {
@@ -188,12 +201,7 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
                     "heartbeats: silos at %s are suspect while expiry is paused, so they may have crashed", target);
         break;
     case ROLLOUT_WAITS_FOR_FRESH_CALLS: describe_suspicion(out, rollout, view); break;
-    case ROLLOUT_WAITS_FOR_RECOVERY:
-        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
-                    "recovery: %s of \"%s\" fail far more often than before the rollout, at both versions. The release "
-                    "may have broken something that they share",
-                    calls, UTF8_SHORT_TEXT(actor_type));
-        break;
+    case ROLLOUT_WAITS_FOR_RECOVERY: describe_harm(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_ANSWERS:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: \"%s\" is silent at %s, although %s were to be expected. %s",
                     UTF8_SHORT_TEXT(actor_type), target, calls, explain_silence(rollout));

@@ -13,6 +13,7 @@
 
 #include "base/message.h"
 #include "base/minmax.h"
+#include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
 #include "server/mirror/homes/homes.h"
@@ -60,6 +61,7 @@ struct ledger {
     struct comparison_calls held; /* the silo's own calls that were not compared yet */
     int64_t mixed_until_us;       /* until then, its own calls may have some that must not be compared */
     bool has_own_times;
+    bool is_warming; /* a proxy has said so since the last heartbeat */
     uint32_t busy_slots;
     bool has_report; /* a proxy has listed the silo since the last heartbeat */
     struct leads leads, compared_leads;
@@ -191,6 +193,7 @@ static void fill_ledgers(struct proxies *proxies, const proxy_report *report, co
         if (!ledger->has_report || calls->busy_slots > ledger->busy_slots) {
             ledger->busy_slots = calls->busy_slots;
         }
+        ledger->is_warming |= calls->warming != 0;
         ledger->has_report = true;
         ledger->listed_us = now_us(proxies);
     }
@@ -217,6 +220,16 @@ const proxy_report *proxies_next(const struct proxies *proxies, const char *acto
         }
     }
     return NULL;
+}
+
+struct endpoint_name proxies_failing_endpoint(const struct proxies *proxies, const char *actor_type)
+{
+    struct endpoint_name name = {""};
+    const proxy_report *report;
+    for (size_t cursor = 0; name.text[0] == '\0' && (report = proxies_next(proxies, actor_type, &cursor)) != NULL;) {
+        utf8_format(name.text, sizeof name.text, "%s", report->failing_endpoint);
+    }
+    return name;
 }
 
 /* A tracker that was paused, or that cannot hear the other trackers, may have missed reports. */
@@ -501,6 +514,9 @@ static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at
         calls->visitors.pinned_timed = growth_of(comparison_count_timed(&calls->visitors), placed);
     }
 
+    if (ledger->is_warming) {
+        ledger->totals = comparison_allow_warming(&ledger->totals);
+    }
     if (has_pins) {
         calls->compared = ledger->totals;
     } else {
@@ -550,7 +566,7 @@ bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *sil
     }
 
     ledger->totals = ledger->earlier_users = ledger->uncompared = ledger->excused = (struct comparison_calls){.ok = 0};
-    ledger->has_report = false;
+    ledger->has_report = ledger->is_warming = false;
     ledger->heartbeat = proxies->heartbeats;
     ledger->number = number;
     ledger->taken_us = now_us(proxies);

@@ -4,6 +4,7 @@
 #define QVT_SERVER_CONTROL_GUARD_PROXIES_H
 
 #include "rules/guard/comparison.h"
+#include "rules/guard/endpoint.h"
 #include "server/mirror/registry.h"
 #include "server/record/table.h"
 #include "server/control/guard/attendance.h"
@@ -49,6 +50,9 @@ int64_t proxies_deadline_us(const struct proxies *proxies);
 
 /* The report of the next proxy of the type, or NULL. Start with *cursor 0. */
 const proxy_report *proxies_next(const struct proxies *proxies, const char *actor_type, size_t *cursor);
+
+/* The endpoint that a proxy of the type has seen fail most in both builds. Empty: none is known. */
+struct endpoint_name proxies_failing_endpoint(const struct proxies *proxies, const char *actor_type);
 
 /* What the report says of the silo, or NULL. */
 const Quark__Version__V1__ProxiedCalls *proxy_report_find(const proxy_report *report, uint64_t incarnation);

@@ -85,6 +85,15 @@ void ballot_deinit(struct ballot *ballot)
 
 /* ---- reports ---- */
 
+static struct vote read_vote(const Quark__Version__V1__Vote *vote)
+{
+    return (struct vote){.slot = (uint16_t)vote->slot,
+                         .status = (uint16_t)vote->status,
+                         .time_ms = vote->time_ms,
+                         .kind = (enum proto_vote_kind)vote->kind,
+                         .is_warming = vote->warming};
+}
+
 static void add_votes(struct ballot *ballot, struct votes_report report, int64_t began_us, const endpoint_calls *calls)
 {
     struct vote votes[VOTES_REPORTED_MAX];
@@ -95,9 +104,11 @@ static void add_votes(struct ballot *ballot, struct votes_report report, int64_t
     for (size_t i = 0; i < calls->n_votes && i < VOTES_REPORTED_MAX; i++) {
         const Quark__Version__V1__Vote *vote = calls->votes[i];
         if (vote->slot < VOTES_SLOTS) {
-            votes[report.count++] = (struct vote){(uint16_t)vote->slot, (uint16_t)vote->status, vote->time_ms,
-                                                  (enum proto_vote_kind)vote->kind};
+            votes[report.count++] = read_vote(vote);
         }
+    }
+    if (calls->regression != NULL && !report.is_method) {
+        report.regression = read_vote(calls->regression);
     }
 
     report.votes = votes;

@@ -385,6 +385,20 @@ static uint32_t count_actors(const struct measure *measure, const rollout_type_m
     return max_u32(lately, before);
 }
 
+static bool has_proxy(const struct measure *measure, const rollout_type_message *type)
+{
+    return proxies_next(measure->proxies, type->actor_type, &(size_t){0}) != NULL;
+}
+
+static struct comparison_tolerance find_tolerance(const struct measure *measure, const rollout_type_message *type)
+{
+    struct comparison_tolerance tolerance = rollout_read_tolerance(rollout_of(measure));
+    if (has_proxy(measure, type)) {
+        tolerance.latency_ms = max_u64(tolerance.latency_ms, COMPARISON_PROXIED_SLOW_MIN_MS);
+    }
+    return tolerance;
+}
+
 static void judge_type(struct measure *measure, size_t index)
 {
     const rollout_message *rollout = rollout_of(measure);
@@ -398,7 +412,7 @@ static void judge_type(struct measure *measure, size_t index)
         .accepted = rollout_findings(rollout, record->actor_type),
         .types = rollout->n_actor_types,
         .now_us = measure->counted_us,
-        .tolerance = rollout_read_tolerance(rollout),
+        .tolerance = find_tolerance(measure, record),
         .asks_control = rollout_control_basis_points(rollout) > 0,
         .cold_us = measure->step.cold.time_us,
         .has_silos = measure->has_silos,
@@ -409,7 +423,10 @@ static void judge_type(struct measure *measure, size_t index)
         .step_us = measure->evidence.time_us,
     };
     measure->evidence.types[index] =
-        (struct rollout_type_evidence){counts.step, verdict_make(&type->memory, &question)};
+        (struct rollout_type_evidence){.calls = counts.step, .verdict = verdict_make(&type->memory, &question)};
+    if (measure->evidence.types[index].verdict.is_harmed) {
+        measure->evidence.types[index].failing = proxies_failing_endpoint(measure->proxies, record->actor_type);
+    }
 
     /* At 0 %, the target's calls come from testers, who have no vote. */
     if (question.basis_points == 0) {
@@ -452,8 +469,7 @@ static void judge_votes(struct measure *measure, bool needs_newest)
     for (size_t i = 0; rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
         const struct calls_of_type *calls = &measure->types[i].calls;
         interval_us = later_of(interval_us, later_of(calls->own.interval_us, calls->others.interval_us));
-        measure->evidence.is_proxied |=
-            proxies_next(measure->proxies, rollout->actor_types[i]->actor_type, &(size_t){0}) != NULL;
+        measure->evidence.is_proxied |= has_proxy(measure, rollout->actor_types[i]);
     }
 
     const int64_t settle_us = 2 * (interval_us > 0 ? interval_us : USUAL_INTERVAL_US) + EXCHANGE_EVERY_US;

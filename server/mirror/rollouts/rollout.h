@@ -154,6 +154,7 @@ comparison_message *rollout_comparison_make(struct rollout_comparison *room, con
 struct rollout_type_evidence {
     struct comparison_sides calls; /* the calls of the running step */
     struct verdict verdict;
+    struct endpoint_name failing; /* if both versions are harmed, the endpoint that fails most; empty: not known */
 };
 
 struct rollout_votes {

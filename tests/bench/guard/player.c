@@ -64,6 +64,7 @@ struct release {
     char renamed[512];
 
     struct voter voter;
+    struct voter_process processes[2]; /* by is_target */
     struct votes votes;
     struct vote_tally tally;
     struct verdict_counts counts;
@@ -134,9 +135,14 @@ static void serve_request(struct release *release, uint32_t basis_points, struct
     const uint32_t ms = (uint32_t)fmin(request.ms, 1e9);
     const bool is_empty = request.bytes == 0 && strcmp(request.method, "HEAD") != 0;
     const struct vote vote = {slot, (uint16_t)request.status, is_timed ? ms + 1 : 0,
-                              vote_kind_of(request.status, is_empty)};
-    const struct voter_request noted = {qvt_slice_text(request.method), qvt_slice_text(request.path), vote,
-                                        .has_id = true, .is_target = is_target};
+                              .kind = vote_kind_of(request.status, is_empty)};
+    const struct voter_request noted = {qvt_slice_text(request.method),
+                                        qvt_slice_text(request.path),
+                                        vote,
+                                        .has_id = true,
+                                        .is_target = is_target,
+                                        .id_hash = (uint16_t)user,
+                                        .process = &release->processes[is_target]};
     const enum voter_use use = !release->has_votes ? VOTER_TIMED : voter_count_request(&release->voter, &noted);
     if (use != VOTER_EXCUSED) {
         sums[is_target].ok += vote.kind != VOTE_KIND_FAILED;
@@ -154,6 +160,9 @@ static void serve_requests(struct release *release, uint32_t basis_points, struc
     release->now_s += REPORT_S;
     for (; release->next < traffic->count && traffic->items[release->next].time_s < release->now_s; release->next++) {
         serve_request(release, basis_points, sums);
+    }
+    if (release->has_votes && voter_is_warming(&release->processes[true])) {
+        sums[true] = comparison_allow_warming(&sums[true]);
     }
 }
 
@@ -188,7 +197,8 @@ static void judge_votes(struct release *release)
                                                 .step = release->step,
                                                 .calls = batch->calls,
                                                 .votes = batch->votes,
-                                                .count = batch->count};
+                                                .count = batch->count,
+                                                .regression = batch->regression};
             if (batch->calls > 0) {
                 votes_add(&release->votes, &report);
             }
@@ -274,6 +284,9 @@ static enum outcome begin_release(struct release *release)
     release->question = (struct verdict_question){&release->counts,  &release->past,
                                                   .types = 1,        .cold_us = verdict_cold_us(STEP_S * SECOND_US),
                                                   .has_silos = true, .baseline_us = -PLAYER_FROM_S * SECOND_US};
+    if (release->has_votes) {
+        release->question.tolerance.latency_ms = COMPARISON_PROXIED_SLOW_MIN_MS;
+    }
     take_baseline(release);
     enum outcome outcome = OUTCOME_COMPLETED;
     for (uint8_t step = 0; step < STEP_COUNT - 1; step++) {

@@ -14,6 +14,7 @@ endforeach()
 
 qvt_test(rules_builds_stories_test SOURCES rollouts/builds_stories_test.c rollouts/workload.c LINK test_support qvt_guard_rules)
 qvt_test(rules_endpoint_test SOURCES guard/endpoint_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_voter_test SOURCES guard/voter_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_tally_test SOURCES guard/tally_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_finding_test SOURCES guard/finding_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_verdict_silence_test SOURCES guard/verdict_silence_test.c LINK test_support qvt_guard_rules)

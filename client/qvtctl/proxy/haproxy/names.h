@@ -48,7 +48,8 @@
 #define HAPROXY_PROBES ":probes"
 #define HAPROXY_STREAMS ":streams"
 /* The table of that section has the keys SLOT/SERVER/CLIENT:PORT/REQUEST-NUMBER[/room[USER]]|USER|ID|NEW-ID|PATH.
- * As in the log, ID and NEW-ID are only lengths: of the request's id, and of an id that the proxy has made for it. */
+ * As in the log, ID is a short hash of the request's id, above 0. An earlier configuration has the id's length there.
+ * NEW-ID is the length of an id that the proxy has made for the request. */
 
 /* Short names for the things that belong to one backend. */
 struct haproxy_names {

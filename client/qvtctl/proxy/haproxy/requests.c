@@ -19,7 +19,7 @@ struct attempt {
     const char *ending;        /* HAProxy's letters for how the request ended */
     const char *user;          /* one of HAPROXY_USER_*, the rollout of a pin that holds, or - */
     const char *method, *path; /* NULL: the line lacks the fields for votes */
-    long slot, status, grpc_status;
+    long slot, id_hash, status, grpc_status;
     long answer_ms; /* the time until the headers of the answer came */
     long total_ms;  /* the time until the request ended */
     long silo_ms;   /* the time that counts for the silo */
@@ -55,6 +55,13 @@ static bool has_failed(const struct attempt *attempt)
     return attempt->status >= 500 || (is_broken && attempt->status != 101) || is_grpc_failure(attempt->grpc_status);
 }
 
+static void add_time(struct comparison_calls *calls, long took_ms)
+{
+    if (took_ms >= 0) {
+        calls->buckets[comparison_bucket_of((uint32_t)took_ms)]++;
+    }
+}
+
 static void add_call(struct comparison_calls *calls, bool is_failure, long took_ms)
 {
     if (is_failure) {
@@ -62,9 +69,7 @@ static void add_call(struct comparison_calls *calls, bool is_failure, long took_
     } else {
         calls->ok++;
     }
-    if (took_ms >= 0) {
-        calls->buckets[comparison_bucket_of((uint32_t)took_ms)]++;
-    }
+    add_time(calls, took_ms);
 }
 
 static bool is_pinned(const struct attempt *attempt)
@@ -110,7 +115,7 @@ static struct vote vote_of(const struct attempt *attempt, bool is_failure)
 
 /* The second letter is C if the silo has not taken the connection. That says nothing about an endpoint, and is never
  * excused. The first letter is K if qvtctl has cut the request. */
-static enum voter_use cast_vote(struct roster *roster, const struct roster_entry *entry, const struct attempt *attempt,
+static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entry, const struct attempt *attempt,
                                 bool is_failure)
 {
     if (attempt->path == NULL || entry->side == SIDE_NONE || is_uncompared(attempt) ||
@@ -124,7 +129,9 @@ static enum voter_use cast_vote(struct roster *roster, const struct roster_entry
                                           .path = qvt_slice_text(attempt->path),
                                           .vote = vote_of(attempt, is_failure),
                                           .has_id = attempt->has_id && !has_voted,
-                                          .is_target = entry->side == SIDE_TARGET};
+                                          .is_target = entry->side == SIDE_TARGET,
+                                          .id_hash = (uint32_t)attempt->id_hash,
+                                          .process = &entry->process};
 
     if (request.has_id && request.vote.kind == VOTE_KIND_DROPPED) {
         roster->dropped_s[request.is_target][attempt->slot] = roster->now_s;
@@ -166,6 +173,9 @@ static void count_request(struct roster *roster, struct roster_entry *entry, con
             sum = choose_sum(entry, attempt, plan, now_ms);
         }
         add_call(sum, is_failure, use == VOTER_UNTIMED ? -1 : attempt->silo_ms);
+        if (use == VOTER_UNTIMED && !is_failure) {
+            add_time(&entry->excused, attempt->silo_ms); /* charts and metrics still show it */
+        }
     }
 
     if (attempt->answer_ms >= 0) {
@@ -240,12 +250,13 @@ static void read_voter(struct attempt *out, char *const *fields, char *path)
     }
     out->path = path;
     out->user = fields[0];
-    out->has_id = is_pinned(out) || (number_of(fields[1]) > 0 && number_of(fields[2]) < 0);
+    out->id_hash = number_of(fields[1]);
+    out->has_id = is_pinned(out) || (out->id_hash > 0 && number_of(fields[2]) < 0);
 }
 
 void requests_vote_for_stream(struct roster *roster, const char *server, uint16_t slot, char *details)
 {
-    const struct roster_entry *entry = roster_find(roster, server);
+    struct roster_entry *entry = roster_find(roster, server);
     struct attempt attempt = {.method = "GET", .ending = "--", .slot = slot, .status = 200, .silo_ms = -1};
     char *fields[4];
     if (entry != NULL && split(details, '|', fields, 4)) {

@@ -192,7 +192,16 @@ static void few_old_calls_prove_nothing_about_speed(void)
     CU_ASSERT_EQUAL(judge_after(slow, calls_of(13, 0, 1000), calls_of(1000, 0, 0)), COMPARISON_TOO_FEW);
 }
 
-SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_comparison_200_calls),
+static void the_calls_of_a_process_that_warms_up_count_as_100_ms_shorter(void)
+{
+    const struct comparison_calls calls = {.ok = 15, .buckets = {[3] = 1, [7] = 2, [8] = 4, [9] = 8}};
+    const struct comparison_calls expected = {.ok = 15, .buckets = {[0] = 3, [7] = 4, [9] = 8}};
+    const struct comparison_calls allowed = comparison_allow_warming(&calls);
+    CU_ASSERT(memcmp(&allowed, &expected, sizeof expected) == 0);
+}
+
+SUITE_MAIN("rules/comparison", SUITE_CASE(the_calls_of_a_process_that_warms_up_count_as_100_ms_shorter),
+           SUITE_CASE(a_finding_needs_five_bad_calls_and_a_comparison_200_calls),
            SUITE_CASE(actors_that_failed_before_they_moved_are_not_the_targets_fault),
            SUITE_CASE(without_calls_of_the_current_version_the_baseline_is_the_control),
            SUITE_CASE(a_control_with_cold_caches_does_not_excuse_slow_calls),

@@ -12,13 +12,14 @@ enum { OLD, NEW };
 static struct votes votes;
 static struct vote_tally tally;
 static struct tally_question question;
-static bool has_pins;
+static bool has_pins, is_warming;
 
 /* The first `users` slots get this answer. */
 static void answer(const char *endpoint, bool is_target, unsigned users, uint16_t status, uint32_t time_ms)
 {
     for (unsigned slot = 0; slot < users; slot++) {
-        const struct vote vote = {(uint16_t)slot, status, time_ms, vote_kind_of(status, false)};
+        const struct vote vote = {(uint16_t)slot, status, time_ms, vote_kind_of(status, false),
+                                  .is_warming = is_warming};
         votes_add(&votes, &(struct votes_report){.endpoint = endpoint,
                                                  .is_target = is_target,
                                                  .has_pins = has_pins,
@@ -77,6 +78,36 @@ static void one_refused_endpoint_is_a_question_until_it_is_accepted(void)
     answer("POST /pay", NEW, 20, 302, 20);
     CU_ASSERT_STRING_EQUAL(finding(), "POST /pay redirected with 302 for 17 of 20 users, against 0 of 60");
     question = (struct tally_question){.step = 0};
+}
+
+static void a_process_that_warms_up_may_take_100_ms_more_until_it_is_warm(void)
+{
+    begin();
+    is_warming = true;
+    answer("GET /", NEW, 20, 200, 110);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+    answer("POST /pay", NEW, 20, 200, 120);
+    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay took 40 ms or more for 20 of 20 users, against 0 of 60");
+
+    begin();
+    answer("GET /", NEW, 20, 200, 60);
+    is_warming = false;
+    answer("GET /", NEW, 10, 200, 60);
+    CU_ASSERT_STRING_EQUAL(finding(), "GET / took 40 ms or more for 10 of 20 users, against 0 of 60");
+}
+
+static void a_regression_is_a_question_unless_it_is_tolerated(void)
+{
+    begin();
+    answer("POST /pay", NEW, 1, 200, 300);
+    votes_add(&votes, &(struct votes_report){"POST /pay", .is_target = true,
+                                             .regression = {.kind = VOTE_KIND_GOOD, .time_ms = 300}});
+    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay took at least twice the usual time again and again for a user whom "
+                                      "the current build served well there");
+    CU_ASSERT(tally.finding.is_question && tally.finding.verdict == COMPARISON_SLOWER);
+
+    question.tolerance.latency_ms = 500;
+    CU_ASSERT_STRING_EQUAL(finding(), "");
 }
 
 static void harm_to_all_endpoints_is_no_question(void)
@@ -187,6 +218,8 @@ static void a_told_endpoint_replaces_only_one_with_fewer_voters(void)
 
 SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_four_ask),
            SUITE_CASE(one_refused_endpoint_is_a_question_until_it_is_accepted),
+           SUITE_CASE(a_process_that_warms_up_may_take_100_ms_more_until_it_is_warm),
+           SUITE_CASE(a_regression_is_a_question_unless_it_is_tolerated),
            SUITE_CASE(harm_to_all_endpoints_is_no_question),
            SUITE_CASE(a_question_waits_a_little_for_the_other_endpoints),
            SUITE_CASE(an_outage_is_no_finding_although_the_current_build_voted_before_it),

@@ -489,6 +489,18 @@ typedef struct _quark_version_v1_CallCount {
     pb_callback_t methods;
 } quark_version_v1_CallCount;
 
+typedef struct _quark_version_v1_Vote {
+    /* Below 1,024. A silo may use any hash of the actor's id that all silos of the service use. */
+    uint32_t slot;
+    quark_version_v1_VoteKind kind;
+    /* The HTTP status, if there was one and it shows the kind. */
+    uint32_t status;
+    /* Rounded up. 0: not known. */
+    uint32_t time_ms;
+    /* The process that answered still warms up, as in ProxiedCalls. */
+    bool warming;
+} quark_version_v1_Vote;
+
 /* The calls of one endpoint since the last report. */
 typedef struct _quark_version_v1_EndpointCalls {
     /* From a silo: the method, without the type. At most 120 bytes of UTF-8, without control characters. */
@@ -501,17 +513,11 @@ typedef struct _quark_version_v1_EndpointCalls {
     pb_callback_t latency_buckets;
     /* Only from proxies: the rollout's target answered, and not its current build. */
     bool target;
+    /* Only from proxies: the target keeps giving one user such an answer, which has failed or is far slower than the current build's.
+ The current build has served that user well at this endpoint. The rollout then asks. */
+    bool has_regression;
+    quark_version_v1_Vote regression;
 } quark_version_v1_EndpointCalls;
-
-typedef struct _quark_version_v1_Vote {
-    /* Below 1,024. A silo may use any hash of the actor's id that all silos of the service use. */
-    uint32_t slot;
-    quark_version_v1_VoteKind kind;
-    /* The HTTP status, if there was one and it shows the kind. */
-    uint32_t status;
-    /* Rounded up. 0: not known. */
-    uint32_t time_ms;
-} quark_version_v1_Vote;
 
 typedef struct _quark_version_v1_HeartbeatRequest {
     pb_callback_t cluster;
@@ -2082,9 +2088,12 @@ typedef struct _quark_version_v1_ProxiedCalls {
     google_protobuf_Duration pin_idle;
     /* With `takes_pins`: the silo has an open request, WebSocket or event stream. */
     bool connected;
-    /* Not in `totals`: the calls of tolerated endpoints, and of users who call or fail far more often than the others. */
+    /* Not in `totals`: the calls of tolerated endpoints, of endpoints that have never worked, and of users who call or fail far more
+ often than the others. The buckets also have the latencies that `totals` leaves out. */
     bool has_excused;
     quark_version_v1_CallSum excused;
+    /* The silo is of the target, and has had fewer than 1,000 calls. It is slow only if it also takes 100 ms more. */
+    bool warming;
 } quark_version_v1_ProxiedCalls;
 
 /* A slot that is moving. The proxy passes none of its requests on, and none is in flight. */
@@ -2115,6 +2124,8 @@ typedef struct _quark_version_v1_ReportProxyRequest {
     uint64_t voted_rollout;
     /* At most 65 for each build. */
     pb_callback_t endpoints;
+    /* Of the endpoints that fail in both builds, the one with most of the recent failures. Empty: none is known. */
+    pb_callback_t failing_endpoint;
 } quark_version_v1_ReportProxyRequest;
 
 /* What the reports of the last 10 s say of a silo's pinned users. */
@@ -2459,8 +2470,8 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_EndpointCalls_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
-#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0}
+#define quark_version_v1_EndpointCalls_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_default}
+#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
 #define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2578,9 +2589,9 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default}
+#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2598,8 +2609,8 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_EndpointCalls_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0}
-#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0}
+#define quark_version_v1_EndpointCalls_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_zero}
+#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
 #define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2717,9 +2728,9 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero}
+#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2802,16 +2813,18 @@ extern "C" {
 #define quark_version_v1_CallCount_latency_buckets_tag 5
 #define quark_version_v1_CallCount_actors_tag    6
 #define quark_version_v1_CallCount_methods_tag   7
+#define quark_version_v1_Vote_slot_tag           1
+#define quark_version_v1_Vote_kind_tag           2
+#define quark_version_v1_Vote_status_tag         3
+#define quark_version_v1_Vote_time_ms_tag        4
+#define quark_version_v1_Vote_warming_tag        5
 #define quark_version_v1_EndpointCalls_endpoint_tag 1
 #define quark_version_v1_EndpointCalls_votes_tag 2
 #define quark_version_v1_EndpointCalls_calls_tag 3
 #define quark_version_v1_EndpointCalls_failed_tag 4
 #define quark_version_v1_EndpointCalls_latency_buckets_tag 5
 #define quark_version_v1_EndpointCalls_target_tag 6
-#define quark_version_v1_Vote_slot_tag           1
-#define quark_version_v1_Vote_kind_tag           2
-#define quark_version_v1_Vote_status_tag         3
-#define quark_version_v1_Vote_time_ms_tag        4
+#define quark_version_v1_EndpointCalls_regression_tag 7
 #define quark_version_v1_HeartbeatRequest_cluster_tag 1
 #define quark_version_v1_HeartbeatRequest_silo_id_tag 2
 #define quark_version_v1_HeartbeatRequest_health_tag 3
@@ -3476,6 +3489,7 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_pin_idle_tag 10
 #define quark_version_v1_ProxiedCalls_connected_tag 11
 #define quark_version_v1_ProxiedCalls_excused_tag 12
+#define quark_version_v1_ProxiedCalls_warming_tag 13
 #define quark_version_v1_QuietMove_slot_tag      1
 #define quark_version_v1_QuietMove_target_term_tag 2
 #define quark_version_v1_ReportProxyRequest_cluster_tag 1
@@ -3489,6 +3503,7 @@ extern "C" {
 #define quark_version_v1_ReportProxyRequest_rollout_tag 9
 #define quark_version_v1_ReportProxyRequest_voted_rollout_tag 10
 #define quark_version_v1_ReportProxyRequest_endpoints_tag 11
+#define quark_version_v1_ReportProxyRequest_failing_endpoint_tag 12
 #define quark_version_v1_PinnedUsers_taken_tag   1
 #define quark_version_v1_PinnedUsers_connected_tag 2
 #define quark_version_v1_PinnedUsers_idle_tag    3
@@ -3686,16 +3701,19 @@ X(a, CALLBACK, REPEATED, MESSAGE,  votes,             2) \
 X(a, STATIC,   SINGULAR, UINT64,   calls,             3) \
 X(a, STATIC,   SINGULAR, UINT64,   failed,            4) \
 X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   5) \
-X(a, STATIC,   SINGULAR, BOOL,     target,            6)
+X(a, STATIC,   SINGULAR, BOOL,     target,            6) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  regression,        7)
 #define quark_version_v1_EndpointCalls_CALLBACK pb_default_field_callback
 #define quark_version_v1_EndpointCalls_DEFAULT NULL
 #define quark_version_v1_EndpointCalls_votes_MSGTYPE quark_version_v1_Vote
+#define quark_version_v1_EndpointCalls_regression_MSGTYPE quark_version_v1_Vote
 
 #define quark_version_v1_Vote_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT32,   slot,              1) \
 X(a, STATIC,   SINGULAR, UENUM,    kind,              2) \
 X(a, STATIC,   SINGULAR, UINT32,   status,            3) \
-X(a, STATIC,   SINGULAR, UINT32,   time_ms,           4)
+X(a, STATIC,   SINGULAR, UINT32,   time_ms,           4) \
+X(a, STATIC,   SINGULAR, BOOL,     warming,           5)
 #define quark_version_v1_Vote_CALLBACK NULL
 #define quark_version_v1_Vote_DEFAULT NULL
 
@@ -5082,7 +5100,8 @@ X(a, STATIC,   SINGULAR, UINT64,   placed,            8) \
 X(a, STATIC,   SINGULAR, BOOL,     takes_pins,        9) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  pin_idle,         10) \
 X(a, STATIC,   SINGULAR, BOOL,     connected,        11) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  excused,          12)
+X(a, STATIC,   OPTIONAL, MESSAGE,  excused,          12) \
+X(a, STATIC,   SINGULAR, BOOL,     warming,          13)
 #define quark_version_v1_ProxiedCalls_CALLBACK NULL
 #define quark_version_v1_ProxiedCalls_DEFAULT NULL
 #define quark_version_v1_ProxiedCalls_totals_MSGTYPE quark_version_v1_CallSum
@@ -5108,7 +5127,8 @@ X(a, STATIC,   SINGULAR, BOOL,     leaving,           7) \
 X(a, STATIC,   SINGULAR, BOOL,     pins,              8) \
 X(a, STATIC,   SINGULAR, UINT64,   rollout,           9) \
 X(a, STATIC,   SINGULAR, UINT64,   voted_rollout,    10) \
-X(a, CALLBACK, REPEATED, MESSAGE,  endpoints,        11)
+X(a, CALLBACK, REPEATED, MESSAGE,  endpoints,        11) \
+X(a, CALLBACK, SINGULAR, STRING,   failing_endpoint,  12)
 #define quark_version_v1_ReportProxyRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyRequest_DEFAULT NULL
 #define quark_version_v1_ReportProxyRequest_silos_MSGTYPE quark_version_v1_ProxiedCalls
@@ -5593,7 +5613,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_QuietMove_size          17
 #define quark_version_v1_StatusCount_size        8
 #define quark_version_v1_TrafficPoint_size       36
-#define quark_version_v1_Vote_size               20
+#define quark_version_v1_Vote_size               22
 #define quark_version_v1_WatchEnd_size           0
 #define quark_version_v1_WatchProgress_size      24
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_BuildClaim_size)
@@ -5627,7 +5647,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_WatchResponse_size      (6 + quark_version_v1_Position_size + sizeof(union quark_version_v1_WatchResponse_event_size_union))
 #endif
 #if defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size)
-#define quark_version_v1_ProxiedCalls_size       (84 + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size)
+#define quark_version_v1_ProxiedCalls_size       (86 + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size)
 #endif
 
 #ifdef __cplusplus

@@ -7464,7 +7464,7 @@ const ProtobufCMessageDescriptor quark__version__v1__call_count__descriptor =
   (ProtobufCMessageInit) quark__version__v1__call_count__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__endpoint_calls__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__endpoint_calls__field_descriptors[7] =
 {
   {
     "endpoint",
@@ -7538,19 +7538,32 @@ static const ProtobufCFieldDescriptor quark__version__v1__endpoint_calls__field_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "regression",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointCalls, regression),
+    &quark__version__v1__vote__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__endpoint_calls__field_indices_by_name[] = {
   2,   /* field[2] = calls */
   0,   /* field[0] = endpoint */
   3,   /* field[3] = failed */
   4,   /* field[4] = latency_buckets */
+  6,   /* field[6] = regression */
   5,   /* field[5] = target */
   1,   /* field[1] = votes */
 };
 static const ProtobufCIntRange quark__version__v1__endpoint_calls__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor =
 {
@@ -7560,14 +7573,14 @@ const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor 
   "Quark__Version__V1__EndpointCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__EndpointCalls),
-  6,
+  7,
   quark__version__v1__endpoint_calls__field_descriptors,
   quark__version__v1__endpoint_calls__field_indices_by_name,
   1,  quark__version__v1__endpoint_calls__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__endpoint_calls__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[4] =
+static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[5] =
 {
   {
     "slot",
@@ -7617,17 +7630,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "warming",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Vote, warming),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__vote__field_indices_by_name[] = {
   1,   /* field[1] = kind */
   0,   /* field[0] = slot */
   2,   /* field[2] = status */
   3,   /* field[3] = time_ms */
+  4,   /* field[4] = warming */
 };
 static const ProtobufCIntRange quark__version__v1__vote__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 0, 5 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
 {
@@ -7637,7 +7663,7 @@ const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
   "Quark__Version__V1__Vote",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Vote),
-  4,
+  5,
   quark__version__v1__vote__field_descriptors,
   quark__version__v1__vote__field_indices_by_name,
   1,  quark__version__v1__vote__number_ranges,
@@ -19085,7 +19111,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[12] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[13] =
 {
   {
     "incarnation",
@@ -19231,6 +19257,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "warming",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, warming),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[] = {
   2,   /* field[2] = busy_slots */
@@ -19245,11 +19283,12 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
   8,   /* field[8] = takes_pins */
   1,   /* field[1] = totals */
   6,   /* field[6] = uncompared */
+  12,   /* field[12] = warming */
 };
 static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
 {
@@ -19259,7 +19298,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
   "Quark__Version__V1__ProxiedCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedCalls),
-  12,
+  13,
   quark__version__v1__proxied_calls__field_descriptors,
   quark__version__v1__proxied_calls__field_indices_by_name,
   1,  quark__version__v1__proxied_calls__number_ranges,
@@ -19317,7 +19356,7 @@ const ProtobufCMessageDescriptor quark__version__v1__quiet_move__descriptor =
   (ProtobufCMessageInit) quark__version__v1__quiet_move__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[12] =
 {
   {
     "cluster",
@@ -19451,11 +19490,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "failing_endpoint",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ReportProxyRequest, failing_endpoint),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__report_proxy_request__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
   0,   /* field[0] = cluster */
   10,   /* field[10] = endpoints */
+  11,   /* field[11] = failing_endpoint */
   6,   /* field[6] = leaving */
   7,   /* field[7] = pins */
   2,   /* field[2] = proxy_id */
@@ -19468,7 +19520,7 @@ static const unsigned quark__version__v1__report_proxy_request__field_indices_by
 static const ProtobufCIntRange quark__version__v1__report_proxy_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descriptor =
 {
@@ -19478,7 +19530,7 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   "Quark__Version__V1__ReportProxyRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ReportProxyRequest),
-  11,
+  12,
   quark__version__v1__report_proxy_request__field_descriptors,
   quark__version__v1__report_proxy_request__field_indices_by_name,
   1,  quark__version__v1__report_proxy_request__number_ranges,

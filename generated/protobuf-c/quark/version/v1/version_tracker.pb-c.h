@@ -1007,10 +1007,15 @@ struct  Quark__Version__V1__EndpointCalls
    * Only from proxies: the rollout's target answered, and not its current build.
    */
   protobuf_c_boolean target;
+  /*
+   * Only from proxies: the target keeps giving one user such an answer, which has failed or is far slower than the current build's.
+   * The current build has served that user well at this endpoint. The rollout then asks.
+   */
+  Quark__Version__V1__Vote *regression;
 };
 #define QUARK__VERSION__V1__ENDPOINT_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__endpoint_calls__descriptor) \
-    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0,NULL, 0, NULL }
 
 
 struct  Quark__Version__V1__Vote
@@ -1029,10 +1034,14 @@ struct  Quark__Version__V1__Vote
    * Rounded up. 0: not known.
    */
   uint32_t time_ms;
+  /*
+   * The process that answered still warms up, as in ProxiedCalls.
+   */
+  protobuf_c_boolean warming;
 };
 #define QUARK__VERSION__V1__VOTE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__vote__descriptor) \
-    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0 }
+    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__HeartbeatRequest
@@ -3850,13 +3859,18 @@ struct  Quark__Version__V1__ProxiedCalls
    */
   protobuf_c_boolean connected;
   /*
-   * Not in `totals`: the calls of tolerated endpoints, and of users who call or fail far more often than the others.
+   * Not in `totals`: the calls of tolerated endpoints, of endpoints that have never worked, and of users who call or fail far more
+   * often than the others. The buckets also have the latencies that `totals` leaves out.
    */
   Quark__Version__V1__CallSum *excused;
+  /*
+   * The silo is of the target, and has had fewer than 1,000 calls. It is slow only if it also takes 100 ms more.
+   */
+  protobuf_c_boolean warming;
 };
 #define QUARK__VERSION__V1__PROXIED_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_calls__descriptor) \
-    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0, NULL }
+    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0, NULL, 0 }
 
 
 /*
@@ -3920,10 +3934,14 @@ struct  Quark__Version__V1__ReportProxyRequest
    */
   size_t n_endpoints;
   Quark__Version__V1__EndpointCalls **endpoints;
+  /*
+   * Of the endpoints that fail in both builds, the one with most of the recent failures. Empty: none is known.
+   */
+  char *failing_endpoint;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL, (char *)protobuf_c_empty_string }
 
 
 /*

@@ -150,6 +150,7 @@ static const struct json_field quark_version_v1_endpoint_calls_fields[] = {
     {"failed", ",\"failed\":", NULL, NULL},
     {"latencyBuckets", ",\"latencyBuckets\":", NULL, NULL},
     {"target", ",\"target\":", NULL, NULL},
+    {"regression", ",\"regression\":", &quark_version_v1_vote_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_endpoint_calls_json_type = {
     &quark__version__v1__endpoint_calls__descriptor, quark_version_v1_endpoint_calls_fields, false, NULL, NULL};
@@ -159,6 +160,7 @@ static const struct json_field quark_version_v1_vote_fields[] = {
     {"kind", ",\"kind\":", NULL, NULL},
     {"status", ",\"status\":", NULL, NULL},
     {"timeMs", ",\"timeMs\":", NULL, NULL},
+    {"warming", ",\"warming\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_vote_json_type = {
     &quark__version__v1__vote__descriptor, quark_version_v1_vote_fields, false, NULL, NULL};
@@ -1397,6 +1399,7 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"pinIdle", ",\"pinIdle\":", &google_protobuf_duration_json_type, NULL},
     {"connected", ",\"connected\":", NULL, NULL},
     {"excused", ",\"excused\":", &quark_version_v1_call_sum_json_type, NULL},
+    {"warming", ",\"warming\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
     &quark__version__v1__proxied_calls__descriptor, quark_version_v1_proxied_calls_fields, false, NULL, NULL};
@@ -1420,6 +1423,7 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"rollout", ",\"rollout\":", NULL, NULL},
     {"votedRollout", ",\"votedRollout\":", NULL, NULL},
     {"endpoints", ",\"endpoints\":", &quark_version_v1_endpoint_calls_json_type, NULL},
+    {"failingEndpoint", ",\"failingEndpoint\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};

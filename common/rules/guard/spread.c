@@ -1,0 +1,146 @@
+/* Keeps a few users from deciding a rollout.
+ *
+ * The sums of calls treat each call as independent evidence. But a user with damaged data or a slow line has many bad
+ * calls, whichever build answers. So the target's times and repeated failures count only if that trouble is widespread
+ * among its users. Even then, a user who has it far more often than the others is left out.
+ *
+ * Calls of the current build are never left out, because the target would then look worse in an outage of both. */
+#include "rules/guard/spread.h"
+
+#include <string.h>
+
+/* ---- thresholds; their tests are in voter_test.c ---- */
+
+/* A trouble needs this many users to be widespread. So one user's failures stop no build, and neither do the slow lines
+ * of four users. */
+enum { FAILING_USERS_MIN = 2, SLOW_USERS_MIN = 5 };
+
+/* A trouble is usual for this long after a user of the current build has had it. Some users of a good target will have
+ * a usual trouble too, so the two numbers above are not enough for it. */
+enum { USUAL_S = 3600 };
+
+/* A usual trouble is widespread if this share of the target's users has it. So an outage of both builds counts in full.
+ * So does a rise of failures that every busy user meets now and then. */
+#define USERS_SHARE_MIN 0.5
+
+/* A usual trouble is also widespread if the target has clearly more users with it, by this log-likelihood ratio. So a
+ * build that fails for a tenth of many users is stopped. */
+#define USERS_EVIDENCE_MIN 5
+
+/* The users of the last RECENT_S seconds are also counted alone. So users who have left do not hide a late fault. */
+enum { RECENT_S = 60 };
+
+/* A user stands out with MEAN_FACTOR times the others' share of bad calls, and MEAN_FACTOR times as many bad calls as
+ * the others who have any, plus SPARE. So one user who repeats a bad request stops no rollout on a site where everybody
+ * has a bad call now and then. */
+enum { MEAN_FACTOR = 3, SPARE = 2 };
+
+void spread_reset(struct spread *spread)
+{
+    memset(spread->sides, 0, sizeof spread->sides);
+    memset(spread->is_widespread, 0, sizeof spread->is_widespread);
+    memset(spread->served_slots, 0, sizeof spread->served_slots);
+}
+
+/* ---- which troubles are widespread ---- */
+
+static void count_recent_users(uint32_t out[SPREAD_TROUBLES], const struct spread_side *side, uint32_t now_s)
+{
+    for (const struct spread_user *user = side->slots; user < side->slots + VOTES_SLOTS; user++) {
+        for (size_t trouble = 0; now_s - user->seen_s <= RECENT_S && trouble < SPREAD_TROUBLES; trouble++) {
+            out[trouble] += user->calls[trouble] > 0;
+        }
+    }
+}
+
+/* `target` and `current` have the number of users with each trouble. */
+static bool is_widespread(const uint32_t *target, const uint32_t *current, size_t trouble, bool is_usual)
+{
+    if (target[trouble] < (trouble == SPREAD_FAILURE ? FAILING_USERS_MIN : SLOW_USERS_MIN)) {
+        return false;
+    }
+
+    /* If the current build has no users, as in a single step of 100 %, nothing shows which share is usual. */
+    const uint32_t target_users = target[SPREAD_ANY_CALL], current_users = current[SPREAD_ANY_CALL];
+    if (!is_usual || current_users == 0) {
+        return true;
+    }
+    return target[trouble] >= USERS_SHARE_MIN * target_users ||
+           comparison_evidence(target[trouble], target_users, current[trouble], current_users) >= USERS_EVIDENCE_MIN;
+}
+
+void spread_update(struct spread *spread, uint32_t now_s)
+{
+    const uint32_t *current = spread->sides[false].users, *target = spread->sides[true].users;
+    uint32_t recent[SPREAD_TROUBLES] = {0};
+    count_recent_users(recent, &spread->sides[true], now_s);
+
+    for (size_t trouble = 0; trouble < SPREAD_TROUBLES; trouble++) {
+        const bool is_usual = now_s < spread->usual_until_s[trouble];
+        spread->is_widespread[trouble] =
+            is_widespread(target, current, trouble, is_usual) || is_widespread(recent, current, trouble, is_usual);
+    }
+}
+
+/* ---- calls ---- */
+
+void spread_add_success(struct spread *spread, uint16_t slot)
+{
+    if (spread->served_slots[0] == 0) {
+        spread->served_slots[0] = slot + 1u;
+    } else if (spread->served_slots[1] == 0 && spread->served_slots[0] != slot + 1u) {
+        spread->served_slots[1] = slot + 1u;
+    }
+}
+
+static bool has_served_others(const struct spread *spread, uint16_t slot)
+{
+    return spread->served_slots[1] != 0 || (spread->served_slots[0] != 0 && spread->served_slots[0] != slot + 1u);
+}
+
+static void add_trouble(struct spread *spread, struct spread_user *user, size_t trouble, bool is_target)
+{
+    spread->sides[is_target].users[trouble] += user->calls[trouble] == 0;
+    spread->sides[is_target].calls[trouble]++;
+    user->calls[trouble]++;
+
+    if (!is_target) {
+        spread->usual_until_s[trouble] = user->seen_s + USUAL_S;
+    }
+}
+
+/* Whether the trouble is widespread, and this user of the target does not stand out. */
+static bool shares_trouble(const struct spread *spread, const struct spread_user *user, size_t trouble)
+{
+    const struct spread_side *all = &spread->sides[true];
+    const double own_bad = user->calls[trouble], own_calls = user->calls[SPREAD_ANY_CALL];
+    const double other_bad = (double)all->calls[trouble] - own_bad;
+    const double other_calls = (double)all->calls[SPREAD_ANY_CALL] - own_calls;
+
+    const bool has_larger_share = own_bad * other_calls > MEAN_FACTOR * other_bad * own_calls;
+    const bool has_more = (own_bad - SPARE) * (all->users[trouble] - 1) > MEAN_FACTOR * other_bad;
+    return spread->is_widespread[trouble] && !(has_larger_share && has_more);
+}
+
+bool spread_add_call(struct spread *spread, const struct vote *vote, bool is_target, uint32_t now_s)
+{
+    struct spread_user *user = &spread->sides[is_target].slots[vote->slot];
+    user->seen_s = now_s;
+    add_trouble(spread, user, SPREAD_ANY_CALL, is_target);
+
+    if (vote->kind == VOTE_KIND_FAILED) {
+        add_trouble(spread, user, SPREAD_FAILURE, is_target);
+        const bool is_first = user->calls[SPREAD_FAILURE] == 1;
+        return !is_target || is_first || !has_served_others(spread, vote->slot) ||
+               shares_trouble(spread, user, SPREAD_FAILURE);
+    }
+    if (vote->time_ms == 0) {
+        return true;
+    }
+
+    const size_t bucket = comparison_bucket_of(vote->time_ms);
+    for (size_t trouble = SPREAD_ANY_CALL + 1; trouble <= bucket; trouble++) {
+        add_trouble(spread, user, trouble, is_target);
+    }
+    return !is_target || shares_trouble(spread, user, bucket);
+}

@@ -1,0 +1,45 @@
+/* Whether the bad calls of a target are spread over its users, or come from a few of them. A slot stands for a user.
+ * Pure. Nothing here allocates memory. */
+#ifndef QVT_RULES_GUARD_SPREAD_H
+#define QVT_RULES_GUARD_SPREAD_H
+
+#include "rules/guard/votes.h"
+
+/* A trouble is a way in which a call can be bad. Trouble i means a latency in bucket i or a later one, so every call
+ * has the first one. The last trouble is a failure. */
+enum { SPREAD_ANY_CALL, SPREAD_FAILURE = COMPARISON_BUCKETS, SPREAD_TROUBLES };
+
+/* What one user has got from one build. */
+struct spread_user {
+    uint32_t seen_s;                 /* when the user had the last call */
+    uint32_t calls[SPREAD_TROUBLES]; /* how many calls had each trouble */
+};
+
+/* What all users have got from one build. The sums are by trouble. */
+struct spread_side {
+    struct spread_user slots[VOTES_SLOTS];
+    uint64_t calls[SPREAD_TROUBLES];
+    uint32_t users[SPREAD_TROUBLES];
+};
+
+/* Private; start from all zero. Times are seconds of a steady clock. */
+struct spread {
+    struct spread_side sides[2]; /* by is_target */
+    bool is_widespread[SPREAD_TROUBLES];
+    uint32_t usual_until_s[SPREAD_TROUBLES]; /* until then, the trouble counts as one that the current build has too */
+    uint32_t served_slots[2]; /* the first two slots that the target has served, each plus 1; 0: none yet */
+};
+
+/* Forgets the users, because a rollout begins or ends. */
+void spread_reset(struct spread *spread);
+
+/* Decides anew which troubles are widespread. Call it about once a second in a rollout. */
+void spread_update(struct spread *spread, uint32_t now_s);
+
+/* Records that the target has served a request, with or without an id. */
+void spread_add_success(struct spread *spread, uint16_t slot);
+
+/* Records the call of a user. Returns whether its failure or its time counts for its build. */
+bool spread_add_call(struct spread *spread, const struct vote *vote, bool is_target, uint32_t now_s);
+
+#endif

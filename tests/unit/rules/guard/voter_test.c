@@ -1,0 +1,270 @@
+/* What a proxy makes of requests: the names of endpoints, and the calls that count in the sums. */
+#include <CUnit/CUnit.h>
+#include <stdio.h>
+
+#include "rules/guard/voter.h"
+#include "tests/support/suite.h"
+
+static struct voter voter;
+static struct voter_process processes[2];
+static uint32_t now_s;
+
+/* A user below 0 has no id. Users whose numbers differ by VOTES_SLOTS share a slot. */
+static enum voter_use answer(const char *path, int user, unsigned status, uint32_t ms, bool is_target)
+{
+    const struct vote vote = {(uint16_t)((unsigned)user % VOTES_SLOTS), (uint16_t)status, ms,
+                              .kind = vote_kind_of(status, false)};
+    const struct voter_request request = {qvt_slice_text("GET"),
+                                          qvt_slice_text(path),
+                                          vote,
+                                          .has_id = user >= 0,
+                                          .is_target = is_target,
+                                          .id_hash = (uint32_t)user,
+                                          .process = &processes[is_target]};
+    return voter_count_request(&voter, &request);
+}
+
+static enum voter_use ask(const char *path, unsigned slot, unsigned status, bool is_target)
+{
+    return answer(path, (int)slot, status, 5, is_target);
+}
+
+static void pass_second(void)
+{
+    voter_update(&voter, 1, 5000, ++now_s);
+}
+
+/* Each of the users asks for the start page once. */
+static void serve(unsigned first, unsigned users, unsigned status, bool is_target)
+{
+    for (unsigned slot = first; slot < first + users; slot++) {
+        ask("/", slot, status, is_target);
+    }
+    pass_second();
+}
+
+static void begin_rollout(unsigned users)
+{
+    memset(&voter, 0, sizeof voter);
+    memset(processes, 0, sizeof processes);
+    now_s = 0;
+    serve(0, users, 200, false);
+}
+
+/* The target serves the first users, and the current build as many from slot 500 on. */
+static void begin_canary(unsigned users)
+{
+    begin_rollout(3);
+    serve(500, users, 200, false);
+    serve(0, users, 200, true);
+}
+
+/* ---- names ---- */
+
+static const char *path_of(unsigned number)
+{
+    static char path[] = "/aaaaa";
+    for (size_t i = 1; path[i] != '\0'; i++, number /= 26) {
+        path[i] = (char)('a' + number % 26);
+    }
+    return path;
+}
+
+static void a_million_paths_of_single_users_get_no_place(void)
+{
+    begin_rollout(3);
+    for (unsigned i = 0; i < 1000000; i++) {
+        ask(path_of(i), i % VOTES_SLOTS, 200, false);
+    }
+    for (unsigned i = 0; i < 100; i++) {
+        ask("/secret", i % 2, 200, false);
+    }
+    CU_ASSERT_STRING_EQUAL(endpoint_table_name(&voter.table, 0), "GET /");
+    CU_ASSERT_STRING_EQUAL(endpoint_table_name(&voter.table, 1), "");
+    CU_ASSERT_EQUAL(voter.batches[ENDPOINT_OTHER][false].count, VOTES_REPORTED_MAX);
+}
+
+static void a_busy_name_takes_the_place_of_a_rare_one(void)
+{
+    begin_rollout(20);
+    for (unsigned i = 0; i < 600; i++) {
+        ask(path_of(i / 3), i, 500, false);
+    }
+    for (unsigned slot = 0; slot < 20; slot++) {
+        ask("/late", slot, 200, false);
+    }
+    const size_t index = endpoint_table_find(&voter.table, "GET /late");
+    CU_ASSERT(index != ENDPOINT_OTHER && voter.batches[index][false].votes[0].kind == VOTE_KIND_GOOD);
+    CU_ASSERT_EQUAL(endpoint_table_find(&voter.table, "GET /"), 0);
+}
+
+/* ---- sums ---- */
+
+/* The first users send 100 requests to the target, five in each second. */
+static unsigned count_uses(enum voter_use use, const char *path, int users, unsigned status, uint32_t ms)
+{
+    unsigned count = 0;
+    for (int i = 0; i < 100; i++) {
+        count += answer(path, i % users, status, ms, true) == use;
+        if (i % 5 == 4) {
+            pass_second();
+        }
+    }
+    return count;
+}
+
+static void repeated_failures_need_a_second_user_unless_the_target_serves_nobody_else(void)
+{
+    begin_canary(2);
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 99);
+    begin_canary(20);
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 2, 500, 5), 3);
+    begin_canary(1);
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 0);
+}
+
+static void requests_without_an_id_always_count(void)
+{
+    begin_canary(20);
+    for (int i = 0; i < 20; i++) {
+        CU_ASSERT_EQUAL(answer("/", -1, 500, 5, true), VOTER_UNTIMED);
+        CU_ASSERT_EQUAL(answer("/", -1, 200, 2000, true), VOTER_TIMED);
+    }
+}
+
+static void slow_calls_need_five_users(void)
+{
+    begin_canary(20);
+    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 4, 200, 2000), 0);
+    begin_canary(20);
+    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 5, 200, 2000), 95);
+}
+
+static void a_trouble_that_the_current_build_has_too_needs_clearly_more_users_or_half_of_them(void)
+{
+    static const struct {
+        unsigned current_users;
+        int target_users;
+        unsigned excused;
+    } CASES[] = {{2, 5, 95}, {2, 20, 0}, {100, 49, 51}, {100, 50, 0}};
+
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        begin_canary(100);
+        serve(500, CASES[i].current_users, 500, false);
+        CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", CASES[i].target_users, 500, 5), CASES[i].excused);
+    }
+}
+
+static void users_who_have_left_hide_no_late_fault(void)
+{
+    begin_canary(20);
+    serve(500, 2, 500, false);
+    now_s += 100;
+    pass_second();
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 3, 500, 5), 2);
+}
+
+static void one_user_adds_few_failures_if_everybody_has_some(void)
+{
+    begin_canary(20);
+    for (int i = 0; i < 20; i++) {
+        serve(0, 20, i == 0 ? 500 : 200, true);
+    }
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 96);
+}
+
+static void one_of_many_users_cannot_hide_an_outage_with_good_calls(void)
+{
+    begin_rollout(50);
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200, 5), 79);
+    begin_rollout(49);
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200, 5), 0);
+}
+
+static void only_endpoints_that_both_builds_serve_are_timed(void)
+{
+    begin_canary(50);
+    ask("/new", 1, 404, false);
+    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/new", 50, 200, 5), 1);
+    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
+
+    begin_rollout(0); /* a proxy that starts at 100 % does not know the current build */
+    serve(0, 50, 200, true);
+    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
+}
+
+static void a_process_warms_up_for_each_endpoint_and_for_1000_calls(void)
+{
+    begin_rollout(3);
+    CU_ASSERT_EQUAL(answer("/", -1, 200, 400, true), VOTER_UNTIMED);
+    for (int i = 1; i < 1000; i++) {
+        CU_ASSERT(voter_is_warming(&processes[true]));
+        CU_ASSERT_EQUAL(answer("/", -1, 200, 5, true), VOTER_TIMED);
+    }
+
+    CU_ASSERT(!voter_is_warming(&processes[true]));
+    CU_ASSERT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_UNTIMED);
+    CU_ASSERT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_TIMED);
+}
+
+static void failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_worked(void)
+{
+    begin_canary(20);
+    answer("/calendar/1", -1, 500, 5, false);
+    for (int i = 1; i <= 10; i++) {
+        CU_ASSERT_EQUAL(answer("/calendar/2", -i, 500, 5, i % 2 == 1), VOTER_EXCUSED);
+        CU_ASSERT_EQUAL(answer("/new", -i, 500, 5, true), VOTER_UNTIMED);
+        CU_ASSERT_EQUAL(answer("/", -i, 500, 5, i % 2 == 1), VOTER_UNTIMED);
+    }
+    CU_ASSERT_STRING_EQUAL(voter.failing.text, "GET /");
+
+    begin_rollout(0); /* a proxy that starts in an outage does not know what has worked */
+    answer("/", -1, 500, 5, false);
+    CU_ASSERT_EQUAL(answer("/", -2, 500, 5, true), VOTER_UNTIMED);
+}
+
+/* ---- regressions ---- */
+
+/* User 0 gets this answer from the target for 20 s. The current build has answered `earlier_user` three times. */
+static bool has_regression(int earlier_user, uint32_t earlier_ms, unsigned status, uint32_t ms)
+{
+    begin_canary(20);
+    for (int i = 0; i < 3; i++) {
+        answer("/", earlier_user, 200, earlier_ms, false);
+    }
+    count_uses(VOTER_TIMED, "/", 1, status, ms);
+    return voter.batches[0][true].regression.kind != 0;
+}
+
+static void a_regression_needs_a_user_whom_the_current_build_has_served_well(void)
+{
+    CU_ASSERT(has_regression(0, 5, 500, 0));
+    CU_ASSERT(has_regression(0, 5, 200, 300));
+    CU_ASSERT(!has_regression(0, 5, 200, 90));
+    CU_ASSERT(!has_regression(0, 200, 200, 350));
+    CU_ASSERT(!has_regression(VOTES_SLOTS, 5, 500, 0));
+}
+
+static void a_regression_must_last_while_the_current_build_works(void)
+{
+    CU_ASSERT(!has_regression(0, 5, 200, 5));
+    for (int second = 0; second < 60; second++) {
+        ask("/", 0, 500, true);
+        serve(500, 1, second < 30 ? 500 : 200, false);
+        CU_ASSERT_EQUAL(voter.batches[0][true].regression.kind != 0, second >= 45);
+    }
+}
+
+SUITE_MAIN("rules/voter", SUITE_CASE(a_million_paths_of_single_users_get_no_place),
+           SUITE_CASE(a_busy_name_takes_the_place_of_a_rare_one),
+           SUITE_CASE(repeated_failures_need_a_second_user_unless_the_target_serves_nobody_else),
+           SUITE_CASE(requests_without_an_id_always_count), SUITE_CASE(slow_calls_need_five_users),
+           SUITE_CASE(a_trouble_that_the_current_build_has_too_needs_clearly_more_users_or_half_of_them),
+           SUITE_CASE(users_who_have_left_hide_no_late_fault),
+           SUITE_CASE(one_user_adds_few_failures_if_everybody_has_some),
+           SUITE_CASE(one_of_many_users_cannot_hide_an_outage_with_good_calls),
+           SUITE_CASE(only_endpoints_that_both_builds_serve_are_timed),
+           SUITE_CASE(a_process_warms_up_for_each_endpoint_and_for_1000_calls),
+           SUITE_CASE(failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_worked),
+           SUITE_CASE(a_regression_needs_a_user_whom_the_current_build_has_served_well),
+           SUITE_CASE(a_regression_must_last_while_the_current_build_works))
