@@ -17,10 +17,12 @@ target_sources(qvtctl_commands PRIVATE
     haproxy/child.c
     haproxy/config.c
     haproxy/driver.c
+    haproxy/drops.c
     haproxy/files.c
     haproxy/names.c
     haproxy/pin_cookie.c
     haproxy/requests.c
     haproxy/socket.c
     haproxy/usage.c
+    haproxy/voters.c
     haproxy/worker.c)

@@ -289,6 +289,40 @@ size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16
     return index;
 }
 
+/* Puts a star for each segment but the last `kept` ones. False: the name has no other segment. */
+static bool keep_ending(struct endpoint_name *out, const char *name, size_t kept)
+{
+    size_t segments = 0;
+    for (const char *at = name; *at != '\0'; at++) {
+        segments += at[0] == '/' && at[1] != '\0';
+    }
+    if (segments <= kept) {
+        return false;
+    }
+
+    size_t len = append(out, 0, before(qvt_slice_text(name), '/'));
+    const char *rest = name + len;
+    for (; segments > kept; segments--) {
+        len = append(out, len, qvt_slice_text("/*"));
+        rest += 1 + strcspn(rest + 1, "/");
+    }
+    append(out, len, qvt_slice_text(rest));
+    return true;
+}
+
+size_t endpoint_table_use_ending(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
+                                 bool *is_new)
+{
+    size_t index = endpoint_table_use(table, name, slot, users_min, is_new);
+    for (size_t kept = 2; kept > 0 && index == ENDPOINT_OTHER; kept--) {
+        struct endpoint_name ending;
+        if (keep_ending(&ending, name, kept)) {
+            index = endpoint_table_use(table, ending.text, slot, users_min, is_new);
+        }
+    }
+    return index;
+}
+
 size_t endpoint_table_find(const struct endpoint_table *table, const char *name)
 {
     return find_hash(table, hash_of(name));

@@ -60,6 +60,11 @@ struct endpoint_table {
 size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
                           bool *is_new);
 
+/* The same, for a request's name that may begin with the user's own name, as in GET /ann/notes.git/info/refs. If the
+ * name has no place, this tries it with a star for each segment but the last two, and then for each but the last. */
+size_t endpoint_table_use_ending(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
+                                 bool *is_new);
+
 /* The place that a new name would take: a free one, or else that of the name that is used least. */
 size_t endpoint_table_next_place(const struct endpoint_table *table);
 

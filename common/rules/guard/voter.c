@@ -72,7 +72,12 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
 static size_t use_name(struct voter *voter, const char *name, uint16_t slot)
 {
     bool is_new = false;
-    const size_t index = endpoint_table_use(&voter->table, name, slot, NAME_USERS_MIN, &is_new);
+    size_t index;
+    if (request->has_token) {
+        index = endpoint_table_use_ending(&voter->table, name, slot, NAME_USERS_MIN, &is_new);
+    } else {
+        index = endpoint_table_use(&voter->table, name, slot, NAME_USERS_MIN, &is_new);
+    }
     if (is_new) {
         memset(voter->batches[index], 0, sizeof voter->batches[index]);
     }

@@ -3,6 +3,7 @@
 
 import itertools
 import json
+import re
 import socket
 import subprocess
 import time
@@ -171,6 +172,58 @@ class Endpoints(GuardCase):
             browser.get("/placed")
         until(lambda: "GET /placed" in self.table())
         self.assertEqual({"GET /placed", "other"}, set(self.table()))
+
+    def test_a_token_votes_on_both_builds_and_the_log_cannot_tell_tokens_apart(self):
+        self.start("--pin", "--cookie=visitor", "--access-log=-")
+        self.release()
+
+        def fetch():
+            with Caller(self.port) as git:
+                for owner in ("ann", "bob", "cy", "dee") * 10:
+                    git.get(f"/{owner}/notes.git/info/refs")
+                    git.get(f"/{owner}/notes.git/info/refs", authorization=f"Bearer secret-of-{owner}")
+            return [self.votes("GET /*/*/info/refs", side) for side in ("current", "target")]
+
+        until(lambda: fetch() == [4, 4])
+        self.assertNotIn("secret", self.haproxy.log())
+        self.assertGreater(len(set(re.findall(r"/(\d+)\.\d+\|.*GET /ann/", self.haproxy.log()))), 5)
+
+    def test_pinned_users_of_one_address_vote_apart(self):
+        self.start("--pin", "--client-address")
+        self.release()
+        browser = Browser(self.port)
+        side = "target" if browser.get() == "new" else "current"
+        (name, pin), = browser.cookies.items()
+        tag, rollout, _, slot = pin.split(".")
+        for second in range(10):
+            browser.cookies[name] = f"{tag}.{rollout}.{second}.{slot}"
+            browser.get("/desk")
+        until(lambda: self.votes("GET /desk", side) >= 5)
+
+    def test_dropped_posts_count_once_and_name_their_endpoint(self):
+        self.start(endpoints=["/known"])
+        self.release()
+        self.new.update({"/known": [None], "/checkout": [None]})
+        users = self.users["new"]
+
+        def post(user, path, **headers):
+            with Caller(self.port) as caller:
+                caller.get(qvt_actor=user)
+                caller.connection.request("POST", path, b"{}", {"qvt-actor": user, **headers})
+                try:
+                    return caller.connection.getresponse().read().decode()
+                except ConnectionError:
+                    return "closed"
+
+        until(lambda: [post(user, "/known") for user in users[:3]] and self.votes("POST /known", "target"))
+        self.assertEqual("closed", post(users[0], "/checkout", **{"qvt-tester": self.status()["rollout"]["testerToken"]}))
+        self.assertEqual(["closed"] * 3, [post(user, "/checkout") for user in users[:3]])
+        until(lambda: self.votes("POST /checkout", "target"))
+        self.assertEqual(3, until(lambda: self.beat() or (failed := self.compared("target")[1]) >= 3 and failed))
+
+        self.assertEqual({"old"}, {post(user, "/checkout") for user in self.users["old"]})
+        rollout = self.until_stopped("ROLLED_BACK", lambda: [post(user, "/checkout") for user in users])
+        self.assertIn("POST /checkout answered 502", rollout)
 
     def test_a_removed_endpoint_asks_once_and_a_tolerated_one_never(self):
         self.start(endpoints=["/known"])

@@ -139,6 +139,25 @@ class Cases:
         self.assertTrue(self.relay.raced)
         self.assert_each_request_counts_once_and_none_as_failed()
 
+    def test_a_post_that_meets_the_race_is_no_failure_and_later_ones_do_not_meet_it(self):
+        self.start(idle_s=0.02)
+
+        def post_is_answered():
+            with Caller(self.port) as caller:
+                self.assertEqual("ok", caller.get())
+                self.sent += 1
+                until(lambda: self.program_answers() and not self.relay.open)
+                with contextlib.suppress(ConnectionError):
+                    caller.connection.request("POST", "/", b"x")
+                    self.assertEqual(b"ok", caller.connection.getresponse().read())
+                    self.sent += 1
+                    return True
+            return False
+
+        until(lambda: not post_is_answered())
+        until(lambda: all(post_is_answered() for _ in range(5)))
+        self.assert_each_request_counts_once_and_none_as_failed()
+
 
 class Node(Cases, RouteCase):
     def command(self, port, idle_s):

@@ -13,6 +13,8 @@
 
 #include "client/qvtctl/cli/command.h"
 #include "client/qvtctl/proxy/haproxy/affinity.h"
+#include "client/qvtctl/proxy/haproxy/drops.h"
+#include "client/qvtctl/proxy/haproxy/voters.h"
 
 enum { AGAIN_PORT = 7079, SPARE_CONNECTIONS = 100 };
 
@@ -32,13 +34,14 @@ static void print_timeout(FILE *out, const char *name, const Google__Protobuf__D
     fprintf(out, "    timeout %s %u%s\n", name, ms % 1000 == 0 ? ms / 1000 : ms, ms % 1000 == 0 ? "s" : "ms");
 }
 
-/* The fields USER|ID|NEW-ID of names.h. */
+/* The fields USER|ID|NEW-ID/VOTER of names.h. */
 static const char *user_fields(const struct haproxy_config *config)
 {
     if (config->cookie != NULL) {
-        return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),crc32,and(65535),add(1)]|%[var(txn.qvt_new),length]";
+        return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),crc32,and(65535),add(1)]|%[var(txn.qvt_new),length]"
+               "/" VOTERS_FIELD;
     }
-    return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),crc32,and(65535),add(1)]|-";
+    return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),crc32,and(65535),add(1)]|-/" VOTERS_FIELD;
 }
 
 /* ---- global ---- */
@@ -73,6 +76,7 @@ static void print_global(const struct printing *printing)
             ".endif\n"
             "    lua-load '%s/%s.lua'\n",
             config->socket, config->folder, names->file);
+    fputs(VOTERS_GLOBAL_LINE, out);
 
     if (config->is_run) {
         print_limits(out, config);
@@ -154,6 +158,7 @@ static void print_second_frontend(const struct printing *printing)
             "    http-request set-header qvt-hops %%[var(txn.qvt_hops)]+\n"
             "    no log\n",
             printing->config->backend, printing->again);
+    drops_print_frontend_rules(printing->out);
     print_frontend_end(printing);
 }
 
@@ -224,7 +229,7 @@ static void print_tracking_rules(const struct printing *printing)
             "\n    # qvtctl reads which slots of a type with homes have requests in flight, and which requests are "
             "streams.\n"
             "    stick-table type integer size 2k expire 1h store conn_cur\n"
-            "    http-request track-sc1 var(txn.qvt_slot) if { 'str(" HAPROXY_HOMES_KEY "),%s)' -m found }\n",
+            "    http-request track-sc1 var(txn.qvt_slot) if { 'str(" HAPROXY_HOMES_KEY "),%s)' -m found } !detour\n",
             printing->map);
 
     if (haproxy_config_has_rooms(config)) {
@@ -271,9 +276,11 @@ static void print_servers(const struct printing *printing)
           "connections first.\n"
           "    http-reuse safe\n"
           "    retry-on conn-failure empty-response\n"
-          "    http-request disable-l7-retry if { be_sess_rate gt 2000 } || !METH_GET || { http_first_req }\n\n"
+          "    http-request disable-l7-retry if { be_sess_rate gt " DROPS_RETRY_RATE_MAX
+          " } || !METH_GET || { http_first_req }\n\n"
           "    # The servers of silos have the weight 0, so a retry goes to " HAPROXY_NEXT_SERVER ".\n"
           "    # `default-server` does not apply to them: use --server-options.\n"
+          "    use-server " HAPROXY_NEXT_SERVER "1 if detour\n"
           "    use-server %[var(txn.qvt_server)] if TRUE\n"
           "    balance roundrobin\n"
           "    retries 1\n"
@@ -341,7 +348,9 @@ static void print_backend(const struct printing *printing)
         print_body_rules(out);
     }
     affinity_print_slot_rules(out, config);
+    voters_print_rules(out, config);
     print_server_rules(printing);
+    drops_print_backend_rules(out, config, printing->map);
     affinity_print_answer_rules(out, config, printing->map);
 
     print_tracking_rules(printing);

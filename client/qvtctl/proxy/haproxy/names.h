@@ -12,10 +12,11 @@
 #define HAPROXY_WAIT "qvt:wait"
 
 /* These are the map's further keys. A later place of a slot has one + for each place before it, as in 113++. */
-#define HAPROXY_DIGEST_KEY "1024" /* has the digest of the other entries */
-#define HAPROXY_READY_KEY "ready" /* exists if some slot has a server */
-#define HAPROXY_HOMES_KEY "homes" /* exists if the type has homes */
-#define HAPROXY_READS "/reads"    /* a suffix for a held slot; that key has the server for GET and HEAD */
+#define HAPROXY_DIGEST_KEY "1024"   /* has the digest of the other entries */
+#define HAPROXY_READY_KEY "ready"   /* exists if some slot has a server */
+#define HAPROXY_HOMES_KEY "homes"   /* exists if the type has homes */
+#define HAPROXY_DETOUR_KEY "detour" /* exists while the detour of drops.c is on; the digest leaves it out */
+#define HAPROXY_READS "/reads"      /* a suffix for a held slot; that key has the server for GET and HEAD */
 
 /* The map's keys for pins and testers, and their values:
  *   SERVER        TAG.ROLLOUT, with which the pins of its new users begin
@@ -47,9 +48,10 @@
 #define HAPROXY_AGAIN ":again"
 #define HAPROXY_PROBES ":probes"
 #define HAPROXY_STREAMS ":streams"
-/* The table of that section has the keys SLOT/SERVER/CLIENT:PORT/REQUEST-NUMBER[/room[USER]]|USER|ID|NEW-ID|PATH.
+/* The table of that section has the keys SLOT/SERVER/CLIENT:PORT/REQUEST-NUMBER[/room[USER]]|USER|ID|NEW-ID/VOTER|PATH.
  * As in the log, ID is a short hash of the request's id, above 0. An earlier configuration has the id's length there.
- * NEW-ID is the length of an id that the proxy has made for the request. */
+ * NEW-ID is the length of an id that the proxy has made for the request.
+ * VOTER is the field of voters.h. An earlier configuration lacks it. */
 
 /* Short names for the things that belong to one backend. */
 struct haproxy_names {

@@ -20,11 +20,13 @@ struct attempt {
     const char *user;          /* one of HAPROXY_USER_*, the rollout of a pin that holds, or - */
     const char *method, *path; /* NULL: the line lacks the fields for votes */
     long slot, id_hash, status, grpc_status;
+    long voter;     /* the number with which the user votes: the slot, or that of voters.h */
     long answer_ms; /* the time until the headers of the answer came */
     long total_ms;  /* the time until the request ended */
     long silo_ms;   /* the time that counts for the silo */
     bool is_stream, is_empty;
     bool has_id;        /* the client has sent an id or a pin */
+    bool has_token;     /* it has sent neither, but an Authorization header */
     bool is_last_there; /* if this try has failed, the next one goes to another silo */
 };
 
@@ -93,7 +95,7 @@ static bool is_earlier_user(const struct attempt *attempt, uint64_t rollout)
  * then. */
 static struct vote vote_of(const struct attempt *attempt, bool is_failure)
 {
-    struct vote vote = {.slot = (uint16_t)attempt->slot};
+    struct vote vote = {.slot = (uint16_t)attempt->voter};
     if (is_failure) {
         vote.kind = VOTE_KIND_FAILED;
         vote.status = attempt->status >= 500 && !is_ended_by(attempt, "Cc") ? (uint16_t)attempt->status : 0;
@@ -129,12 +131,13 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
                                           .path = qvt_slice_text(attempt->path),
                                           .vote = vote_of(attempt, is_failure),
                                           .has_id = attempt->has_id && !has_voted,
+                                          .has_token = attempt->has_token && !has_voted,
                                           .is_target = entry->side == SIDE_TARGET,
                                           .id_hash = (uint32_t)attempt->id_hash,
                                           .process = &entry->process};
 
-    if (request.has_id && request.vote.kind == VOTE_KIND_DROPPED) {
-        roster->dropped_s[request.is_target][attempt->slot] = roster->now_s;
+    if ((request.has_id || request.has_token) && request.vote.kind == VOTE_KIND_DROPPED) {
+        roster->dropped_s[request.is_target][attempt->voter] = roster->now_s;
     }
     return voter_count_request(&roster->voter, &request);
 }
@@ -239,11 +242,11 @@ static bool split(char *text, char separator, char **fields, int count)
 
 static long number_of(const char *field)
 {
-    return field[0] == '-' || field[0] == '\0' ? -1 : strtol(field, NULL, 10);
+    return field[0] == '-' || field[0] == '/' || field[0] == '\0' ? -1 : strtol(field, NULL, 10);
 }
 
-/* `fields` are USER, ID and NEW-ID of names.h. HAProxy writes an unusual byte of the path as # and two hex digits. */
-static void read_voter(struct attempt *out, char *const *fields, char *path)
+/* `fields` are USER, ID and NEW-ID/VOTER of names.h. HAProxy writes an unusual byte of the path as # and two hex digits. */
+static void read_voter(struct attempt *out, char *const *fields, char *path, const struct voters_secret *secret)
 {
     for (char *escape = path; (escape = strchr(escape, '#')) != NULL;) {
         *escape = '%';
@@ -252,15 +255,22 @@ static void read_voter(struct attempt *out, char *const *fields, char *path)
     out->user = fields[0];
     out->id_hash = number_of(fields[1]);
     out->has_id = is_pinned(out) || (out->id_hash > 0 && number_of(fields[2]) < 0);
+
+    const char *slash = strchr(fields[2], '/');
+    out->voter = out->slot;
+    if (slash != NULL && voters_read_number(&out->voter, secret, slash + 1)) {
+        out->has_token = !out->has_id;
+    }
 }
 
-void requests_vote_for_stream(struct roster *roster, const char *server, uint16_t slot, char *details)
+void requests_vote_for_stream(const struct requests *requests, struct roster *roster, const char *server, uint16_t slot,
+                              char *details)
 {
     struct roster_entry *entry = roster_find(roster, server);
     struct attempt attempt = {.method = "GET", .ending = "--", .slot = slot, .status = 200, .silo_ms = -1};
     char *fields[4];
     if (entry != NULL && split(details, '|', fields, 4)) {
-        read_voter(&attempt, fields, fields[3]);
+        read_voter(&attempt, fields, fields[3], &requests->secret);
         (void)cast_vote(roster, entry, &attempt, false);
     }
 }
@@ -284,7 +294,7 @@ static void read_sizes(struct attempt *out, char *const *sizes, long answer_byte
 /* A line has HAProxy's usual format for HTTP, with our values in the place of captured headers. Its first time includes
  * the waits for the body and for a slot that moves. A stream may stay open for hours, so only the time to its headers
  * counts. */
-static bool read_line(struct attempt *out, char *line, const char *backend)
+static bool read_line(struct attempt *out, char *line, const struct requests *requests)
 {
     enum { FRONTEND = 2, SERVER, TIMES, STATUS, BYTES, ENDING = 9, VALUES = 12, METHOD, PATH, FIELDS };
     enum { REQUEST_MS, ANSWER_MS = 3, ACTIVE_MS, TIME_COUNT };
@@ -292,7 +302,7 @@ static bool read_line(struct attempt *out, char *line, const char *backend)
     char *fields[FIELDS] = {NULL}, *names[2], *times[TIME_COUNT], *values[VALUE_COUNT] = {NULL};
 
     const bool has_path = split(line, ' ', fields, FIELDS) && fields[METHOD][0] == '"';
-    if (fields[VALUES] == NULL || !split(fields[SERVER], '/', names, 2) || strcmp(names[0], backend) != 0 ||
+    if (fields[VALUES] == NULL || !split(fields[SERVER], '/', names, 2) || strcmp(names[0], requests->backend) != 0 ||
         !split(fields[TIMES], '/', times, TIME_COUNT) || fields[VALUES][0] != '{') {
         return false;
     }
@@ -317,7 +327,7 @@ static bool read_line(struct attempt *out, char *line, const char *backend)
 
     if (has_path && values[SIZES] != NULL) {
         out->method = fields[METHOD] + 1;
-        read_voter(out, values + USER, fields[PATH]);
+        read_voter(out, values + USER, fields[PATH], &requests->secret);
         read_sizes(out, values + SIZES, number_of(fields[BYTES]), number_of(times[REQUEST_MS]));
     }
     return true;
@@ -352,10 +362,10 @@ static bool has_date(const char *line)
     return blank != NULL && blank[1] == '[';
 }
 
-static bool read_attempt(struct attempt *out, char *line, const char *backend)
+static bool read_attempt(struct attempt *out, char *line, const struct requests *requests)
 {
     if (has_date(line)) {
-        return read_line(out, line, backend);
+        return read_line(out, line, requests);
     }
     return read_earlier_line(out, line);
 }
@@ -366,7 +376,7 @@ static void count_lines(struct requests *requests, const struct proxy_plan *plan
     for (char *line_end; (line_end = memchr(line, '\n', (size_t)(end - line))) != NULL; line = line_end + 1) {
         struct attempt attempt;
         *line_end = '\0';
-        if (read_attempt(&attempt, line, requests->backend)) {
+        if (read_attempt(&attempt, line, requests)) {
             count_attempt(&attempt, plan, roster, now_ms);
         }
     }

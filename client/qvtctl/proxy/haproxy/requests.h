@@ -7,6 +7,7 @@
 
 #include "client/qvtctl/proxy/haproxy/config.h"
 #include "client/qvtctl/proxy/haproxy/socket.h"
+#include "client/qvtctl/proxy/haproxy/voters.h"
 #include "client/qvtctl/proxy/roster.h"
 
 enum { REQUESTS_DROP_MS = 1500 }; /* a stream that ends sooner was dropped */
@@ -15,6 +16,7 @@ enum { REQUESTS_DROP_MS = 1500 }; /* a stream that ends sooner was dropped */
 struct requests {
     struct haproxy_socket socket;
     const char *backend;
+    struct voters_secret secret; /* the owner sets it */
     bool is_open;
     size_t len;
     char text[65536]; /* begins with a line that is not complete */
@@ -31,6 +33,7 @@ bool requests_count(struct requests *requests, const struct proxy_plan *plan, st
 
 /* Casts a good vote for a stream that has stayed open. `details` is its key from USER on (see names.h), and gets
  * changed. */
-void requests_vote_for_stream(struct roster *roster, const char *server, uint16_t slot, char *details);
+void requests_vote_for_stream(const struct requests *requests, struct roster *roster, const char *server, uint16_t slot,
+                              char *details);
 
 #endif

@@ -36,6 +36,7 @@ struct survey {
     struct buf doomed; /* the request numbers of the streams to close, as uint32_t */
     bool is_busy;
     int64_t vote_from, vote_below, seen_below; /* request numbers, for usage_vote */
+    const struct requests *requests;           /* for usage_vote */
 };
 
 static void append(struct buf *list, const void *item, size_t size)
@@ -336,7 +337,7 @@ static void vote_for_stream(struct survey *survey, char *text, long requests)
     const int64_t number = key.request == NULL ? -1 : (int64_t)(uint32_t)strtoul(key.request, NULL, 10);
     survey->seen_below = later_of(survey->seen_below, number + 1);
     if (number >= survey->vote_from && number < survey->vote_below) {
-        requests_vote_for_stream(survey->roster, key.server, key.slot, key.details);
+        requests_vote_for_stream(survey->requests, survey->roster, key.server, key.slot, key.details);
     }
 }
 
@@ -347,6 +348,7 @@ qvt_status usage_vote(struct worker *worker, struct roster *roster, bool is_for_
                             .backend = worker->config->backend,
                             .roster = roster,
                             .error = error,
+                            .requests = &worker->requests,
                             .vote_from = is_for_all ? 0 : worker->voted_below,
                             .vote_below = is_first ? 0 : worker->seen_below};
     QVT_TRY(read_table(&survey, HAPROXY_STREAMS, vote_for_stream));

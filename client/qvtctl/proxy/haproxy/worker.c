@@ -17,7 +17,10 @@ qvt_status worker_refresh(struct worker *worker, qvt_error *error)
     QVT_TRY(haproxy_ask(&worker->socket, error, "show info"));
     worker->pid = number_after(worker->socket.answer, "\nPid:");
     worker->is_stopping = number_after(worker->socket.answer, "\nStopping:") != 0;
-    worker->has_clients = number_after(worker->socket.answer, "\nCurrConns:") != 0;
+
+    const long connections = number_after(worker->socket.answer, "\nCurrConns:");
+    worker->has_clients = connections != 0;
+    worker->has_spare_connections = connections < number_after(worker->socket.answer, "\nMaxconn:") / 2;
     return QVT_OK;
 }
 
@@ -98,6 +101,7 @@ qvt_status worker_read_config(struct worker *worker, qvt_error *error)
 
     worker->printed_by = strstr(socket->answer, " " HAPROXY_WAIT " ") != NULL ? PRINTED_BY_0_3 : PRINTED_BY_0_2;
     QVT_TRY(find_map(worker, &names, error));
+    QVT_TRY(voters_ask_secret(&worker->requests.secret, socket, error));
     return read_flags(worker, &names, error);
 }
 

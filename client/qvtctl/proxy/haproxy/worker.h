@@ -3,6 +3,7 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 
+#include "client/qvtctl/proxy/haproxy/drops.h"
 #include "client/qvtctl/proxy/haproxy/requests.h"
 
 /* The release that has printed a configuration. */
@@ -17,11 +18,13 @@ struct worker {
     const struct haproxy_config *config;
     struct haproxy_socket socket;
     struct requests requests;
+    struct drops drops;
 
     /* worker_refresh sets these. */
     long pid;
     bool is_stopping;
     bool has_clients;
+    bool has_spare_connections; /* it uses less than half of its maxconn */
 
     /* worker_read_config sets these. A flag on qvtctl's own command line wins over the configuration. */
     enum printed_by printed_by;

@@ -1,0 +1,123 @@
+/* A silo may close its connection without an answer. Unless the request was the first of its client's connection,
+ * HAProxy assumes that the silo has just closed an idle connection. It closes the client's connection too, and logs
+ * nothing.
+ *
+ * The backend's counters show such drops. But they name no user and no endpoint, and cannot tell a crash from that
+ * race. So they only turn on a detour: requests that HAProxy would not repeat then pass through the second frontend.
+ * There, each request is the first of its connection, and gets a new connection to its silo. So the race cannot happen,
+ * and HAProxy logs a drop like any other failure.
+ *
+ * The detour is for all silos of the backend, so that the guard sees the drops of both builds equally well. */
+#include "client/qvtctl/proxy/haproxy/drops.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/minmax.h"
+#include "client/qvtctl/proxy/haproxy/worker.h"
+
+/* The detour stays on for so long after the last drop. So the guard's baseline has the current build's usual drops. */
+enum { DETOUR_MS = 600000 };
+
+/* Each detour takes two new connections. With these limits, a busy proxy does not run out of ports or connections. */
+enum { DETOURS_PER_SECOND_MAX = 100, OPEN_DETOURS_MAX = 100 };
+
+/* ---- rules ---- */
+
+/* HAProxy applies no http-response rule to an answer of its own. */
+void drops_print_frontend_rules(FILE *out)
+{
+    fputs("    http-response set-var(txn.qvt_answered) bool(1)\n"
+          "    http-after-response set-header qvt-dropped yes if { status 502 } !{ var(txn.qvt_answered) -m found }\n",
+          out);
+}
+
+/* A login by NTLM holds only for its connection, so it takes no detour. */
+void drops_print_backend_rules(FILE *out, const struct haproxy_config *config, const char *map)
+{
+    fprintf(out,
+            "\n    # If silos drop requests, qvtctl turns on a detour through the second frontend, which logs them.\n"
+            "    acl detour var(txn.qvt_detour) -m found\n"
+            "    acl unrepeated method,upper -m reg '^[^GH]' # all but GET and HEAD\n"
+            "    acl unrepeated be_sess_rate gt " DROPS_RETRY_RATE_MAX "\n"
+            "    acl no_detour fe_sess_rate(%s" HAPROXY_AGAIN ") ge %d\n"
+            "    acl no_detour fe_conn(%s" HAPROXY_AGAIN ") ge %d\n"
+            "    acl no_detour http_first_req\n"
+            "    acl no_detour stopping\n"
+            "    acl no_detour req.fhdr(authorization) -i -m beg ntlm negotiate\n"
+            "    http-request set-var(txn.qvt_detour) bool(1) if { 'str(" HAPROXY_DETOUR_KEY "),%s)' -m found } "
+            "!no_detour !again unrepeated\n"
+            "    # The client's connection closes as it would without the detour, so that a browser may try again.\n"
+            "    http-response deny status 502 errorfile /dev/null if detour { res.hdr(qvt-dropped) -m found }\n",
+            config->backend, DETOURS_PER_SECOND_MAX, config->backend, OPEN_DETOURS_MAX, map);
+}
+
+/* ---- counters ---- */
+
+/* HAProxy's threads go on while it prints the counters, so a single reading may be too high. Two readings may be too
+ * high as well, so the count may fall again. */
+bool drops_update(struct drops *drops, int64_t reading, bool has_rollout, int64_t now_ms)
+{
+    const int64_t count = shorter_of(reading, drops->last_reading);
+    const bool is_on = now_ms < drops->until_ms;
+    if (count > drops->count || (is_on && has_rollout)) {
+        drops->until_ms = now_ms + DETOUR_MS;
+    }
+
+    if (count > drops->count || reading == drops->last_reading) {
+        drops->count = longer_of(count, 0);
+    }
+    drops->last_reading = reading;
+    return now_ms < drops->until_ms;
+}
+
+/* Returns how many requests have begun, are not open, and have not ended with a status. */
+static int64_t count_unlogged(const char *answer)
+{
+    enum { OPEN = 4, BEGUN = 7, FIRST_STATUS = 39, LAST_STATUS = 44 }; /* the columns of `show stat` */
+    const char *separator = strchr(answer, '\n');
+    int64_t count = 0;
+
+    for (int column = 0; separator != NULL && column <= LAST_STATUS; column++) {
+        const int64_t value = strtoll(separator + 1, NULL, 10);
+        if (column == BEGUN) {
+            count += value;
+        } else if (column == OPEN || column >= FIRST_STATUS) {
+            count -= value;
+        }
+        separator = strchr(separator + 1, ',');
+    }
+    return count;
+}
+
+/* With HTTP/2 to the silos, the second frontend logs no drop either. With the PROXY protocol, a silo would get the
+ * wrong address of the client. */
+static bool may_take_detour(const struct worker *worker)
+{
+    return worker->has_spare_connections && strstr(worker->server_options, "proto h2") == NULL &&
+           strstr(worker->server_options, "send-proxy") == NULL;
+}
+
+/* A new map lacks the key, so this asks for it each time. */
+static qvt_status set_detour(struct worker *worker, bool is_on, qvt_error *error)
+{
+    struct haproxy_socket *socket = &worker->socket;
+    QVT_TRY(haproxy_ask(socket, error, "get map %s " HAPROXY_DETOUR_KEY, worker->map));
+    const bool was_on = strstr(socket->answer, "found=yes") != NULL;
+
+    if (is_on && !was_on) {
+        return haproxy_ask(socket, error, "add map %s " HAPROXY_DETOUR_KEY " yes", worker->map);
+    }
+    if (was_on && !is_on) {
+        return haproxy_ask(socket, error, "del map %s " HAPROXY_DETOUR_KEY, worker->map);
+    }
+    return QVT_OK;
+}
+
+qvt_status drops_watch(struct worker *worker, bool has_rollout, int64_t now_ms, qvt_error *error)
+{
+    QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s 2 -1", worker->config->backend));
+    const bool is_wanted = drops_update(&worker->drops, count_unlogged(worker->socket.answer), has_rollout, now_ms);
+    return set_detour(worker, is_wanted && may_take_detour(worker), error);
+}

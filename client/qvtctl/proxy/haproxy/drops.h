@@ -1,0 +1,34 @@
+/* Makes HAProxy log the requests that a silo drops without an answer. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_DROPS_H
+#define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_DROPS_H
+
+#include "client/qvtctl/proxy/haproxy/config.h"
+#include "qvt/error.h"
+
+/* Above this many requests a second, HAProxy does not repeat a dropped GET, because it would have to copy each one. */
+#define DROPS_RETRY_RATE_MAX "2000"
+
+/* What qvtctl knows of the drops in one process of HAProxy. Starts zeroed. */
+struct drops {
+    int64_t last_reading; /* what the counters have said last */
+    int64_t count;        /* how many drops two readings in a row have shown */
+    int64_t until_ms;     /* when the detour ends */
+};
+
+struct worker;
+
+/* Prints the rules of the second frontend. */
+void drops_print_frontend_rules(FILE *out);
+
+/* Prints the rules of the backend, which define the condition `detour`. `map` is as in affinity.h. */
+void drops_print_backend_rules(FILE *out, const struct haproxy_config *config, const char *map);
+
+/* Takes a reading of how many requests the process has dropped since its start. Returns whether requests should take
+ * the detour now. Pure. */
+bool drops_update(struct drops *drops, int64_t reading, bool has_rollout, int64_t now_ms);
+
+/* Reads the backend's counters, and turns the detour on or off. A configuration of an earlier release ignores that.
+ * The errors are those of socket.h. */
+QVT_MUST_CHECK qvt_status drops_watch(struct worker *worker, bool has_rollout, int64_t now_ms, qvt_error *error);
+
+#endif
