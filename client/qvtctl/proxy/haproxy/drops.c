@@ -17,7 +17,7 @@
 #include "base/minmax.h"
 #include "client/qvtctl/proxy/haproxy/worker.h"
 
-/* The detour stays on for so long after the last drop. So the guard's baseline has the current build's usual drops. */
+/* The detour stays on for so long after the last unlogged drop. So the guard's baseline has the current build's usual drops. */
 enum { DETOUR_MS = 600000 };
 
 /* Each detour takes two new connections. With these limits, a busy proxy does not run out of ports or connections. */
@@ -39,15 +39,13 @@ void drops_print_backend_rules(FILE *out, const struct haproxy_config *config, c
     fprintf(out,
             "\n    # If silos drop requests, qvtctl turns on a detour through the second frontend, which logs them.\n"
             "    acl detour var(txn.qvt_detour) -m found\n"
-            "    acl unrepeated method,upper -m reg '^[^GH]' # all but GET and HEAD\n"
-            "    acl unrepeated be_sess_rate gt " DROPS_RETRY_RATE_MAX "\n"
             "    acl no_detour fe_sess_rate(%s" HAPROXY_AGAIN ") ge %d\n"
             "    acl no_detour fe_conn(%s" HAPROXY_AGAIN ") ge %d\n"
             "    acl no_detour http_first_req\n"
             "    acl no_detour stopping\n"
             "    acl no_detour req.fhdr(authorization) -i -m beg ntlm negotiate\n"
-            "    http-request set-var(txn.qvt_detour) bool(1) if { 'str(" HAPROXY_DETOUR_KEY "),%s)' -m found } "
-            "!no_detour !again unrepeated\n"
+            "    http-request set-var(txn.qvt_detour) bool(1) unless !{ 'str(" HAPROXY_DETOUR_KEY "),%s)' -m found } "
+            "|| no_detour || again || METH_GET { be_sess_rate le " DROPS_RETRY_RATE_MAX " }\n"
             "    # The client's connection closes as it would without the detour, so that a browser may try again.\n"
             "    http-response deny status 502 errorfile /dev/null if detour { res.hdr(qvt-dropped) -m found }\n",
             config->backend, DETOURS_PER_SECOND_MAX, config->backend, OPEN_DETOURS_MAX, map);
