@@ -69,11 +69,11 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
     voter->now_s = now_s;
 }
 
-static size_t use_name(struct voter *voter, const char *name, uint16_t slot)
+static size_t use_name(struct voter *voter, const char *name, uint16_t slot, bool may_use_ending)
 {
     bool is_new = false;
     size_t index;
-    if (request->has_token) {
+    if (may_use_ending) {
         index = endpoint_table_use_ending(&voter->table, name, slot, NAME_USERS_MIN, &is_new);
     } else {
         index = endpoint_table_use(&voter->table, name, slot, NAME_USERS_MIN, &is_new);
@@ -88,7 +88,7 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
 {
     const uint16_t slot = request->vote.slot;
     const uint8_t bit = (uint8_t)(1u << slot % 8);
-    struct voter_batch *batch = &voter->batches[use_name(voter, name, slot)][request->is_target];
+    struct voter_batch *batch = &voter->batches[use_name(voter, name, slot, request->has_token)][request->is_target];
     batch->calls++;
     if (batch->count < VOTES_REPORTED_MAX && (batch->voted[slot / 8] & bit) == 0) {
         batch->voted[slot / 8] |= bit;
@@ -130,7 +130,7 @@ static bool is_one_sided(const struct voter *voter, size_t path, bool is_target)
 /* Keeps the name that has most of the recent failures, by Boyer and Moore's majority vote. */
 static void record_shared_failure(struct voter *voter, const struct endpoint_name *name, uint16_t slot)
 {
-    if (use_name(voter, name->text, slot) == ENDPOINT_OTHER) {
+    if (use_name(voter, name->text, slot, false) == ENDPOINT_OTHER) {
         return;
     }
 
