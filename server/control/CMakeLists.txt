@@ -16,6 +16,7 @@ qvt_library(qvt_control
         guard/proxies.c
         guard/recordings.c
         guard/series.c
+        guard/starting.c
         guard/traffic.c
         guard/votes.c
         homes/balancer.c

@@ -38,6 +38,9 @@ ALLOWED = {
     ("common/base/portable.c", "portable_sem_wait_until"): "musl has no other timed wait; the monotonic clock ends it",
     ("client/qvtctl/wrapper/slots_file.c", "slots_file_set"):
         "any language reads this clock; a monotonic timer also empties the file",
+    ("client/qvtctl/proxy/planner.c", "describe_server"):
+        "a proxy that restarts needs the age of a silo; a monotonic timer also ends the silo's start",
+    ("server/control/guard/starting.c", "may_be_starting"): AGE,
     ("common/base/log.c", "put_time"): SHOWN,
     ("server/gateway/metrics/process_stats.c", "start_time_us"): SHOWN,
     ("server/replica/heartbeat.c", "last_heard_wall_us"): SHOWN,

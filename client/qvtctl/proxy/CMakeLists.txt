@@ -11,6 +11,7 @@ target_sources(qvtctl_commands PRIVATE
     reporter.c
     roster.c
     router.c
+    starting.c
     haproxy/affinity.c
     haproxy/backend.c
     haproxy/checks.c

@@ -91,10 +91,10 @@ static enum tier tier_of(const struct known *known, uint32_t slot, const struct 
         return server->is_failing ? TIER_FAILING_FALLBACK : TIER_FALLBACK;
     }
 
-    if (silo->is_closed || !known_reads_slot(known, silo, slot)) {
+    if ((silo->is_closed && !server->stands_in) || !known_reads_slot(known, silo, slot)) {
         return TIER_NONE;
     }
-    if (server->is_failing) {
+    if (server->is_failing || server->is_starting) {
         return is_same_build(silo, owner) ? TIER_FAILING_OWN : TIER_FAILING;
     }
     if (known_is_for_testers(known, silo)) {
@@ -225,7 +225,9 @@ void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *k
 
         if (slot->count > 0 && !is_same_build(owner, servers[slot->servers[0]].silo)) {
             const uint16_t left = server_of(&choosing, owner);
-            slot->blamed = left != PLAN_NO_SERVER && servers[left].is_failing ? left : PLAN_NO_SERVER;
+            if (left != PLAN_NO_SERVER && servers[left].is_failing && !servers[left].is_starting) {
+                slot->blamed = left;
+            }
         }
     }
 }

@@ -1,7 +1,7 @@
 /* Chooses the servers of each slot from what the tracker says and what the proxy's checks say. Pure.
  *
  * A slot lists the silos that answer: those of its owner's build, and then the others by the grade of their builds.
- * Then comes the fallback, a target at 0 %, and the silos that fail their checks. Equally good silos have the order of
+ * Then comes the fallback, a target at 0 %, and the silos that fail their checks or are starting. Equally good silos have the order of
  * rules/routes.h.
  *
  * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within maxLoad,
@@ -15,6 +15,10 @@
 struct choice_server {
     const struct known_silo *silo; /* one of known.silos, or NULL for the fallback */
     bool is_failing;
+    bool is_new, is_starting; /* as starting.h explains */
+    bool is_inherited;        /* the silo was there before this proxy, so it may have pinned users */
+    bool was_routed;          /* the last plan sends requests to the server */
+    bool stands_in;           /* the silo is closed, but it serves while the open ones are starting */
 };
 
 /* Fills the slots with indexes into `servers`. These are at most PLAN_SERVERS_MAX, in the order of known->silos. The

@@ -72,7 +72,7 @@ void pins_plan(struct proxy_plan *plan, const struct known *known, const struct 
 
     for (uint16_t i = 0; plan->has_pins && i < plan->server_count && servers[i].silo != NULL; i++) {
         plan->servers[i].tag = tag_of(servers[i].silo);
-        if (servers[i].is_failing && has_passing) {
+        if ((servers[i].is_failing || (servers[i].is_starting && !servers[i].is_inherited)) && has_passing) {
             plan->servers[i].pins = PINS_END;
         } else {
             plan->servers[i].pins = rule_of(plan, known, servers[i].silo);

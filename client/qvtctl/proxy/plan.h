@@ -31,6 +31,9 @@ struct proxy_plan {
     uint32_t unserved_slots;
     uint32_t serving_count; /* the silos with has_slots */
     bool has_homes, has_pins;
+    bool awaits_starts;    /* the proxy keeps visitors from silos that are starting */
+    bool lacks_checks;     /* the first check of a new silo has no result yet */
+    bool has_stand_in;     /* a closed silo serves, because the open ones are starting */
     uint64_t rollout;      /* the number of the service's open rollout, if its step is above 0 %; or 0 */
     uint32_t target_slots; /* how many slots that rollout gives to its target */
     char tester_token[2 * TESTER_TOKEN_BYTES + 1]; /* empty: there are no testers */
@@ -49,10 +52,11 @@ struct proxy_plan {
     struct plan_server {
         char *name;
         char address[INET6_ADDRSTRLEN + sizeof "[]:65535"];
-        uint64_t incarnation; /* 0 for the fallback */
-        bool has_slots;       /* some slot lists this server first */
-        uint64_t build;       /* as known_silo.build */
-        uint64_t tag;         /* 48 bits that stand for the silo in pins; 0 without pins */
+        uint64_t incarnation;           /* 0 for the fallback */
+        bool has_slots;                 /* some slot lists this server first */
+        uint64_t build;                 /* as known_silo.build */
+        uint64_t tag;                   /* 48 bits that stand for the silo in pins; 0 without pins */
+        bool is_starting, is_taken_out; /* as in the message ProxiedCalls */
         enum side side;
         enum pin_rule pins;
         bool takes_pins; /* neither `pins` nor a drain has ended the server's pins */

@@ -8,8 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/proxy/pins.h"
+#include "client/qvtctl/proxy/starting.h"
 
 enum { WAIT_MS = 1000 }; /* the wait for the tracker at the start, and before an address is looked up again */
 
@@ -68,6 +71,25 @@ static void plan_again(struct planner *planner)
     }
 }
 
+/* `entry` and `silo` may be NULL. A silo also stops being new when its time is over, so a new one needs further plans. */
+static struct choice_server describe_server(const struct planning *planning, const struct known_silo *silo,
+                                            const struct roster_entry *entry)
+{
+    struct choice_server server = {.silo = silo, .is_inherited = !planning->planner->has_planned};
+    if (entry != NULL) {
+        server.is_failing = entry->health == HEALTH_FAILING;
+        server.is_inherited = entry->is_inherited;
+        server.was_routed = entry->is_routed;
+    }
+
+    server.is_new = silo != NULL && planning->plan->awaits_starts &&
+                    starting_is_new(silo, entry, session_now_ms(), clock_wall_us(clock_system()));
+    if (server.is_new) {
+        plan_again(planning->planner);
+    }
+    return server;
+}
+
 /* Adds a server, unless its IP address is not known. Forgets a lost silo that fails its check. silo is NULL for the
  * fallback. */
 static void add_server(struct planning *planning, const qvt_found_silo *found, struct known_silo *silo)
@@ -86,12 +108,11 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
     }
 
     char *name = planner->name_server(planner->namer_data, found, ip);
-    const struct roster_entry *entry = roster_find(planner->roster, name);
-    const bool is_failing = entry != NULL && entry->health == HEALTH_FAILING;
-    if (is_failing && silo == NULL) {
+    const struct choice_server choice = describe_server(planning, silo, roster_find(planner->roster, name));
+    if (choice.is_failing && silo == NULL) {
         (void)hosts_find(&planner->hosts, found, true, ip);
         plan_again(planner);
-    } else if (is_failing && silo->contact != CONTACT_HEARD) {
+    } else if (choice.is_failing && silo->contact != CONTACT_HEARD) {
         silo->is_forgotten = true;
         free(name);
         return;
@@ -101,7 +122,7 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
     *server =
         (struct plan_server){.name = name, .incarnation = found->incarnation, .build = silo != NULL ? silo->build : 0};
     snprintf(server->address, sizeof server->address, strchr(ip, ':') != NULL ? "[%s]:%u" : "%s:%u", ip, found->port);
-    planning->servers[plan->server_count++] = (struct choice_server){silo, is_failing};
+    planning->servers[plan->server_count++] = choice;
 }
 
 static void plan_votes(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers)
@@ -133,12 +154,12 @@ static bool is_owner(const struct known *known, uint32_t index)
 }
 
 /* There is always room for the owners and the fallback. Without checks, nothing shows that a lost silo lives. */
-static void add_silos(struct planning *planning, bool has_checks)
+static void add_silos(struct planning *planning, bool has_checks, bool adds_closed)
 {
     struct known *known = planning->planner->known;
     for (uint32_t i = 0; i < known->count; i++) {
         struct known_silo *silo = &known->silos[i];
-        const bool may_stand_by = !known->has_homes && (!silo->is_closed || planning->plan->has_pins) &&
+        const bool may_stand_by = !known->has_homes && (!silo->is_closed || adds_closed) &&
                                   (has_checks || silo->contact == CONTACT_HEARD) &&
                                   planning->plan->server_count + 1u < PLAN_SERVERS_MAX - QVT_ROUTES_SLOTS;
         if (!silo->is_forgotten && (has_checks || silo->contact < CONTACT_EXPIRED) &&
@@ -148,6 +169,21 @@ static void add_silos(struct planning *planning, bool has_checks)
             add_server(planning, &found, silo);
         }
     }
+}
+
+/* The proxy needs closed silos only for their pinned users, or to serve while the open ones are starting. */
+static void add_needed_silos(struct planning *planning, bool has_checks)
+{
+    struct proxy_plan *plan = planning->plan;
+    add_silos(planning, has_checks, plan->has_pins);
+    if (plan->has_pins || !starting_needs_stand_in(planning->servers, plan->server_count)) {
+        return;
+    }
+
+    while (plan->server_count > 0) {
+        free(plan->servers[--plan->server_count].name);
+    }
+    add_silos(planning, has_checks, true);
 }
 
 /* No silo has an empty id, so the server's name differs from all others. */
@@ -230,8 +266,9 @@ struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, str
     plan->is_from_tracker = read_routes(planner, client, &plan->answer);
     plan->has_homes = planner->known->has_homes;
     plan->has_pins = proxy.has_pins && !plan->has_homes;
+    plan->awaits_starts = proxy.has_checks && !plan->has_homes;
 
-    add_silos(&planning, proxy.has_checks);
+    add_needed_silos(&planning, proxy.has_checks);
     add_fallback(&planning, proxy.fallback);
     hosts_forget_unused(&planner->hosts);
 
@@ -249,6 +286,7 @@ struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, str
     }
 
     planner->has_planned = true;
+    starting_plan(plan, planning.servers);
     choice_make(plan->slots, planner->known, planning.servers, plan->server_count);
     count_slots(plan, planning.servers);
     plan_votes(plan, planner->known, planning.servers);

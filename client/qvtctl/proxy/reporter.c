@@ -71,6 +71,8 @@ static proxied_calls *describe_silo(struct arena *memory, const struct roster_en
     calls->busy_slots = roster_busy_slots(entry, now_ms);
     calls->routed = entry->is_routed;
     calls->idle = entry->is_idle;
+    calls->starting = entry->is_starting;
+    calls->taken_out = entry->is_taken_out;
     return calls;
 }
 
@@ -154,6 +156,7 @@ static void send_report(struct reporter *reporter, struct roster *roster, const 
     request->leaving = plan == NULL;
     request->pins = reporter->has_pins;
     request->rollout = plan != NULL && plan->has_pins ? plan->rollout : 0;
+    request->checked_revision = plan != NULL && plan->awaits_starts ? plan->answer.position.revision : 0;
 
     request->silos = command_alloc(memory, (roster->count + 1) * sizeof(proxied_calls *));
     for (size_t i = 0; i < roster->count; i++) {
@@ -207,6 +210,7 @@ static uint64_t digest_of(const struct roster *roster, const struct proxy_plan *
         const struct roster_entry *entry = roster->entries[i];
         digest = mix(mix(digest, entry->incarnation), entry->is_routed + 2u * (entry->is_idle && entry->is_draining));
         digest = mix(digest, (entry->is_idle && !entry->is_routed) + 2u * (entry->pinned_ms != 0));
+        digest = mix(digest, entry->is_starting);
     }
     for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
         digest = mix(mix(digest, plan->slots[slot].move), roster->is_quiet[slot]);

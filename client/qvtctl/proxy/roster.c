@@ -72,6 +72,8 @@ static struct roster_entry *enter_server(struct roster *roster, const struct pla
     entry->tag = server->tag;
     entry->build = server->build;
     entry->side = server->side;
+    entry->is_starting = server->is_starting;
+    entry->is_taken_out = server->is_taken_out;
 
     if (entry->incarnation == server->incarnation) {
         return entry;
@@ -87,6 +89,36 @@ static struct roster_entry *enter_server(struct roster *roster, const struct pla
     }
     entry->incarnation = server->incarnation;
     return entry;
+}
+
+/* Fills `entries` with the entry of each of the plan's servers. */
+static void enter_servers(struct roster *roster, const struct proxy_plan *plan, struct roster_entry **entries,
+                          int64_t now_ms)
+{
+    const bool is_first = roster->count == 0;
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->is_planned = false;
+    }
+
+    for (size_t i = 0; i < plan->server_count; i++) {
+        struct roster_entry *entry = entries[i] = enter_server(roster, &plan->servers[i]);
+        entry->needed_ms = now_ms;
+        entry->is_planned = true;
+        entry->is_inherited |= is_first;
+        entry->has_passed |= entry->health == HEALTH_PASSING;
+        if (entry->entered_ms == 0) {
+            entry->entered_ms = now_ms;
+        }
+    }
+
+    /* If a server comes back, its program may have restarted. So its earlier pass does not count. */
+    for (size_t i = 0; i < roster->count; i++) {
+        struct roster_entry *entry = roster->entries[i];
+        entry->is_inherited &= entry->is_planned;
+        if (!entry->is_planned && entry->health == HEALTH_PASSING) {
+            entry->health = HEALTH_UNKNOWN;
+        }
+    }
 }
 
 static void forget_needless(struct roster *roster, int64_t now_ms)
@@ -154,10 +186,7 @@ void roster_apply_plan(struct roster *roster, struct proxy_plan *plan, bool may_
     roster->is_new = plan->has_homes && (roster->known_ms == 0 || now_ms - roster->known_ms < NEW_MS);
     roster->is_cut_off = roster->unanswered_ms != 0 && now_ms - roster->unanswered_ms >= CUT_OFF_MS;
 
-    for (size_t i = 0; i < plan->server_count; i++) {
-        entries[i] = enter_server(roster, &plan->servers[i]);
-        entries[i]->needed_ms = now_ms;
-    }
+    enter_servers(roster, plan, entries, now_ms);
     forget_needless(roster, now_ms);
 
     for (size_t i = 0; i < roster->count; i++) {

@@ -9,16 +9,21 @@ struct roster_entry {
     uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
     enum side side;
     enum health health;
-    bool has_probe, fails_probe; /* the proxy probes the server by HTTP, because requests have hung */
-    int64_t answered_ms;         /* when the server last answered a request, or had no open one */
-    int64_t hung_ms;             /* when a request last hung at the server, or 0 */
-    uint64_t build, tag;         /* as in plan_server */
-    int64_t pinned_ms;           /* when the server last had a pinned user, or 0 */
+    bool is_planned;                /* the last plan has the server */
+    bool is_inherited;              /* the server has been in each plan since the first */
+    bool is_starting, is_taken_out; /* as in plan_server */
+    bool has_probe, fails_probe;    /* the proxy probes the server by HTTP, because requests have hung */
+    int64_t answered_ms;            /* when the server last answered a request, or had no open one */
+    int64_t hung_ms;                /* when a request last hung at the server, or 0 */
+    uint64_t build, tag;            /* as in plan_server */
+    int64_t pinned_ms;              /* when the server last had a pinned user, or 0 */
     struct comparison_calls totals, earlier_users, uncompared, excused; /* as in the message ProxiedCalls */
     uint64_t placed;                                                    /* the calls of `totals` that had no pin */
     uint32_t called_s[QVT_ROUTES_SLOTS];                                /* when each slot last had a call; 0: never */
     struct voter_process process;
     bool is_draining, is_rolled_back; /* what the tracker says of the silo */
+    bool has_passed;                  /* this incarnation has passed a check */
+    int64_t entered_ms;               /* when a plan first had this incarnation */
     bool keeps_pins;                  /* the tracker says that the silo's drain waits for pinned users */
     bool takes_pins;                  /* as in plan_server */
     bool is_connected;                /* the silo has an open request or stream; known only with pins */

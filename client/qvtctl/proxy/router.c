@@ -26,7 +26,8 @@
 
 enum {
     COMPARE_EVERY_MS = 200,
-    COUNT_EVERY_MS = 20, /* requests are counted in batches, because waking for each one would cost far more */
+    FIRST_CHECK_EVERY_MS = 35, /* so a healthy new silo gets visitors right after its first check */
+    COUNT_EVERY_MS = 20,       /* requests are counted in batches, because waking for each one would cost far more */
     RECONNECT_MAX_MS = 2000,
     ROUTES_PATIENCE_MS = 1500, /* if the routes take longer, the port of somebody else's HAProxy closes */
     SILOS_PATIENCE_MS = 10000, /* within this time, silos come back to a tracker that has lost its data */
@@ -41,7 +42,7 @@ struct router {
     struct planner planner;
     struct proxy_plan *plan; /* NULL: the routes are not known yet */
     bool is_plan_due;
-    bool is_log_due; /* the map has changed; while slots move, the log waits for the end */
+    bool is_log_due; /* the map has changed; the log waits for the end of moves and of first checks */
     struct roster roster;
     struct reporter reporter;
     int64_t stop_due_ms;          /* when the time for the last requests is over */
@@ -178,7 +179,8 @@ static void log_routes(struct router *router, const struct driver_news *news)
 {
     const struct proxy_plan *plan = router->plan;
     router->is_log_due |= news->is_changed;
-    if ((router->is_log_due && !has_moves(plan)) || news->was_empty || router->failure.status != QVT_OK) {
+    if ((router->is_log_due && !has_moves(plan) && !news->awaits_checks) || news->was_empty ||
+        router->failure.status != QVT_OK) {
         report_notice("HAProxy has the routes of %s: revision %" PRIu64 ", silos %u, slots without a silo %u",
                       router->driver.config->actor_type, plan->answer.position.revision, plan->serving_count,
                       plan->unserved_slots);
@@ -218,6 +220,8 @@ static bool may_steer(const struct router *router)
     return router->plan != NULL || session_now_ms() - router->began_ms >= ROUTES_PATIENCE_MS;
 }
 
+static void on_timer(uv_timer_t *timer);
+
 static void apply_routes(struct router *router)
 {
     struct driver_news news;
@@ -242,12 +246,19 @@ static void apply_routes(struct router *router)
         return;
     }
 
+    if (news.awaits_checks) {
+        (void)uv_timer_start(&router->timer, on_timer, FIRST_CHECK_EVERY_MS, COMPARE_EVERY_MS);
+    }
+    if (!router->driver.has_applied) {
+        return;
+    }
+
     bool is_final = true;
     if (router->driver.is_current) {
         is_final = reporter_send_if_due(&router->reporter, &router->roster, plan, session_now_ms());
     }
     /* If memory is out, the next acknowledgement covers this one. */
-    if (plan->is_from_tracker && is_final) {
+    if (plan->is_from_tracker && is_final && !plan->has_stand_in) {
         (void)!qvt_client_acknowledge(router->client, &plan->answer);
     }
 

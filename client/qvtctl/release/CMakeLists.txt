@@ -1,5 +1,6 @@
 # `qvtctl release`, with one file for each way to start and stop a build.
 target_sources(qvtctl_commands PRIVATE
+    checks.c
     compose.c
     kubernetes.c
     losers.c

@@ -10,13 +10,16 @@
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/checks.h"
 #include "client/qvtctl/release/losers.h"
+#include "rules/guard/start.h"
 #include "rules/rollouts/build_key.h"
 #include "rules/validate.h"
 
 enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY = 6 /* looks */ };
 
 #define STATUS(name) QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_##name
+#define WAIT(name) QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_##name
 
 static int64_t start_timeout_ms(const struct release *release)
 {
@@ -226,31 +229,71 @@ static enum exit_code ask_for_rollout(struct release *release, const struct buil
 
 /* ---- following the rollout ---- */
 
+static bool waits_for(const struct sighting *seen, Quark__Version__V1__RolloutWait wait)
+{
+    return seen->answer != NULL && seen->answer->progress != NULL && seen->answer->progress->wait == wait;
+}
+
+/* Takes a look, and asks for the checks of the release's build. An open rollout tells of them by itself. */
+static enum exit_code look_with_checks(struct release *release)
+{
+    for (;;) {
+        EXIT_TRY(release_look(release));
+        const struct build_state own = release_find(release, release->build);
+        if (!own.is_current) {
+            const bool starts = waits_for(&release->seen, WAIT(START));
+            release->checks = starts ? BUILD_STARTS : BUILD_PASSES;
+            return EXIT_DONE;
+        }
+        if (release_read_checks(release, &own) == QVT_OK) {
+            return EXIT_DONE;
+        }
+
+        EXIT_TRY(waiting_handle_failure(&release->waiting));
+        waiting_pause();
+    }
+}
+
 /* EXIT_TIME_OVER: there is no result yet. A build can be current before any of its silos serves. */
-static enum exit_code judge(const struct sighting *seen, const struct build_state *own)
+static enum exit_code judge(const struct sighting *seen, const struct build_state *own, enum build_checks checks)
 {
     const enum exit_code result = waiting_judge(seen);
     if (result == EXIT_ROLLED_BACK && !seen->is_rejected && seen->answer->rollout->state != STATE(ROLLED_BACK)) {
         return EXIT_REPLACED;
     }
-    if (result == EXIT_USAGE || (result == EXIT_DONE && own->eligible == 0)) {
+    if (result == EXIT_USAGE || (result == EXIT_DONE && (own->eligible == 0 || checks != BUILD_PASSES))) {
         return EXIT_TIME_OVER;
     }
     return result;
 }
 
 /* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
-static const char *find_lack(const struct sighting *seen, const struct build_state *own)
+static const char *find_lack(const struct sighting *seen, const struct build_state *own, enum build_checks checks)
 {
-    const Quark__Version__V1__RolloutProgress *progress = seen->answer != NULL ? seen->answer->progress : NULL;
-    if (progress != NULL && progress->wait == QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_SILOS) {
-        return progress->waits_for;
+    if (waits_for(seen, WAIT(SILOS)) || waits_for(seen, WAIT(START))) {
+        return seen->answer->progress->waits_for;
+    }
+
+    if (checks == BUILD_STARTS) {
+        return "a starting silo, which has not passed the proxy's check yet";
+    }
+    if (checks == BUILD_FAILS) {
+        return "a silo that passes the proxy's check";
     }
 
     if (own->eligible > 0) {
         return NULL;
     }
     return own->record != NULL ? "a silo that passes its check" : "a silo that registers";
+}
+
+/* By default, the release outlasts the start of a silo. So it sees the rollback of a build that never passes. */
+static int64_t patience_ms(const struct release *release)
+{
+    if (release->start_timeout == NULL && release->checks == BUILD_STARTS) {
+        return START_TIMEOUT_MS + SILO_START_MAX_US / 1000;
+    }
+    return start_timeout_ms(release);
 }
 
 static enum exit_code give_up(struct release *release, const char *lack)
@@ -292,10 +335,10 @@ static enum exit_code follow_rollout(struct release *release)
 {
     release->patient_since_ms = session_now_ms();
     for (unsigned looks = 1;; looks++) {
-        EXIT_TRY(release_look(release));
+        EXIT_TRY(look_with_checks(release));
         const struct build_state own = release_find(release, release->build);
-        const enum exit_code result = judge(&release->seen, &own);
-        const char *lack = find_lack(&release->seen, &own);
+        const enum exit_code result = judge(&release->seen, &own, release->checks);
+        const char *lack = find_lack(&release->seen, &own, release->checks);
         const bool is_over = waiting_is_over(&release->waiting);
 
         if (result != EXIT_TIME_OVER || (is_over && lack == NULL)) {
@@ -309,7 +352,7 @@ static enum exit_code follow_rollout(struct release *release)
 
         if (lack == NULL) {
             release->patient_since_ms = session_now_ms();
-        } else if (is_over || session_now_ms() - release->patient_since_ms >= start_timeout_ms(release)) {
+        } else if (is_over || session_now_ms() - release->patient_since_ms >= patience_ms(release)) {
             return give_up(release, lack);
         }
 

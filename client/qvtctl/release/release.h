@@ -31,6 +31,13 @@ struct platform {
     enum exit_code (*finish)(struct release *release, bool has_won);
 };
 
+/* What the checks of the proxies say of a build. */
+enum build_checks {
+    BUILD_PASSES,
+    BUILD_STARTS, /* one of its silos is starting */
+    BUILD_FAILS   /* all its silos are taken out, so other servers have its visitors */
+};
+
 /* The options of each platform's command begin with this struct. */
 struct release {
     const struct platform *platform;
@@ -44,6 +51,7 @@ struct release {
     protobuf_c_boolean keep;
 
     struct waiting waiting;
+    enum build_checks checks; /* for the release's own build */
     bool has_printed_lack;
     bool has_skipped;         /* the tracker has answered the request to skip the steps */
     int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */

@@ -117,6 +117,9 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (!question->has_passed && lacks_silos) {
         return ROLLOUT_WAITS_FOR_SILOS;
     }
+    if (question->is_starting) {
+        return ROLLOUT_WAITS_FOR_START;
+    }
     if (!question->has_passed && question->left_us > 0) {
         return ROLLOUT_WAITS_FOR_TIME;
     }
@@ -198,7 +201,8 @@ struct rollout_plan rollout_plan_make(const struct rollout_plan_question *questi
     } else {
         plan.waits_for = find_wait(question, lacks_silos, &plan);
         plan.time_runs = !lacks_silos && !question->lacks_reports && !question->has_passed &&
-                         plan.waits_for != ROLLOUT_WAITS_FOR_EXPIRY && !question->shares_address;
+                         plan.waits_for != ROLLOUT_WAITS_FOR_EXPIRY && !question->shares_address &&
+                         !question->is_starting;
         if (plan.waits_for == ROLLOUT_WAITS_FOR_NOTHING) {
             pass_step(question, &plan);
         }

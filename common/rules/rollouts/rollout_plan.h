@@ -65,6 +65,7 @@ struct rollout_plan_question {
     int64_t left_us;            /* the rest of this step's time; 0 or less: it is over */
     bool is_held;               /* a silo asks that the step does not end yet */
     bool lacks_reports;         /* the tracker has just begun to count, and has not heard all silos of the target yet */
+    bool is_starting;           /* a silo of the target has not passed the check of a proxy yet */
     bool lacks_approval;        /* the step needs an approval, and nobody has given it */
     bool lacks_type;            /* the target lacks an actor type that callers still use */
     bool shares_address;        /* calls for the target may reach another build */
@@ -89,6 +90,7 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_NOTHING,
     ROLLOUT_WAITS_FOR_TIME,
     ROLLOUT_WAITS_FOR_SILOS,
+    ROLLOUT_WAITS_FOR_START,
     ROLLOUT_WAITS_FOR_REPORTS,
     ROLLOUT_WAITS_FOR_EXPIRY,
     ROLLOUT_WAITS_FOR_ADDRESS,

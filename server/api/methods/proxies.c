@@ -9,6 +9,7 @@
 #include "server/mirror/rollouts/service.h"
 #include "server/mirror/rollouts/type_state.h"
 #include "server/record/message_time.h"
+#include "server/control/guard/starting.h"
 #include "server/api/handlers.h"
 #include "server/api/read.h"
 
@@ -22,18 +23,21 @@ static struct proxies *proxies_of(const struct read *read)
     return read->cluster == NULL ? NULL : controller_proxies(read->cluster->controller);
 }
 
-static void encode_use(struct read *read, const char *actor_type, uint64_t incarnation)
+static void encode_use(struct read *read, const char *actor_type, const struct registry_silo *silo)
 {
     const proxy_report *report;
-    bool is_routed = false, is_busy = false;
+    bool is_routed = false, is_busy = false, is_taken_out = false;
     for (size_t cursor = 0; (report = proxies_next(proxies_of(read), actor_type, &cursor)) != NULL;) {
-        const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(report, incarnation);
+        const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(report, silo->incarnation);
         is_routed |= calls != NULL && calls->routed;
         is_busy |= calls != NULL && !calls->idle;
+        is_taken_out |= calls != NULL && calls->taken_out;
     }
 
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_ROUTED, is_routed);
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_BUSY, is_busy);
+    encode_uint(&read->encoder, PROXIED_SILO_FIELD_STARTING, starting_includes(proxies_of(read), silo, actor_type));
+    encode_uint(&read->encoder, PROXIED_SILO_FIELD_TAKEN_OUT, is_taken_out);
 }
 
 static bool lacks_reports(const struct proxies *proxies, const char *actor_type)
@@ -143,7 +147,7 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
     }
 
     if (shows_use) {
-        encode_use(read, actor_type, incarnation);
+        encode_use(read, actor_type, silo);
     }
     encode_uint(encoder, PROXIED_SILO_FIELD_KEEPS_PINS, keeps_pins(read, silo, actor_type));
     if (shows_use && silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
@@ -213,7 +217,7 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
         QVT_TRY(proxies_add_report(proxies_of(read), report, error));
         struct calls *calls = controller_calls(read->cluster->controller);
         const rollout_message *rollout = ballots_add_proxy_votes(&calls->ballots, report);
-        calls->has_changed |= report->n_endpoints > 0;
+        calls->has_changed = true;
         for (size_t i = 0; rollout != NULL && i < rollout_tolerated_endpoints(rollout).count; i++) {
             encode_text(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_TOLERATED_ENDPOINTS,
                         rollout->tolerate->endpoints[i]);

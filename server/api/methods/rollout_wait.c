@@ -6,6 +6,7 @@
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
+#include "rules/guard/start.h"
 #include "rules/guard/tally.h"
 #include "server/api/advice.h"
 #include "server/mirror/registry.h"
@@ -178,6 +179,12 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
                     (view->question.left_us + 999999) / 1000000);
         break;
     case ROLLOUT_WAITS_FOR_SILOS: describe_silos(out, rollout, view); break;
+    case ROLLOUT_WAITS_FOR_START:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                    "a starting silo: \"%s\" has not passed the proxy's check yet, and has %" PRId64
+                    " min from its registration for that",
+                    UTF8_SHORT(view->evidence->starting.silo_id), SILO_START_MAX_US / 60000000);
+        break;
     case ROLLOUT_WAITS_FOR_REPORTS:
         utf8_format(
             out, ROLLOUT_WAIT_TEXT_MAX,
@@ -263,6 +270,7 @@ static enum proto_rollout_wait find_kind(enum rollout_wait wait)
     case ROLLOUT_WAITS_FOR_NOTHING: return ROLLOUT_WAIT_NOTHING;
     case ROLLOUT_WAITS_FOR_TIME: return ROLLOUT_WAIT_TIME;
     case ROLLOUT_WAITS_FOR_SILOS: return ROLLOUT_WAIT_SILOS;
+    case ROLLOUT_WAITS_FOR_START: return ROLLOUT_WAIT_START;
     case ROLLOUT_WAITS_FOR_REPORTS: return ROLLOUT_WAIT_REPORTS;
     case ROLLOUT_WAITS_FOR_EXPIRY: return ROLLOUT_WAIT_HEARTBEATS;
     case ROLLOUT_WAITS_FOR_ADDRESS: return ROLLOUT_WAIT_ADDRESS;

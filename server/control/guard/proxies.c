@@ -16,6 +16,7 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
+#include "rules/guard/start.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/service.h"
 
@@ -63,7 +64,8 @@ struct ledger {
     bool has_own_times;
     bool is_warming; /* a proxy has said so since the last heartbeat */
     uint32_t busy_slots;
-    bool has_report; /* a proxy has listed the silo since the last heartbeat */
+    bool is_starting; /* as in the last report */
+    bool has_report;  /* a proxy has listed the silo since the last heartbeat */
     struct leads leads, compared_leads;
     uint64_t heartbeat; /* proxies.heartbeats at the last heartbeat */
     uint64_t number;    /* the number of the report in the last heartbeat */
@@ -94,7 +96,8 @@ static void forget_ledgers(struct proxies *proxies, int64_t before_us)
     struct ledger *ledger;
     size_t cursor = 0;
     while ((ledger = table_next(&proxies->ledgers, &cursor)) != NULL) {
-        if (ledger->listed_us < before_us) {
+        const int64_t longer_us = ledger->is_starting ? SILO_START_MAX_US : 0;
+        if (ledger->listed_us + longer_us < before_us) {
             table_remove_at(&proxies->ledgers, &cursor);
             free(ledger);
         }
@@ -194,9 +197,16 @@ static void fill_ledgers(struct proxies *proxies, const proxy_report *report, co
             ledger->busy_slots = calls->busy_slots;
         }
         ledger->is_warming |= calls->warming != 0;
+        ledger->is_starting = calls->starting;
         ledger->has_report = true;
         ledger->listed_us = now_us(proxies);
     }
+}
+
+bool proxies_last_saw_starting(const struct proxies *proxies, uint64_t incarnation, qvt_slice actor_type)
+{
+    const struct ledger *ledger = find_ledger(proxies, key_of(incarnation, actor_type));
+    return ledger != NULL && ledger->is_starting;
 }
 
 /* ---- reports ---- */

@@ -57,6 +57,9 @@ struct endpoint_name proxies_failing_endpoint(const struct proxies *proxies, con
 /* What the report says of the silo, or NULL. */
 const Quark__Version__V1__ProxiedCalls *proxy_report_find(const proxy_report *report, uint64_t incarnation);
 
+/* Whether the last report that listed the silo called it starting, even if that proxy has ended since. */
+bool proxies_last_saw_starting(const struct proxies *proxies, uint64_t incarnation, qvt_slice actor_type);
+
 /* The calls of one type that count with one heartbeat. */
 struct joined_calls {
     struct comparison_calls visitors; /* for baselines, charts and metrics */

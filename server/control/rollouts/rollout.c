@@ -17,6 +17,7 @@
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/control/rollouts/cut_off.h"
 #include "server/control/guard/fallback.h"
+#include "server/control/guard/starting.h"
 
 /* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */
 #define MEASURE_EVERY_US INT64_C(1000000)
@@ -56,7 +57,7 @@ struct measure {
     bool has_silos;           /* every type has a silo of the target */
     uint32_t target_silos;    /* the most living silos of the target that a type had at the last look */
     uint32_t current_silos;   /* the same for the current version */
-    uint32_t offers;          /* the target's offered silos at the last look, summed over all types */
+    uint32_t offers;          /* the target's offered and started silos at the last look, summed over all types */
     int64_t step_began_us;    /* by counted_us */
     int64_t changed_us;       /* by counted_us: when the record last changed */
     int64_t ticked_us;        /* store_monotonic_us */
@@ -415,7 +416,7 @@ static void judge_type(struct measure *measure, size_t index)
         .tolerance = find_tolerance(measure, record),
         .asks_control = rollout_control_basis_points(rollout) > 0,
         .cold_us = measure->step.cold.time_us,
-        .has_silos = measure->has_silos,
+        .has_silos = measure->has_silos && measure->evidence.starting.offers == 0,
         .is_alone = type->is_alone,
         .basis_points = rollout_basis_points(rollout) + rollout_control_basis_points(rollout),
         .actors = count_actors(measure, record),
@@ -503,6 +504,7 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
     advance_clock(measure);
     measure->evidence.is_note_due = is_note_due(measure);
     measure->evidence.lacks_reports = lacks_reports(measure);
+    measure->evidence.starting = starting_find_targets(measure->proxies, rollout);
     measure->evidence.lacked_type =
         cut_off_lacked_type(registry_of(measure), measure->demand, &measure->calls->traffic, rollout);
     measure->evidence.holds_steps = !replica_may_step(measure->calls->exchange.replica);
@@ -554,6 +556,7 @@ static void look_for_silos(struct measure *measure)
         measure->offers += type.target.offered;
     }
 
+    measure->offers -= min_u32(measure->offers, starting_find_targets(measure->proxies, rollout).offers);
     adjust_ballot(measure, measure->offers > offers_before);
 }
 
@@ -567,7 +570,7 @@ static qvt_status measure_view(struct measure *measure, struct rollout_view *vie
     QVT_TRY(rollout_view_init(view, registry_of(measure), rollout, measure_evidence(measure, rollout, false)));
 
     measure->time_runs = view->plan.time_runs;
-    if (!measure->has_silos) {
+    if (!measure->has_silos || measure->offers == 0) {
         cool_down(measure);
     }
 

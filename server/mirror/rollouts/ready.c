@@ -42,6 +42,9 @@ static const char *find_hold(const rollout_message *rollout, const struct rollou
         }
     }
 
+    if (view->question.is_starting) {
+        return "waits until its new silos pass the proxy's check";
+    }
     if (view->evidence != NULL && view->evidence->may_lack_silos) {
         return "waits for silos to register again, because the store lost them";
     }

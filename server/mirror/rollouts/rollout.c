@@ -429,6 +429,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
         .has_passed = step != NULL && step->passed,
         .left_us = rollout_step_us(rollout) - (evidence != NULL ? evidence->time_us : rollout_recorded_us(rollout)),
         .lacks_reports = evidence == NULL || evidence->lacks_reports,
+        .is_starting = evidence != NULL && evidence->starting.offers > 0,
         .lacks_approval = rollout_lacks_approval(rollout),
         .lacks_type = evidence != NULL && evidence->lacked_type.len > 0,
         .is_asking = finding_asks(rollout),

@@ -164,6 +164,12 @@ struct rollout_votes {
     size_t count;
 };
 
+/* The silos of the target that have not passed the check of a proxy yet. */
+struct rollout_starting {
+    uint32_t offers;   /* their number, summed over all types */
+    qvt_slice silo_id; /* one of them; borrowed until the next apply */
+};
+
 /* What a tracker has measured in the step that runs. */
 struct rollout_evidence {
     int64_t time_us;        /* how much of the step's time has run */
@@ -176,6 +182,7 @@ struct rollout_evidence {
     bool holds_steps;       /* the tracker takes no steps, because the store may have lost a decision */
     bool may_lack_silos;    /* the store has lost data, and may lack silos that are ready */
     bool is_proxied;
+    struct rollout_starting starting;
     struct rollout_votes votes;
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
 };

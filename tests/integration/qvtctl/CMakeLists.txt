@@ -55,6 +55,9 @@ qvt_script_test(integration_qvtctl_pins
 qvt_script_test(integration_qvtctl_choice
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_choice.py"
     LABELS integration slow)
+qvt_script_test(integration_qvtctl_starting
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_starting.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_testers
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_testers.py"
     LABELS integration slow)

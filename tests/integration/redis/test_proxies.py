@@ -58,6 +58,14 @@ class TestProxies(redis_harness.TestCase, DrainCase):
         self.report_totals(1160, 1)
         self.counts(161, 3, own=(8, 2))  # the silo sees failures that the proxy takes for successes
 
+    def test_a_silo_is_starting_while_one_proxy_says_so(self):
+        self.report(1, {"starting": True})
+        self.report(2, {"routed": True})
+        view = until(lambda: (view := self.view()).get("proxies") == 2 and view)
+        self.assertTrue(view["silos"][0]["starting"])
+        self.report(1, {"routed": True})
+        until(lambda: "starting" not in self.view()["silos"][0])
+
     def test_a_move_is_quiet_and_a_silo_is_idle_only_if_all_proxies_say_so(self):
         moves = [{"slot": slot, "targetTerm": "7"} for slot in (1, 2, 3)]
         self.report(1, {"idle": True}, quietMoves=moves)

@@ -16,8 +16,11 @@
 #include "rules/slot_hash.h"
 
 /* A program may close an idle connection just as a POST comes, which HAProxy must not repeat. So HAProxy closes idle
- * connections first: gunicorn waits 2 s, and Node 5 s. */
-#define SERVER_DEFAULTS "check inter 1s fastinter 300ms fall 3 rise 2 pool-max-conn 1000 pool-purge-delay 200ms"
+ * connections first: gunicorn waits 2 s, and Node 5 s.
+ *
+ * With downinter, all proxies see a silo pass within the second for which a new pin waits. */
+#define SERVER_DEFAULTS                                                                                                \
+    "check inter 1s fastinter 300ms downinter 500ms fall 3 rise 2 pool-max-conn 1000 pool-purge-delay 200ms"
 
 enum {
     PAYLOAD_BYTES_MAX = HAPROXY_COMMAND_MAX - 200, /* the lines of the map that one command carries */
@@ -197,7 +200,7 @@ qvt_status backend_add_server(struct worker *worker, const char *section, const 
     return enable_server(worker, section, server->name, error);
 }
 
-static qvt_status add_servers(struct worker *worker, const struct proxy_plan *plan, qvt_error *error)
+qvt_status backend_add_servers(struct worker *worker, const struct proxy_plan *plan, qvt_error *error)
 {
     enum server_state states[PLAN_SERVERS_MAX] = {SERVER_MISSING};
     char *rest;
@@ -281,7 +284,7 @@ qvt_status backend_apply(struct worker *worker, const struct proxy_plan *plan, q
     }
     worker->is_changed = digest == NULL || strncmp(digest + strlen(VALUE), digest_of(worker), DIGEST_LEN) != 0;
 
-    QVT_TRY(add_servers(worker, plan, error));
+    QVT_TRY(backend_add_servers(worker, plan, error));
     if (worker->was_empty) {
         QVT_TRY(backend_set_port(worker, true, error));
     }

@@ -15,6 +15,9 @@ char *backend_name_server(const void *data, const qvt_found_silo *silo, const ch
  * each new request by the plan. Without a plan, this only sets was_empty. */
 QVT_MUST_CHECK qvt_status backend_apply(struct worker *worker, const struct proxy_plan *plan, qvt_error *error);
 
+/* Adds the plan's servers that the process lacks, and starts their checks. The map stays as it is. */
+QVT_MUST_CHECK qvt_status backend_add_servers(struct worker *worker, const struct proxy_plan *plan, qvt_error *error);
+
 /* Adds the server to a section, and starts its checks. `section` is the suffix that follows the backend's name. */
 QVT_MUST_CHECK qvt_status backend_add_server(struct worker *worker, const char *section,
                                              const struct plan_server *server, qvt_error *error);

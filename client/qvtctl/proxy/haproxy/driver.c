@@ -12,6 +12,7 @@
 enum {
     START_PAUSE_MS = 20,
     CHECKS_PAUSE_MS = 100, /* the pause between two readings of the checks; each server adds 1 ms */
+    FIRST_CHECK_MS = 700,  /* a healthy silo has passed by then; a check that hangs must not delay the routes */
     ROOMS_PAUSE_MAX_MS = 10000,
     VOTES_REST_FACTOR = 20,
     SURVEY_REST_FACTOR = 4 /* HAProxy spends at most a fifth of its time on surveys */
@@ -188,7 +189,7 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
         QVT_TRY(backend_apply(worker, plan, error));
         out->is_changed |= worker->is_changed;
     }
-    plan->is_translated = driver->has_routes = true;
+    plan->is_translated = driver->has_routes = driver->has_applied = true;
     out->was_empty = newest->was_empty;
 
     if (newest->printed_by == PRINTED_BY_0_4 && session_now_ms() >= driver->checks_due_ms) {
@@ -204,6 +205,27 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
 
     QVT_TRY(vote_if_due(driver, plan, roster, error));
     return survey_if_due(driver, plan, roster, out->is_changed, error);
+}
+
+static bool awaits_checks(struct driver *driver, const struct proxy_plan *plan)
+{
+    if (!plan->lacks_checks) {
+        driver->unchecked_ms = 0;
+        return false;
+    }
+
+    if (driver->unchecked_ms == 0) {
+        driver->unchecked_ms = session_now_ms();
+    }
+    return session_now_ms() - driver->unchecked_ms < FIRST_CHECK_MS;
+}
+
+/* A proxy that has just started cannot tell a starting silo from one that has users. So it checks before it routes. */
+static qvt_status run_first_checks(struct driver *driver, const struct proxy_plan *plan, struct roster *roster,
+                                   struct driver_news *out, qvt_error *error)
+{
+    QVT_TRY(backend_add_servers(driver->newest, plan, error));
+    return checks_update_health(driver->newest, plan, roster, &out->needs_plan, error);
 }
 
 static qvt_status await_plan(struct driver *driver, struct driver_news *out, qvt_error *error)
@@ -236,6 +258,11 @@ qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct r
     out->needs_plan = strcmp(fallback, driver->fallback) != 0 || had_pins != driver->has_pins;
     if (plan == NULL) {
         return await_plan(driver, out, error);
+    }
+
+    out->awaits_checks = awaits_checks(driver, plan);
+    if (out->awaits_checks && !driver->has_applied) {
+        return run_first_checks(driver, plan, roster, out, error);
     }
     return apply_plan(driver, plan, roster, out, error);
 }

@@ -7,6 +7,7 @@
 
 #include <CUnit/CUnit.h>
 
+#include "client/qvtctl/proxy/starting.h"
 #include "rules/routes.h"
 #include "tests/support/suite.h"
 
@@ -36,9 +37,9 @@ static void begin(uint32_t count)
         snprintf(silo->id, sizeof silo->id, "%u-%04u", name, i);
         silo->grade = (enum grade)pick(BUILDS);
         silo->was_heard = true;
-        servers[i] = (struct choice_server){silo, false};
+        servers[i] = (struct choice_server){.silo = silo};
     }
-    servers[count] = (struct choice_server){NULL, false};
+    servers[count] = (struct choice_server){.silo = NULL};
 }
 
 /* Takes the owners from the routes. The untried build has so many slots, and the current one has the others. */
@@ -273,6 +274,68 @@ static void a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots(v
     CU_ASSERT(plan->testers.count == 2 && plan->testers.servers[0] == 2 && plan->servers[2].pins == PINS_FOLLOW_BUILD);
 }
 
+/* Silo 0 is current. Silos 1 and 2 are new, and own all slots. The fallback fails. */
+static void begin_with_new_silos(void)
+{
+    begin_with_target(SLOTS);
+    servers[1].is_new = servers[2].is_new = servers[3].is_failing = true;
+}
+
+static const struct proxy_plan *plan_starts(void)
+{
+    static struct proxy_plan plan;
+    plan.server_count = (uint16_t)(known->count + 1);
+    starting_plan(&plan, servers);
+    return plan_pins();
+}
+
+static void a_starting_silo_gets_no_slot_no_pin_and_no_blame(void)
+{
+    begin_with_new_silos();
+    servers[1].is_failing = true;
+    CU_ASSERT(plan_starts()->servers[2].pins == PINS_END && load_of(0) == SLOTS);
+    for (uint32_t i = 0; i < SLOTS; i++) {
+        CU_ASSERT_FATAL(slots[i].blamed == PLAN_NO_SERVER);
+    }
+
+    servers[2].is_new = false;
+    CU_ASSERT(plan_starts()->servers[2].pins == PINS_HOLD && load_of(2) == SLOTS);
+}
+
+static void new_silos_serve_if_no_other_server_passes(void)
+{
+    begin_with_new_silos();
+    servers[0].is_failing = true;
+    (void)plan_starts();
+    CU_ASSERT(!servers[1].is_starting && load_of(1) + load_of(2) == SLOTS);
+}
+
+static void a_closed_silo_stands_in_only_if_it_still_gets_requests(void)
+{
+    begin_with_new_silos();
+    known->silos[0].is_closed = true;
+    (void)plan_starts();
+    CU_ASSERT(load_of(0) == 0);
+
+    servers[0].was_routed = true;
+    (void)plan_starts();
+    CU_ASSERT(load_of(0) == SLOTS);
+}
+
+static void a_silo_is_new_until_it_passes_or_either_clock_shows_five_minutes(void)
+{
+    static struct roster_entry entry = {.incarnation = 7, .health = HEALTH_FAILING};
+    struct known_silo silo = {.incarnation = 7};
+    CU_ASSERT(starting_is_new(&silo, &entry, 299999, 6 + SILO_START_MAX_US));
+    CU_ASSERT(!starting_is_new(&silo, NULL, 0, 7 + SILO_START_MAX_US));
+    CU_ASSERT(!starting_is_new(&silo, &entry, 300000, 0));
+
+    entry.has_passed = true;
+    CU_ASSERT(!starting_is_new(&silo, &entry, 0, 8));
+    silo.incarnation++;
+    CU_ASSERT(starting_is_new(&silo, &entry, 0, 8));
+}
+
 SUITE_MAIN("proxy/choice",
            SUITE_CASE(while_all_is_well_a_slot_follows_its_route_and_lists_another_build_and_the_fallback),
            SUITE_CASE(a_slot_gets_the_best_server_that_answers_and_blames_the_build_that_it_leaves),
@@ -283,5 +346,9 @@ SUITE_MAIN("proxy/choice",
            SUITE_CASE(a_slot_with_a_home_lists_only_its_holder),
            SUITE_CASE(pins_on_a_rejected_build_end_with_its_slots),
            SUITE_CASE(a_pin_does_not_lead_a_one_way_slot_to_a_silo_that_cannot_read_it),
+           SUITE_CASE(a_starting_silo_gets_no_slot_no_pin_and_no_blame),
+           SUITE_CASE(new_silos_serve_if_no_other_server_passes),
+           SUITE_CASE(a_closed_silo_stands_in_only_if_it_still_gets_requests),
+           SUITE_CASE(a_silo_is_new_until_it_passes_or_either_clock_shows_five_minutes),
            SUITE_CASE(a_failing_silo_keeps_its_pins_only_if_all_fail),
            SUITE_CASE(a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots))

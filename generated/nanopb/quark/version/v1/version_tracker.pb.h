@@ -226,7 +226,9 @@ typedef enum _quark_version_v1_RolloutWait {
     /* A silo of the target has the same address as a silo of another build. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_ADDRESS = 15,
     /* With `require_comparison`: a busy endpoint has too few votes of the target. */
-    quark_version_v1_RolloutWait_ROLLOUT_WAIT_VOTES = 16
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_VOTES = 16,
+    /* A silo of the target has not passed the check of a proxy yet. */
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_START = 17
 } quark_version_v1_RolloutWait;
 
 typedef enum _quark_version_v1_TrafficPeriod {
@@ -2094,6 +2096,10 @@ typedef struct _quark_version_v1_ProxiedCalls {
     quark_version_v1_CallSum excused;
     /* The silo is of the target, and has had fewer than 1,000 calls. It is slow only if it also takes 100 ms more. */
     bool warming;
+    /* The silo has never passed the proxy's check, so other servers get its visitors. This ends 5 minutes after its registration. */
+    bool starting;
+    /* The silo fails the proxy's check, and another server passes. */
+    bool taken_out;
 } quark_version_v1_ProxiedCalls;
 
 /* A slot that is moving. The proxy passes none of its requests on, and none is in flight. */
@@ -2126,6 +2132,8 @@ typedef struct _quark_version_v1_ReportProxyRequest {
     pb_callback_t endpoints;
     /* Of the endpoints that fail in both builds, the one with most of the recent failures. Empty: none is known. */
     pb_callback_t failing_endpoint;
+    /* The revision of the proxy's routes. A later silo counts as starting until the proxy lists it. 0: the proxy never reports `starting`. */
+    uint64_t checked_revision;
 } quark_version_v1_ReportProxyRequest;
 
 /* What the reports of the last 10 s say of a silo's pinned users. */
@@ -2174,6 +2182,10 @@ typedef struct _quark_version_v1_ProxiedSilo {
     /* Only in GetProxies. */
     bool has_pinned_users;
     quark_version_v1_PinnedUsers pinned_users;
+    /* Only in GetProxies: some proxy reports it as starting, or has not learned of it yet. */
+    bool starting;
+    /* Only in GetProxies: some proxy reports it as taken out. */
+    bool taken_out;
 } quark_version_v1_ProxiedSilo;
 
 typedef struct _quark_version_v1_ReportProxyResponse {
@@ -2251,8 +2263,8 @@ extern "C" {
 #define _quark_version_v1_RestoreOutcome_ARRAYSIZE ((quark_version_v1_RestoreOutcome)(quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED+1))
 
 #define _quark_version_v1_RolloutWait_MIN quark_version_v1_RolloutWait_ROLLOUT_WAIT_UNSPECIFIED
-#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_VOTES
-#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_VOTES+1))
+#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_START
+#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_START+1))
 
 #define _quark_version_v1_TrafficPeriod_MIN quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_UNSPECIFIED
 #define _quark_version_v1_TrafficPeriod_MAX quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP
@@ -2589,11 +2601,11 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0}
+#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default}
+#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
@@ -2728,11 +2740,11 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0}
+#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero}
+#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
@@ -3490,6 +3502,8 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_connected_tag 11
 #define quark_version_v1_ProxiedCalls_excused_tag 12
 #define quark_version_v1_ProxiedCalls_warming_tag 13
+#define quark_version_v1_ProxiedCalls_starting_tag 14
+#define quark_version_v1_ProxiedCalls_taken_out_tag 15
 #define quark_version_v1_QuietMove_slot_tag      1
 #define quark_version_v1_QuietMove_target_term_tag 2
 #define quark_version_v1_ReportProxyRequest_cluster_tag 1
@@ -3504,6 +3518,7 @@ extern "C" {
 #define quark_version_v1_ReportProxyRequest_voted_rollout_tag 10
 #define quark_version_v1_ReportProxyRequest_endpoints_tag 11
 #define quark_version_v1_ReportProxyRequest_failing_endpoint_tag 12
+#define quark_version_v1_ReportProxyRequest_checked_revision_tag 13
 #define quark_version_v1_PinnedUsers_taken_tag   1
 #define quark_version_v1_PinnedUsers_connected_tag 2
 #define quark_version_v1_PinnedUsers_idle_tag    3
@@ -3523,6 +3538,8 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_peer_certificate_tag 9
 #define quark_version_v1_ProxiedSilo_keeps_pins_tag 10
 #define quark_version_v1_ProxiedSilo_pinned_users_tag 11
+#define quark_version_v1_ProxiedSilo_starting_tag 12
+#define quark_version_v1_ProxiedSilo_taken_out_tag 13
 #define quark_version_v1_ReportProxyResponse_position_tag 1
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
 #define quark_version_v1_ReportProxyResponse_age_tag 3
@@ -5101,7 +5118,9 @@ X(a, STATIC,   SINGULAR, BOOL,     takes_pins,        9) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  pin_idle,         10) \
 X(a, STATIC,   SINGULAR, BOOL,     connected,        11) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  excused,          12) \
-X(a, STATIC,   SINGULAR, BOOL,     warming,          13)
+X(a, STATIC,   SINGULAR, BOOL,     warming,          13) \
+X(a, STATIC,   SINGULAR, BOOL,     starting,         14) \
+X(a, STATIC,   SINGULAR, BOOL,     taken_out,        15)
 #define quark_version_v1_ProxiedCalls_CALLBACK NULL
 #define quark_version_v1_ProxiedCalls_DEFAULT NULL
 #define quark_version_v1_ProxiedCalls_totals_MSGTYPE quark_version_v1_CallSum
@@ -5128,7 +5147,8 @@ X(a, STATIC,   SINGULAR, BOOL,     pins,              8) \
 X(a, STATIC,   SINGULAR, UINT64,   rollout,           9) \
 X(a, STATIC,   SINGULAR, UINT64,   voted_rollout,    10) \
 X(a, CALLBACK, REPEATED, MESSAGE,  endpoints,        11) \
-X(a, CALLBACK, SINGULAR, STRING,   failing_endpoint,  12)
+X(a, CALLBACK, SINGULAR, STRING,   failing_endpoint,  12) \
+X(a, STATIC,   SINGULAR, UINT64,   checked_revision,  13)
 #define quark_version_v1_ReportProxyRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyRequest_DEFAULT NULL
 #define quark_version_v1_ReportProxyRequest_silos_MSGTYPE quark_version_v1_ProxiedCalls
@@ -5161,7 +5181,9 @@ X(a, STATIC,   SINGULAR, BOOL,     busy,              7) \
 X(a, STATIC,   SINGULAR, UINT32,   peer_port,         8) \
 X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,   9) \
 X(a, STATIC,   SINGULAR, BOOL,     keeps_pins,       10) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  pinned_users,     11)
+X(a, STATIC,   OPTIONAL, MESSAGE,  pinned_users,     11) \
+X(a, STATIC,   SINGULAR, BOOL,     starting,         12) \
+X(a, STATIC,   SINGULAR, BOOL,     taken_out,        13)
 #define quark_version_v1_ProxiedSilo_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedSilo_DEFAULT NULL
 #define quark_version_v1_ProxiedSilo_pinned_users_MSGTYPE quark_version_v1_PinnedUsers
@@ -5647,7 +5669,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_WatchResponse_size      (6 + quark_version_v1_Position_size + sizeof(union quark_version_v1_WatchResponse_event_size_union))
 #endif
 #if defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size)
-#define quark_version_v1_ProxiedCalls_size       (86 + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size)
+#define quark_version_v1_ProxiedCalls_size       (90 + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size)
 #endif
 
 #ifdef __cplusplus

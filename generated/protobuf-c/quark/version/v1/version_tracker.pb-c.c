@@ -19111,7 +19111,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[13] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[15] =
 {
   {
     "incarnation",
@@ -19269,6 +19269,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "starting",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, starting),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "taken_out",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, taken_out),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[] = {
   2,   /* field[2] = busy_slots */
@@ -19280,6 +19304,8 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
   9,   /* field[9] = pin_idle */
   7,   /* field[7] = placed */
   3,   /* field[3] = routed */
+  13,   /* field[13] = starting */
+  14,   /* field[14] = taken_out */
   8,   /* field[8] = takes_pins */
   1,   /* field[1] = totals */
   6,   /* field[6] = uncompared */
@@ -19288,7 +19314,7 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
 static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 13 }
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
 {
@@ -19298,7 +19324,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
   "Quark__Version__V1__ProxiedCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedCalls),
-  13,
+  15,
   quark__version__v1__proxied_calls__field_descriptors,
   quark__version__v1__proxied_calls__field_indices_by_name,
   1,  quark__version__v1__proxied_calls__number_ranges,
@@ -19356,7 +19382,7 @@ const ProtobufCMessageDescriptor quark__version__v1__quiet_move__descriptor =
   (ProtobufCMessageInit) quark__version__v1__quiet_move__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[12] =
+static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[13] =
 {
   {
     "cluster",
@@ -19502,9 +19528,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "checked_revision",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ReportProxyRequest, checked_revision),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__report_proxy_request__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
+  12,   /* field[12] = checked_revision */
   0,   /* field[0] = cluster */
   10,   /* field[10] = endpoints */
   11,   /* field[11] = failing_endpoint */
@@ -19520,7 +19559,7 @@ static const unsigned quark__version__v1__report_proxy_request__field_indices_by
 static const ProtobufCIntRange quark__version__v1__report_proxy_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descriptor =
 {
@@ -19530,7 +19569,7 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   "Quark__Version__V1__ReportProxyRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ReportProxyRequest),
-  12,
+  13,
   quark__version__v1__report_proxy_request__field_descriptors,
   quark__version__v1__report_proxy_request__field_indices_by_name,
   1,  quark__version__v1__report_proxy_request__number_ranges,
@@ -19666,7 +19705,7 @@ const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
   (ProtobufCMessageInit) quark__version__v1__pinned_users__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[13] =
 {
   {
     "incarnation",
@@ -19800,6 +19839,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "starting",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, starting),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "taken_out",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, taken_out),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] = {
   6,   /* field[6] = busy */
@@ -19813,11 +19876,13 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
   10,   /* field[10] = pinned_users */
   2,   /* field[2] = rolled_back */
   5,   /* field[5] = routed */
+  11,   /* field[11] = starting */
+  12,   /* field[12] = taken_out */
 };
 static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
 {
@@ -19827,7 +19892,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   "Quark__Version__V1__ProxiedSilo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedSilo),
-  11,
+  13,
   quark__version__v1__proxied_silo__field_descriptors,
   quark__version__v1__proxied_silo__field_indices_by_name,
   1,  quark__version__v1__proxied_silo__number_ranges,
@@ -20465,7 +20530,7 @@ const ProtobufCEnumDescriptor quark__version__v1__restore_outcome__descriptor =
   quark__version__v1__restore_outcome__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[17] =
+static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[18] =
 {
   { "ROLLOUT_WAIT_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED", 0 },
   { "ROLLOUT_WAIT_NOTHING", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_NOTHING", 1 },
@@ -20484,11 +20549,12 @@ static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by
   { "ROLLOUT_WAIT_OPERATOR", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_OPERATOR", 14 },
   { "ROLLOUT_WAIT_ADDRESS", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ADDRESS", 15 },
   { "ROLLOUT_WAIT_VOTES", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VOTES", 16 },
+  { "ROLLOUT_WAIT_START", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_START", 17 },
 };
 static const ProtobufCIntRange quark__version__v1__rollout_wait__value_ranges[] = {
-{0, 0},{0, 17}
+{0, 0},{0, 18}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[17] =
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[18] =
 {
   { "ROLLOUT_WAIT_ADDRESS", 15 },
   { "ROLLOUT_WAIT_ANSWERS", 9 },
@@ -20504,6 +20570,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_valu
   { "ROLLOUT_WAIT_REPORTS", 4 },
   { "ROLLOUT_WAIT_RESUME", 13 },
   { "ROLLOUT_WAIT_SILOS", 3 },
+  { "ROLLOUT_WAIT_START", 17 },
   { "ROLLOUT_WAIT_TIME", 2 },
   { "ROLLOUT_WAIT_UNSPECIFIED", 0 },
   { "ROLLOUT_WAIT_VOTES", 16 },
@@ -20515,9 +20582,9 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_wait__descriptor =
   "RolloutWait",
   "Quark__Version__V1__RolloutWait",
   "quark.version.v1",
-  17,
+  18,
   quark__version__v1__rollout_wait__enum_values_by_number,
-  17,
+  18,
   quark__version__v1__rollout_wait__enum_values_by_name,
   1,
   quark__version__v1__rollout_wait__value_ranges,

@@ -546,7 +546,11 @@ typedef enum _Quark__Version__V1__RolloutWait {
   /*
    * With `require_comparison`: a busy endpoint has too few votes of the target.
    */
-  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VOTES = 16
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VOTES = 16,
+  /*
+   * A silo of the target has not passed the check of a proxy yet.
+   */
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_START = 17
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_WAIT)
 } Quark__Version__V1__RolloutWait;
 typedef enum _Quark__Version__V1__TrafficPeriod {
@@ -3867,10 +3871,18 @@ struct  Quark__Version__V1__ProxiedCalls
    * The silo is of the target, and has had fewer than 1,000 calls. It is slow only if it also takes 100 ms more.
    */
   protobuf_c_boolean warming;
+  /*
+   * The silo has never passed the proxy's check, so other servers get its visitors. This ends 5 minutes after its registration.
+   */
+  protobuf_c_boolean starting;
+  /*
+   * The silo fails the proxy's check, and another server passes.
+   */
+  protobuf_c_boolean taken_out;
 };
 #define QUARK__VERSION__V1__PROXIED_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_calls__descriptor) \
-    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0, NULL, 0 }
+    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0, NULL, 0, 0, 0 }
 
 
 /*
@@ -3938,10 +3950,14 @@ struct  Quark__Version__V1__ReportProxyRequest
    * Of the endpoints that fail in both builds, the one with most of the recent failures. Empty: none is known.
    */
   char *failing_endpoint;
+  /*
+   * The revision of the proxy's routes. A later silo counts as starting until the proxy lists it. 0: the proxy never reports `starting`.
+   */
+  uint64_t checked_revision;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, 0 }
 
 
 /*
@@ -4032,10 +4048,18 @@ struct  Quark__Version__V1__ProxiedSilo
    * Only in GetProxies.
    */
   Quark__Version__V1__PinnedUsers *pinned_users;
+  /*
+   * Only in GetProxies: some proxy reports it as starting, or has not learned of it yet.
+   */
+  protobuf_c_boolean starting;
+  /*
+   * Only in GetProxies: some proxy reports it as taken out.
+   */
+  protobuf_c_boolean taken_out;
 };
 #define QUARK__VERSION__V1__PROXIED_SILO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_silo__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, 0, 0 }
 
 
 struct  Quark__Version__V1__ReportProxyResponse

@@ -1400,6 +1400,8 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"connected", ",\"connected\":", NULL, NULL},
     {"excused", ",\"excused\":", &quark_version_v1_call_sum_json_type, NULL},
     {"warming", ",\"warming\":", NULL, NULL},
+    {"starting", ",\"starting\":", NULL, NULL},
+    {"takenOut", ",\"takenOut\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
     &quark__version__v1__proxied_calls__descriptor, quark_version_v1_proxied_calls_fields, false, NULL, NULL};
@@ -1424,6 +1426,7 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"votedRollout", ",\"votedRollout\":", NULL, NULL},
     {"endpoints", ",\"endpoints\":", &quark_version_v1_endpoint_calls_json_type, NULL},
     {"failingEndpoint", ",\"failingEndpoint\":", NULL, NULL},
+    {"checkedRevision", ",\"checkedRevision\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};
@@ -1453,6 +1456,8 @@ static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"peerCertificate", ",\"peerCertificate\":", NULL, NULL},
     {"keepsPins", ",\"keepsPins\":", NULL, NULL},
     {"pinnedUsers", ",\"pinnedUsers\":", &quark_version_v1_pinned_users_json_type, NULL},
+    {"starting", ",\"starting\":", NULL, NULL},
+    {"takenOut", ",\"takenOut\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_silo_json_type = {
     &quark__version__v1__proxied_silo__descriptor, quark_version_v1_proxied_silo_fields, false, NULL, NULL};

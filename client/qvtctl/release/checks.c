@@ -1,0 +1,57 @@
+#include "client/qvtctl/release/checks.h"
+
+#include "base/check.h"
+#include "base/minmax.h"
+#include "client/qvtctl/cli/ask.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
+
+enum { ASKED_SILOS_MAX = 4096 }; /* GetProxies refuses more */
+
+static qvt_status read_checks_of_type(struct release *release, const struct build_state *build, char *actor_type)
+{
+    static const struct rpc rpc = {RPC(GET_PROXIES, get_proxies), NULL, NULL};
+    struct session *session = release->waiting.session;
+    Quark__Version__V1__GetProxiesRequest *request = ask_new_request(session, &rpc);
+    request->actor_type = actor_type;
+    request->linearizable = true;
+
+    request->incarnations = command_alloc(&session->memory, build->silo_count * sizeof *request->incarnations);
+    for (size_t i = 0; i < min_size(build->silo_count, ASKED_SILOS_MAX); i++) {
+        if (build->silos[i]->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE) {
+            request->incarnations[request->n_incarnations++] = build->silos[i]->incarnation;
+        }
+    }
+
+    const Quark__Version__V1__GetProxiesResponse *answer = ask_tracker(session, &rpc, &request->base);
+    if (answer == NULL) {
+        return session->error.status == QVT_UNIMPLEMENTED ? QVT_OK : session->error.status;
+    }
+
+    bool is_starting = false, are_all_out = answer->n_silos > 0;
+    for (size_t i = 0; i < answer->n_silos; i++) {
+        is_starting |= answer->silos[i]->starting != 0;
+        are_all_out &= answer->silos[i]->taken_out != 0;
+    }
+
+    if (is_starting) {
+        release->checks = BUILD_STARTS;
+    } else if (are_all_out) {
+        release->checks = BUILD_FAILS;
+    }
+    return QVT_OK;
+}
+
+/* All silos of a build have the same types. */
+qvt_status release_read_checks(struct release *release, const struct build_state *build)
+{
+    release->checks = BUILD_PASSES;
+    if (build->silo_count == 0) {
+        return QVT_OK;
+    }
+
+    const silo_message *silo = build->silos[0];
+    for (size_t i = 0; i < silo->n_actor_type_versions && release->checks == BUILD_PASSES; i++) {
+        QVT_TRY(read_checks_of_type(release, build, silo->actor_type_versions[i]->key));
+    }
+    return QVT_OK;
+}

@@ -1,0 +1,11 @@
+/* Asks the tracker how the silos of a build do in the checks of the proxies. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_CHECKS_H
+#define QVT_CLIENT_QVTCTL_RELEASE_CHECKS_H
+
+#include "client/qvtctl/release/release.h"
+
+/* Sets release->checks for the silos of the last look. A build without a proxy passes, and so does any build at a
+ * tracker that knows no proxies. The session has the error. */
+QVT_MUST_CHECK qvt_status release_read_checks(struct release *release, const struct build_state *build);
+
+#endif
