@@ -130,9 +130,10 @@ class Browser:
 class WebSocket:
     """A connection to /socket of a Service."""
 
-    def __init__(self, port: int, actor_id: str, query: str = "") -> None:
+    def __init__(self, port: int, actor_id: str, query: str = "", cookie: str = "") -> None:
         self.connection = socket.create_connection(("127.0.0.1", port), harness.PATIENCE_S)
         self.connection.sendall(f"GET /socket{query} HTTP/1.1\r\nhost: a\r\nqvt-actor: {actor_id}\r\nconnection: upgrade\r\n"
+                                f"cookie: {cookie}\r\n"
                                 "upgrade: websocket\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n".encode())
         head = self.connection.recv(4096)
         assert b" 101 " in head and b"\nqvt-" not in head, head

@@ -10,7 +10,7 @@ from email.utils import formatdate
 from test_pins import ServiceCase
 from test_qvtctl import DONE, USAGE, harness, qvtctl
 
-from haproxy import Browser, Caller, Router
+from haproxy import Browser, Caller, Router, WebSocket
 from harness import until
 
 PREFIX = r"[0-9a-f]{12}\.\d+\.\d+\.\d+~"
@@ -100,6 +100,21 @@ class PinCookie(CookieCase):
         self.assertRegex(user.headers["set-cookie"], rf"^my.sid=(?!{tag})[^~]+\.{slot}~secret2$")
         until(lambda: "/last" in self.haproxy.log())
         self.assertNotIn("secret", self.haproxy.log())
+
+    def test_a_room_keeps_the_prefix_and_a_websocket_follows_it(self):
+        self.begin_with_one_silo(*FLAGS, "--query=room")
+        user = Browser(self.port)
+        user.get(setting("my.sid=x"))
+        login = user.cookies["my.sid"]
+        self.add("b")
+        self.router.until_says("silos 2,")
+        self.ctl("silo", "cordon", "a")
+        self.router.until_says("silos 1,")
+
+        self.assertEqual("b", user.get(setting("my.sid=x") + "&room=1"))
+        self.assertEqual(f"my.sid={login}", user.headers["set-cookie"])
+        with WebSocket(self.port, "", cookie=f"my.sid={login}") as socket:
+            self.assertEqual("a", socket.who())
 
     def test_the_fallback_neither_sees_nor_sets_a_prefix(self):
         self.begin(flags=[*FLAGS, f"--fallback=127.0.0.1:{self.service('spare').port}"])

@@ -110,8 +110,8 @@ static void print_hash_rule(FILE *out, const char *actor_type)
     }
 
     fprintf(out,
-            "    http-request set-var(txn.qvt_slot,ifnotset) str(%.*s),concat(,txn.qvt_id),b64dec,bytes(%zu),xxh64,"
-            "and(1023) if has_id\n",
+            "    http-request set-var(txn.qvt_slot) str(%.*s),concat(,txn.qvt_id),b64dec,bytes(%zu),xxh64,"
+            "and(1023) if !has_slot has_id\n",
             (int)encoded.len, (const char *)encoded.data, filler);
     buf_deinit(&head);
     buf_deinit(&encoded);
@@ -125,6 +125,7 @@ void affinity_print_slot_rules(FILE *out, const struct haproxy_config *config)
     }
 
     print_id_rules(out, config);
+    fputs("    acl has_slot var(txn.qvt_slot) -m found\n", out);
     if (config->pin_cookie != NULL) {
         fputs("    # A login keeps its slot, even if a parallel request has given the visitor another id.\n"
               "    http-request set-var(txn.qvt_slot) var(txn.qvt_prefix),field(4,.),and(1023) if has_pin\n",
@@ -132,10 +133,10 @@ void affinity_print_slot_rules(FILE *out, const struct haproxy_config *config)
     }
     print_hash_rule(out, config->actor_type);
     if (reads_own_pin(config)) {
-        fputs("    http-request set-var(txn.qvt_slot,ifnotset) var(txn.qvt_pin),field(4,.),and(1023)\n", out);
+        fputs("    http-request set-var(txn.qvt_slot) var(txn.qvt_pin),field(4,.),and(1023) unless has_slot\n", out);
     }
 
-    fputs("    http-request set-var(txn.qvt_slot,ifnotset) rand(1024)\n"
+    fputs("    http-request set-var(txn.qvt_slot) rand(1024) unless has_slot\n"
           "    http-request set-header qvt-slot %[var(txn.qvt_slot)]\n",
           out);
 }
@@ -227,26 +228,27 @@ static void print_static_rules(FILE *out, const struct haproxy_config *config)
     if (config->cookie != NULL) {
         fputs("    acl lacks_cookie var(txn.qvt_new) -m found\n", out);
     }
-    if (reads_own_pin(config)) {
+    if (config->pins_by_cookie) {
         fputs("    acl lacks_cookie var(txn.qvt_pinned,-) -m str -- -\n", out);
+    } else if (config->pin_cookie != NULL) {
+        fputs("    acl lacks_cookie var(txn.qvt_user) -m str " HAPROXY_USER_BROKEN "\n", out);
     }
 
-    fputs(
-        "    acl page res.fhdr(content-type) -i -m beg text/html application/xhtml\n"
-        "    acl sets_cookie res.fhdr(set-cookie) -m found\n"
-        "    acl static status 304\n"
-        "    acl static res.hdr(cache-control) -i public immutable\n"
-        "    acl static res.fhdr(content-type) -i -m beg image/ audio/ video/ text/css application/wasm\n"
-        "    acl static res.fhdr(content-type) -i -m sub javascript font\n"
-        "    acl cacheable res.fhdr(last-modified) -m found\n"
-        "    acl cacheable res.hdr(cache-control) -i -m reg ^(max-age|s-maxage)=0*[1-9]\n"
-        "    acl uncached res.hdr(cache-control) -i private no-store no-cache\n"
-        "    acl shared var(txn.qvt_shared) -m found\n"
-        "    http-request set-var(txn.qvt_accept) req.hdr(accept,1) if lacks_cookie\n"
-        "    http-response set-var(txn.qvt_shared) bool(1) if lacks_cookie static || lacks_cookie cacheable !uncached\n"
-        "    http-response unset-var(txn.qvt_shared) if shared page || shared sets_cookie || shared !METH_GET || "
-        "shared { status 304 } { var(txn.qvt_accept) -m str text/html }\n",
-        out);
+    fputs("    acl page res.fhdr(content-type) -i -m beg text/html application/xhtml\n"
+          "    acl sets_cookie res.fhdr(set-cookie) -m found\n"
+          "    acl static status 304\n"
+          "    acl static res.hdr(cache-control) -i public immutable\n"
+          "    acl static res.fhdr(content-type) -i -m beg image/ audio/ video/ text/css application/wasm\n"
+          "    acl static res.fhdr(content-type) -i -m sub javascript font\n"
+          "    acl cacheable res.fhdr(last-modified) -m found\n"
+          "    acl cacheable res.hdr(cache-control) -i -m reg ^(max-age|s-maxage)=0*[1-9]\n"
+          "    acl uncached res.hdr(cache-control) -i private no-store no-cache\n"
+          "    acl shared var(txn.qvt_shared) -m found\n"
+          "    http-request set-var(txn.qvt_accept) req.hdr(accept,1) if lacks_cookie\n"
+          "    http-response set-var(txn.qvt_shared) bool(1) unless !lacks_cookie || page || sets_cookie || "
+          "!METH_GET || { status 304 } { var(txn.qvt_accept) -m str text/html } || "
+          "!static !cacheable || !static uncached\n",
+          out);
 }
 
 /* A visitor without an id gets a cookie, unless the silo sets it. */

@@ -152,6 +152,7 @@ static void print_second_frontend(const struct printing *printing)
             "listen %s" HAPROXY_AGAIN "\n"
             "    bind %s\n"
             "    mode http\n"
+            "    http-request set-var(txn.qvt_again) bool(1)\n"
             "    http-request set-var(txn.qvt_slot) req.hdr_val(qvt-slot)\n"
             "    http-request set-var(txn.qvt_hops) req.hdr(qvt-hops)\n"
             "    http-request set-var(txn.qvt_pin,ifnotempty) req.hdr(qvt-pin)\n"
@@ -341,8 +342,8 @@ static void print_backend(const struct printing *printing)
             "    timeout tunnel 24d\n"
             "    option forwardfor%s%s\n"
             "    option abortonclose\n"
-            "    acl again fe_name -m str %s" HAPROXY_AGAIN "\n",
-            printing->again_ip[0] == '\0' ? "" : " except ", printing->again_ip, config->backend);
+            "    acl again var(txn.qvt_again) -m found\n",
+            printing->again_ip[0] == '\0' ? "" : " except ", printing->again_ip);
 
     if (!config->is_grpc) {
         print_body_rules(out);
