@@ -38,10 +38,10 @@ static void print_timeout(FILE *out, const char *name, const Google__Protobuf__D
 static const char *user_fields(const struct haproxy_config *config)
 {
     if (config->cookie != NULL) {
-        return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),crc32,and(65535),add(1)]|%[var(txn.qvt_new),length]"
+        return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),xxh32,and(65535),add(1)]|%[var(txn.qvt_new),length]"
                "/" VOTERS_FIELD;
     }
-    return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),crc32,and(65535),add(1)]|-/" VOTERS_FIELD;
+    return "%[var(txn.qvt_user)]|%[var(txn.qvt_id),xxh32,and(65535),add(1)]|-/" VOTERS_FIELD;
 }
 
 /* ---- global ---- */
